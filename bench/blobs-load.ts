@@ -49,7 +49,7 @@ export async function measureLoad(
     const leader = await cluster.leader();
     const other = await cluster.follower();
     const measure = (rounds: number): Promise<number[]> =>
-      leader.ask<number[]>({ op: 'run', spec: one, rounds });
+      leader.request<number[]>({ op: 'run', spec: one, rounds });
     await measure(runs);
     for (let turn = 0; turn < 2; turn += 1) {
       figures.idleRunMs.push(...(await measure(runs)));
@@ -81,12 +81,12 @@ async function during<T>(
   fileBytes: number,
   work: () => Promise<T>,
 ): Promise<T> {
-  const cids = await from.ask<string[]>({ op: 'blobPut', files: 1, bytes: fileBytes });
+  const cids = await from.request<string[]>({ op: 'blobPut', files: 1, bytes: fileBytes });
   const over = new AbortController();
   const moving = (async (): Promise<void> => {
     while (!over.signal.aborted) {
-      await to.ask({ op: 'blobFetch', cids });
-      await to.ask({ op: 'blobRemove', cids });
+      await to.request({ op: 'blobFetch', cids });
+      await to.request({ op: 'blobRemove', cids });
     }
   })();
   try {
@@ -94,7 +94,7 @@ async function during<T>(
   } finally {
     over.abort();
     await moving;
-    await from.ask({ op: 'blobRemove', cids });
+    await from.request({ op: 'blobRemove', cids });
   }
 }
 

@@ -60,10 +60,10 @@ async function measureLarge(
     number[],
   ] = [[], [], [], [], []];
   for (let round = 0; round < rounds; round += 1) {
-    const cids = await sender.ask<string[]>({ op: 'blobPut', files: 1, bytes: fileBytes });
+    const cids = await sender.request<string[]>({ op: 'blobPut', files: 1, bytes: fileBytes });
     await used(cluster);
     const speed =
-      fileBytes / 1e6 / ((await receiver.ask<number>({ op: 'blobFetch', cids })) / 1000);
+      fileBytes / 1e6 / ((await receiver.request<number>({ op: 'blobFetch', cids })) / 1000);
     const [senderMs, receiverMs] = await used(cluster);
     const bound = await measureBulk(bareSeconds);
     one.push(speed);
@@ -71,7 +71,7 @@ async function measureLarge(
     share.push((100 * speed) / bound);
     senderCpu.push(senderMs!);
     receiverCpu.push(receiverMs!);
-    for (const node of cluster.nodes) await node.ask({ op: 'blobRemove', cids });
+    for (const node of cluster.nodes) await node.request({ op: 'blobRemove', cids });
   }
   return {
     fileBytes,
@@ -91,9 +91,9 @@ async function measureSmall(
   const [sender, receiver] = nodes as [BenchNode, BenchNode];
   const [small, asOne, times, disk]: [number[], number[], number[], number[]] = [[], [], [], []];
   const move = async (files: number, bytes: number): Promise<number> =>
-    receiver.ask<number>({
+    receiver.request<number>({
       op: 'blobFetch',
-      cids: await sender.ask<string[]>({ op: 'blobPut', files, bytes }),
+      cids: await sender.request<string[]>({ op: 'blobPut', files, bytes }),
     });
   for (let round = 0; round < rounds; round += 1) {
     const [smallMs, asOneMs] = [
@@ -116,7 +116,7 @@ async function measureSmall(
 
 /** Returns each node's CPU time since the previous call, in milliseconds. */
 async function used({ nodes }: BenchCluster): Promise<number[]> {
-  return (await Promise.all(nodes.map((node) => node.ask<Usage>({ op: 'usage' })))).map(
+  return (await Promise.all(nodes.map((node) => node.request<Usage>({ op: 'usage' })))).map(
     ({ cpuMs }) => cpuMs,
   );
 }

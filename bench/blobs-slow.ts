@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '../src/runtime/api.ts';
 import { BenchNode } from './cluster.ts';
 import { spread, type Spread } from './figures.ts';
-import { SlowLine } from './slow-line.ts';
+import { SlowLink } from './slow-line.ts';
 
-export interface SlowLineFigures {
+export interface SlowLinkFigures {
   readonly lineBytesPerSecond: number;
   readonly fileBytes: number;
   /** The time until the file has arrived. */
@@ -21,14 +21,14 @@ export interface SlowLineFigures {
 
 const READY_MS = 30_000;
 
-export async function measureSlowLine(
+export async function measureSlowLink(
   fileBytes: number,
   lineBytesPerSecond: number,
   rounds: number,
-): Promise<SlowLineFigures> {
+): Promise<SlowLinkFigures> {
   const root = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   const nodes: BenchNode[] = [];
-  let line: SlowLine | undefined;
+  let line: SlowLink | undefined;
   const launch = (name: string, bootstrap: readonly string[]): BenchNode => {
     const node = new BenchNode({
       name,
@@ -46,19 +46,19 @@ export async function measureSlowLine(
     const origin = launch('a', []);
     const address = (await origin.started).addresses.find((each) => each.includes('/127.0.0.1/'))!;
     const port = Number(/\/tcp\/(\d+)/.exec(address)![1]);
-    line = new SlowLine(port, lineBytesPerSecond);
+    line = new SlowLink(port, lineBytesPerSecond);
     const other = launch('b', [address.replace(`/tcp/${port}`, `/tcp/${await line.open()}`)]);
     await other.started;
     await connected(nodes);
     const file = async (sources: boolean): Promise<number> => {
-      const cids = await origin.ask<string[]>({
+      const cids = await origin.request<string[]>({
         op: 'blobPut',
         files: 1,
         bytes: fileBytes,
         sources,
       });
-      const ms = await other.ask<number>({ op: 'blobFetch', cids });
-      for (const node of nodes) await node.ask({ op: 'blobRemove', cids });
+      const ms = await other.request<number>({ op: 'blobFetch', cids });
+      for (const node of nodes) await node.request({ op: 'blobRemove', cids });
       return ms;
     };
     for (let round = 0; round < rounds; round += 1) {
@@ -82,7 +82,7 @@ async function connected(nodes: readonly BenchNode[]): Promise<void> {
   const deadline = performance.now() + READY_MS;
   for (;;) {
     const statuses = await Promise.all(
-      nodes.map((node) => node.ask<ClusterStatus>({ op: 'status' })),
+      nodes.map((node) => node.request<ClusterStatus>({ op: 'status' })),
     );
     if (
       statuses.every(

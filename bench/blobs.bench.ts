@@ -3,7 +3,7 @@
  * failover, and compression on a slow link.
  */
 import { measureLoad, type LoadFigures } from './blobs-load.ts';
-import { measureSlowLine, type SlowLineFigures } from './blobs-slow.ts';
+import { measureSlowLink, type SlowLinkFigures } from './blobs-slow.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 
@@ -20,7 +20,7 @@ export interface BlobFigures {
   readonly oneToFourMs: Spread;
   readonly originSent: Spread;
   readonly load: LoadFigures;
-  readonly slow: SlowLineFigures;
+  readonly slow: SlowLinkFigures;
 }
 
 export async function measureBlobs(full: boolean): Promise<BlobFigures> {
@@ -32,18 +32,18 @@ export async function measureBlobs(full: boolean): Promise<BlobFigures> {
     await cluster.start([1, 1, 1, 1, 1]);
     const [origin, ...others] = cluster.nodes as [BenchNode, ...BenchNode[]];
     for (let round = 0; round < rounds; round += 1) {
-      const shared = await origin.ask<string[]>({ op: 'blobPut', files: 1, bytes: fileBytes });
-      const before = await origin.ask<number>({ op: 'blobSent' });
+      const shared = await origin.request<string[]>({ op: 'blobPut', files: 1, bytes: fileBytes });
+      const before = await origin.request<number>({ op: 'blobSent' });
       fourMs.push(
         Math.max(
           ...(await Promise.all(
-            others.map((node) => node.ask<number>({ op: 'blobFetch', cids: shared })),
+            others.map((node) => node.request<number>({ op: 'blobFetch', cids: shared })),
           )),
         ),
       );
-      originSent.push(((await origin.ask<number>({ op: 'blobSent' })) - before) / fileBytes);
+      originSent.push(((await origin.request<number>({ op: 'blobSent' })) - before) / fileBytes);
       // Free the disk space, which is up to 1 GiB on each of five nodes.
-      for (const node of cluster.nodes) await node.ask({ op: 'blobRemove', cids: shared });
+      for (const node of cluster.nodes) await node.request({ op: 'blobRemove', cids: shared });
     }
   } finally {
     await cluster.stop();
@@ -53,7 +53,7 @@ export async function measureBlobs(full: boolean): Promise<BlobFigures> {
     oneToFourMs: spread(fourMs),
     originSent: spread(originSent),
     load: await measureLoad((full ? 512 : 64) * MIB, full ? 200 : 40, full ? 10 : 2),
-    slow: await measureSlowLine((full ? 64 : 8) * MIB, SLOW_BYTES_PER_SECOND, full ? 5 : 1),
+    slow: await measureSlowLink((full ? 64 : 8) * MIB, SLOW_BYTES_PER_SECOND, full ? 5 : 1),
   };
 }
 

@@ -57,7 +57,7 @@ export class BenchNode {
     });
   }
 
-  ask<T>(command: CommandBody): Promise<T> {
+  request<T>(command: CommandBody): Promise<T> {
     const id = ++this.#id;
     return new Promise<T>((resolve, reject) => {
       this.#waiting.set(id, { resolve: resolve as (value: unknown) => void, reject });
@@ -121,7 +121,7 @@ export class BenchCluster {
     for (;;) {
       const statuses = await Promise.all(
         this.nodes.map((node) =>
-          node.started.then(() => node.ask<ClusterStatus>({ op: 'status' })),
+          node.started.then(() => node.request<ClusterStatus>({ op: 'status' })),
         ),
       );
       const voters = this.nodes.length < 3 ? 1 : this.nodes.length < 5 ? 3 : 5;
@@ -145,7 +145,7 @@ export class BenchCluster {
 
   async leader(): Promise<BenchNode> {
     const statuses = await Promise.all(
-      this.nodes.map((node) => node.ask<ClusterStatus>({ op: 'status' })),
+      this.nodes.map((node) => node.request<ClusterStatus>({ op: 'status' })),
     );
     const leading = statuses.findIndex((status) => status.leaderId === status.node.nodeId);
     if (leading === -1) throw new Error('the cluster has no leader');

@@ -46,23 +46,23 @@ export async function loseLeader(
   const leader = await cluster.leader();
   const observers = cluster.nodes.filter((node) => node !== leader);
   const observer = observers[0]!;
-  await observer.ask({ op: 'watch' });
-  await observer.ask({ op: 'submit', spec: spec(MODULES, pause) });
+  await observer.request({ op: 'watch' });
+  await observer.request({ op: 'submit', spec: spec(MODULES, pause) });
   await sleep(1000);
-  await observer.ask({ op: 'claims' });
+  await observer.request({ op: 'claims' });
   await sleep(100);
-  const before = (await observer.ask<number[]>({ op: 'claims' })).at(-1);
+  const before = (await observer.request<number[]>({ op: 'claims' })).at(-1);
   const lostAt = Date.now();
   void leader.kill(signal);
   const claims = before === undefined ? [] : [before];
   while (!claims.some((at) => at > lostAt + 5)) {
     await sleep(2);
-    claims.push(...(await observer.ask<number[]>({ op: 'claims' })));
+    claims.push(...(await observer.request<number[]>({ op: 'claims' })));
     if (Date.now() - lostAt > NEXT_CLAIM_MS)
       throw new Error(`no claim within ${NEXT_CLAIM_MS} ms of ${signal}`);
   }
   const gap = largestGap(claims);
-  await observer.ask({ op: 'cancelAll' });
+  await observer.request({ op: 'cancelAll' });
   if (signal === 'SIGKILL') await cluster.restart(leader);
   else await leader.kill('SIGCONT');
   await cluster.ready();

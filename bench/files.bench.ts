@@ -48,7 +48,7 @@ export async function measureFiles(files: number): Promise<FilesFigures> {
   try {
     await cluster.start([1, 1], [{ at: 'producer' }, { at: 'consumer' }]);
     const [producer, consumer] = cluster.nodes as [BenchNode, BenchNode];
-    const status = (): Promise<ClusterStatus> => producer.ask<ClusterStatus>({ op: 'status' });
+    const status = (): Promise<ClusterStatus> => producer.request<ClusterStatus>({ op: 'status' });
     const { term } = await status();
     const parts: FilesPart[] = [];
     const part = async <T>(name: string, work: () => Promise<T>): Promise<T> => {
@@ -63,7 +63,7 @@ export async function measureFiles(files: number): Promise<FilesFigures> {
       return value;
     };
     const run = await part('produced, fetched and consumed', () =>
-      producer.ask<RunView>({ op: 'runOnce', spec: runOf(files) }),
+      producer.request<RunView>({ op: 'runOnce', spec: runOf(files) }),
     );
     if (run.phase !== 'succeeded')
       throw new Error(
@@ -138,11 +138,11 @@ class LoadWatch {
   }
 
   async #watch(): Promise<Load> {
-    await this.#node.ask<Usage>({ op: 'usage' });
+    await this.#node.request<Usage>({ op: 'usage' });
     let [loopMs, cpuMs, peakBytes] = [0, 0, 0];
     for (let last = false; !last;) {
       last = this.#over;
-      const usage = await this.#node.ask<Usage>({ op: 'usage' });
+      const usage = await this.#node.request<Usage>({ op: 'usage' });
       loopMs = Math.max(loopMs, usage.loopMs);
       cpuMs += usage.cpuMs;
       peakBytes = Math.max(peakBytes, usage.rssBytes);

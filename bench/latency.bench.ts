@@ -24,8 +24,8 @@ export async function measureLatency(rounds: number): Promise<LatencyFigures> {
     const [leader, follower] = [await cluster.leader(), await cluster.follower()];
     const one = spec(1, noop);
     const measure = async (node: BenchNode): Promise<Spread> => {
-      await node.ask({ op: 'run', spec: one, rounds: Math.ceil(rounds / 4) });
-      return spread(await node.ask<number[]>({ op: 'run', spec: one, rounds }));
+      await node.request({ op: 'run', spec: one, rounds: Math.ceil(rounds / 4) });
+      return spread(await node.request<number[]>({ op: 'run', spec: one, rounds }));
     };
     const figures = {
       leader: await measure(leader),
@@ -33,7 +33,7 @@ export async function measureLatency(rounds: number): Promise<LatencyFigures> {
       http: spread(await overHttp(leader, rounds)),
     };
     const chain = spec(CHAIN, noop, 1);
-    const steps = await leader.ask<number[]>({
+    const steps = await leader.request<number[]>({
       op: 'run',
       spec: chain,
       rounds: Math.max(1, Math.ceil(rounds / 20)),

@@ -31,10 +31,10 @@ async function measure(modules: number): Promise<LoopFigures> {
     const holdMs: Record<string, number> = {};
     let rssBytes = 0;
     const held = async (name: string, work: () => Promise<unknown>): Promise<void> => {
-      await node.ask<Usage>({ op: 'usage' });
+      await node.request<Usage>({ op: 'usage' });
       await work();
       await sleep(200);
-      const usage = await node.ask<Usage>({ op: 'usage' });
+      const usage = await node.request<Usage>({ op: 'usage' });
       holdMs[name] = Math.round(usage.loopMs);
       rssBytes = Math.max(rssBytes, usage.rssBytes);
     };

@@ -73,7 +73,7 @@ export async function executeAll(
   try {
     await cluster.start(nodes);
     const leader = await cluster.leader();
-    await leader.ask<number[]>({
+    await leader.request<number[]>({
       op: 'run',
       spec: specOf(500, { type: 'registered', function: 'noop' }, 20),
       rounds: 3,
@@ -82,7 +82,11 @@ export async function executeAll(
       const { lb = Number.NaN, hlfet = Number.NaN } = workload.reference.ref[String(slots)] ?? {};
       const scale = scaleOf(workload.durationsMs);
       if (!(hlfet * 1000 * scale <= longestMs)) continue;
-      const times = await leader.ask<number[]>({ op: 'run', spec: runOf(workload, scale), rounds });
+      const times = await leader.request<number[]>({
+        op: 'run',
+        spec: runOf(workload, scale),
+        rounds,
+      });
       const executedMs = Math.min(...times);
       done.push({
         graph: workload.graph,

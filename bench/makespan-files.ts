@@ -5,7 +5,7 @@
  * tasks, and many tasks that prefer one node.
  */
 import { readFileSync } from 'node:fs';
-import type { Carried } from '../src/core/plan/preview/simulated-files.ts';
+import type { SimulatedFile } from '../src/core/plan/preview/simulated-files.ts';
 import { planSchedule, type Scheduled } from '../src/core/plan/preview/schedule.ts';
 import { spreadSlots, type Workload } from './makespan-workloads.ts';
 
@@ -30,7 +30,7 @@ export interface FilesWorkload {
   readonly graph: string;
   readonly modules: readonly Scheduled[];
   readonly durationsMs: Float64Array;
-  readonly files: readonly Carried[];
+  readonly files: readonly SimulatedFile[];
 }
 
 interface Recorded {
@@ -47,7 +47,7 @@ interface Recorded {
 }
 
 /** Returns a workflow's files, merging those with the same producer and consumers. */
-function filesOf(text: string): Carried[] {
+function filesOf(text: string): SimulatedFile[] {
   const { tasks = [], files = [] } = (JSON.parse(text) as Recorded).workflow?.specification ?? {};
   const producers = new Map(
     tasks.flatMap(({ outputFiles = [] }, at) =>
@@ -57,7 +57,7 @@ function filesOf(text: string): Carried[] {
   const takers = new Map<string, number[]>();
   for (const [at, { inputFiles = [] }] of tasks.entries())
     for (const id of new Set(inputFiles)) takers.set(id, [...(takers.get(id) ?? []), at]);
-  const groups = new Map<string, Carried>();
+  const groups = new Map<string, SimulatedFile>();
   for (const { id, sizeInBytes = 0 } of files) {
     const from = producers.get(id) ?? -1;
     const list = takers.get(id) ?? [];
@@ -80,7 +80,7 @@ export function withFiles(graphs: readonly (Workload & { readonly file: URL })[]
 }
 
 /** Returns synthetic workloads that combine large files with short tasks. */
-export function madeCases(): FilesWorkload[] {
+export function syntheticWorkloads(): FilesWorkload[] {
   const gib = 1024 ** 3;
   const module = (needs: readonly number[]): Scheduled => ({
     needs,
@@ -91,7 +91,7 @@ export function madeCases(): FilesWorkload[] {
     graph: 'synthetic: 12 chains of 6, 1 GiB per step',
     modules: [] as Scheduled[],
     durations: [] as number[],
-    files: [] as Carried[],
+    files: [] as SimulatedFile[],
   };
   for (let chain = 0; chain < 12; chain++) {
     for (let step = 0; step < 6; step++) {
@@ -107,7 +107,7 @@ export function madeCases(): FilesWorkload[] {
     durations: [5_000],
     files: [
       { from: 0, bytes: 2 * gib, takers: Array.from({ length: 60 }, (_, n) => n + 1) },
-    ] as Carried[],
+    ] as SimulatedFile[],
   };
   for (let n = 0; n < 60; n++) {
     fan.modules.push(module([0]));
@@ -117,7 +117,7 @@ export function madeCases(): FilesWorkload[] {
     graph: 'synthetic: 24 shards of 4 GiB, 4 rounds of 3 s',
     modules: [] as Scheduled[],
     durations: [] as number[],
-    files: [] as Carried[],
+    files: [] as SimulatedFile[],
   };
   for (let shard = 0; shard < 24; shard++) {
     const first = shards.modules.length;

@@ -6,7 +6,13 @@
 import { planSchedule } from '../src/core/plan/preview/schedule.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 import { executeAll, type Executed } from './makespan-executed.ts';
-import { describeFiles, madeCases, planFiles, withFiles, type FilesRow } from './makespan-files.ts';
+import {
+  describeFiles,
+  syntheticWorkloads,
+  planFiles,
+  withFiles,
+  type FilesRow,
+} from './makespan-files.ts';
 import { FIXTURES, NODES, spreadSlots, workloads, type Workload } from './makespan-workloads.ts';
 
 const SLOTS = [4, 16];
@@ -95,7 +101,8 @@ export async function measureMakespan(full: boolean): Promise<MakespanFigures> {
     worstOverHlfet: Math.max(0, ...overHlfet),
     meanOverLb: rounded(mean(overLb), 4),
     worstOverLb: Math.max(0, ...overLb),
-    files: rows.length === 0 ? [] : planFiles([...withFiles(graphs), ...madeCases()], SLOTS),
+    files:
+      rows.length === 0 ? [] : planFiles([...withFiles(graphs), ...syntheticWorkloads()], SLOTS),
     executed,
     executedMeanOverHlfet: rounded(mean(ratios), 3),
     executedWorstOverHlfet: rounded(Math.max(0, ...ratios), 3),

@@ -8,7 +8,7 @@ import { flushCompileCache } from 'node:module';
 import { Readable } from 'node:stream';
 import { Session } from 'node:inspector/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { weighBuffersWithHeap } from '../src/io/buffer-weight.ts';
+import { tuneGcForBuffers } from '../src/io/buffer-weight.ts';
 import { createNode } from '../src/io/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
 import { encodePack } from '../src/protocol/pack-codec.ts';
@@ -90,7 +90,7 @@ export interface Usage {
 }
 
 // Use the same garbage collector settings as `skein up`.
-weighBuffersWithHeap();
+tuneGcForBuffers();
 const init = JSON.parse(process.argv[2]!) as ProgramInit;
 const node = await createNode({
   name: init.name,

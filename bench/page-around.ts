@@ -12,7 +12,7 @@ import { once, PAGE_MS, SLOWER, valueOf, Visitor, when } from './page-visitor.ts
 import { spec } from './specs.ts';
 import { within } from './within.ts';
 
-export interface AroundSizes {
+export interface GeneralSizes {
   readonly logMiB: number;
   readonly tabs: number;
   /** The number of leaders to kill, each in a new cluster of three nodes. */
@@ -27,10 +27,10 @@ const MIB = 2 ** 20;
 /** The line to search for. It is near the start, because the middle of a long log is dropped. */
 const LOOKED_FOR = 1000;
 
-export async function lookAround(
+export async function measureGeneral(
   visitor: Visitor,
   node: BenchNode,
-  { logMiB, tabs }: AroundSizes,
+  { logMiB, tabs }: GeneralSizes,
   rounds: number,
 ): Promise<void> {
   visitor.ms.note('web UI files in the package, KB', kbOf(readdirSync(FOLDER)));
@@ -84,7 +84,7 @@ async function openTabs(visitor: Visitor, node: BenchNode, count: number): Promi
   ms.note('ten tabs loaded', await open());
   await open();
   const usage = (): Promise<Usage> =>
-    within(PAGE_MS, 'the resource usage of the node', node.ask<Usage>({ op: 'usage' }));
+    within(PAGE_MS, 'the resource usage of the node', node.request<Usage>({ op: 'usage' }));
   await usage();
   await tabs.pages()[0]!.waitForTimeout(WATCHED_MS);
   ms.note('twenty tabs, node CPU in %', (100 * (await usage()).cpuMs) / WATCHED_MS);
@@ -99,7 +99,7 @@ async function readLog(visitor: Visitor, node: BenchNode, mib: number): Promise<
   const { runId } = await within(
     PAGE_MS,
     'a module with a long log',
-    node.ask<{ readonly runId: string }>({ op: 'runOnce', spec: spec(1, action) }),
+    node.request<{ readonly runId: string }>({ op: 'runOnce', spec: spec(1, action) }),
   );
   const page = await visitor.open(`/runs/${runId}`, 'row');
   await page.waitForTimeout(500);
@@ -138,7 +138,7 @@ async function heapOf(page: Page): Promise<Record<string, number>> {
 }
 
 /** Kills the leader of three nodes, and measures how soon a follower's web UI shows it. */
-export async function watchLeaderDie({ browser, ms }: Visitor): Promise<void> {
+export async function measureLeaderLoss({ browser, ms }: Visitor): Promise<void> {
   const cluster = new BenchCluster();
   try {
     await within(PAGE_MS, 'three nodes', cluster.start(1));

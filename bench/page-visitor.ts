@@ -13,7 +13,7 @@ const PAGE_TEXT_MS = 2000;
  * The budgets for measurements that involve no large run, in milliseconds unless the name gives a
  * unit.
  */
-export const aroundGoals = {
+export const generalBudgets = {
   'web UI files in the package, KB': 1500,
   'first page, brotli KB': 30,
   'first page, gzip KB': 35,
@@ -31,7 +31,7 @@ export const aroundGoals = {
 } as const;
 
 /** The budgets for measurements on a large run, in milliseconds. */
-export const runGoals = {
+export const runBudgets = {
   'run opened': 500,
   'run opened, slow CPU': 2000,
   'steps drawn': 300,
@@ -47,11 +47,11 @@ export const runGoals = {
   'table request, event loop stall': 20,
 } as const;
 
-/** From this size on, a run only has to open without blocking the page (`hugeGoals`). */
+/** From this size on, a run only has to open without blocking the page (`hugeRunBudgets`). */
 export const HUGE_MODULES = 100_000;
-export const hugeGoals = { 'run opened': 3000, 'longest task': 200 } as const;
+export const hugeRunBudgets = { 'run opened': 3000, 'longest task': 200 } as const;
 
-export type Measured = keyof typeof aroundGoals | keyof typeof runGoals;
+export type Measured = keyof typeof generalBudgets | keyof typeof runBudgets;
 
 /** The CPU throttling factor that imitates a slow computer. */
 export const SLOWER = 6;
@@ -125,7 +125,7 @@ function rank(values: readonly number[], share: number): number {
 /** Whether a measurement is of a frequent event, where users notice the slowest cases. */
 const isOften = (what: Measured): boolean => /frame time$|event delay$/.test(what);
 
-export class Notes {
+export class Samples {
   readonly #values = new Map<Measured, number[]>();
 
   note(what: Measured, ...values: readonly number[]): void {
@@ -143,9 +143,9 @@ export class Notes {
 export class Visitor {
   readonly browser: Browser;
   readonly url: string;
-  readonly ms = new Notes();
+  readonly ms = new Samples();
   /** The CPU time of the page's main thread, which other processes do not affect. */
-  readonly cpuMs = new Notes();
+  readonly cpuMs = new Samples();
   /** The number of console errors and of requests to hosts other than the node. */
   strays = 0;
 

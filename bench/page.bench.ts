@@ -10,14 +10,14 @@ import type { ModuleAction, RunSpec } from '../src/core/cell/spec/types.ts';
 import { findChromium } from '../test/sim/html/support/chromium.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
-import { lookAround, watchLeaderDie, type AroundSizes } from './page-around.ts';
+import { measureGeneral, measureLeaderLoss, type GeneralSizes } from './page-around.ts';
 import {
-  aroundGoals,
+  generalBudgets,
   HUGE_MODULES,
-  hugeGoals,
+  hugeRunBudgets,
   once,
   PAGE_MS,
-  runGoals,
+  runBudgets,
   SLOWER,
   valueOf,
   Visitor,
@@ -37,7 +37,7 @@ const DONE = `Number(document.querySelector('.filters .done')?.textContent.repla
 const runMs = (modules: number): number => PAGE_MS + 10 * modules;
 /** These flags keep Chromium from contacting Google's servers. */
 const QUIET = ['--disable-background-networking', '--disable-component-update', '--disable-sync'];
-const AROUND: AroundSizes = { logMiB: 64, tabs: 10, kills: 1 };
+const AROUND: GeneralSizes = { logMiB: 64, tabs: 10, kills: 1 };
 
 export interface PageFigures {
   /** The size of the run, or 0 for the measurements that involve no large run. */
@@ -111,7 +111,7 @@ async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<
   const { runId } = await within(
     limit,
     `a run of ${all} modules submitted`,
-    node.ask<{ readonly runId: string }>({ op: 'submit', spec: run }),
+    node.request<{ readonly runId: string }>({ op: 'submit', spec: run }),
   );
   const { url, ms } = visitor;
   // Pause the run until the page is open.
@@ -194,8 +194,8 @@ export async function measurePage(
     const [node] = cluster.nodes as [BenchNode];
     const { httpUrl } = await node.started;
     const alone = new Visitor(browser, httpUrl);
-    await lookAround(alone, node, around, rounds);
-    for (let kill = 0; kill < around.kills; kill++) await watchLeaderDie(alone);
+    await measureGeneral(alone, node, around, rounds);
+    for (let kill = 0; kill < around.kills; kill++) await measureLeaderLoss(alone);
     const figures = [figuresOf(0, alone)];
     for (const modules of sizes)
       figures.push(figuresOf(modules, await measureRun(browser, node, modules, rounds)));
@@ -219,11 +219,11 @@ async function measureRun(
   const { httpUrl } = await node.started;
   const visitor = new Visitor(browser, httpUrl);
   const usage = (): Promise<Usage> =>
-    within(PAGE_MS, 'the resource usage of the node', node.ask<Usage>({ op: 'usage' }));
+    within(PAGE_MS, 'the resource usage of the node', node.request<Usage>({ op: 'usage' }));
   const { runId } = await within(
     runMs(modules),
     `a run of ${modules} modules`,
-    node.ask<{ readonly runId: string }>({ op: 'runOnce', spec: runOf(modules, noop) }),
+    node.request<{ readonly runId: string }>({ op: 'runOnce', spec: runOf(modules, noop) }),
   );
   for (let round = 0; round < rounds; round++) {
     await usage();
@@ -240,9 +240,9 @@ export function describePage(figures: readonly PageFigures[] | undefined): strin
   if (figures === undefined) return 'page: skipped, because Chromium is not installed';
   return figures
     .flatMap(({ modules, ms, cpuMs, strays }) => {
-      const names = Object.keys(modules === 0 ? aroundGoals : runGoals) as Measured[];
+      const names = Object.keys(modules === 0 ? generalBudgets : runBudgets) as Measured[];
       const goals: Partial<Record<Measured, number>> =
-        modules === 0 ? aroundGoals : modules >= HUGE_MODULES ? hugeGoals : runGoals;
+        modules === 0 ? generalBudgets : modules >= HUGE_MODULES ? hugeRunBudgets : runBudgets;
       return [
         modules === 0 ? 'page, ms:' : `page, run of ${modules} modules, ms:`,
         ...names.flatMap((name) => {

@@ -35,17 +35,17 @@ const works: readonly Work[] = [
   {
     name: 'runs of one module',
     run: (client, full) =>
-      client.ask({ op: 'run', spec: spec(1, noop), rounds: full ? 1000 : 100 }),
+      client.request({ op: 'run', spec: spec(1, noop), rounds: full ? 1000 : 100 }),
   },
   {
     name: 'a chain of 100',
     run: (client, full) =>
-      client.ask({ op: 'run', spec: spec(100, noop, 1), rounds: full ? 20 : 2 }),
+      client.request({ op: 'run', spec: spec(100, noop, 1), rounds: full ? 20 : 2 }),
   },
   {
     name: 'one run of 10,000',
     run: (client, full) =>
-      client.ask({ op: 'run', spec: spec(10_000, noop), rounds: full ? 5 : 1 }),
+      client.request({ op: 'run', spec: spec(10_000, noop), rounds: full ? 5 : 1 }),
   },
 ];
 
@@ -60,14 +60,14 @@ export async function measureProfile(full: boolean): Promise<ProfileFigures[]> {
     mkdirSync(folder);
     for (const work of works) {
       await work.run(leader, full);
-      await Promise.all([leader, follower].map((node) => node.ask({ op: 'profile' })));
+      await Promise.all([leader, follower].map((node) => node.request({ op: 'profile' })));
       await work.run(leader, full);
       for (const [name, node] of [
         ['leader', leader],
         ['follower', follower],
       ] as const) {
         const file = join(folder, `${name}-${figures.length}.cpuprofile`);
-        await node.ask({ op: 'profileEnd', file });
+        await node.request({ op: 'profileEnd', file });
         figures.push({
           work: work.name,
           node: name,

@@ -162,7 +162,7 @@ function measure(title: string, spec: RunSpec): void {
   stateHash(bench.state);
   const hashMs = performance.now() - hashStarted;
   const plainStarted = performance.now();
-  for (const section of toSections(bench.state).runs) section.plain();
+  for (const section of toSections(bench.state).runs) section.encode();
   const plainMs = performance.now() - plainStarted;
   const figures = {
     bench: title,

@@ -48,16 +48,16 @@ async function measure(runs: number, modules: number): Promise<ScaleFigures> {
       BenchNode,
       BenchNode,
     ];
-    await client.ask({ op: 'many', runs: 3, modules: 1000, atOnce: 1 });
+    await client.request({ op: 'many', runs: 3, modules: 1000, atOnce: 1 });
     const logBefore = cluster.logBytes(leader);
     const usage = (): Promise<Usage[]> =>
-      Promise.all([leader, follower, client].map((node) => node.ask<Usage>({ op: 'usage' })));
+      Promise.all([leader, follower, client].map((node) => node.request<Usage>({ op: 'usage' })));
     await usage();
-    const ms = await client.ask<number>({ op: 'many', runs, modules, atOnce: AT_ONCE });
+    const ms = await client.request<number>({ op: 'many', runs, modules, atOnce: AT_ONCE });
     const used = await usage();
     const [ofLeader] = used as [Usage];
     const logBytes = cluster.logBytes(leader) - logBefore;
-    await client.ask({ op: 'submitIdle', modules });
+    await client.request({ op: 'submitIdle', modules });
     await sleep(PLANNED_MS);
     const count = runs * modules;
     return {

@@ -99,10 +99,14 @@ export async function measureShell(commands: number, rounds: number): Promise<Sh
     await cluster.start([atOnce]);
     const node = await cluster.leader();
     const run = spec(commands, { type: 'run', command: 'true' });
-    await node.ask({ op: 'run', spec: spec(atOnce, { type: 'run', command: 'true' }), rounds: 1 });
+    await node.request({
+      op: 'run',
+      spec: spec(atOnce, { type: 'run', command: 'true' }),
+      rounds: 1,
+    });
     for (let round = 0; round < rounds; round += 1) {
       const before = cpuByDepth();
-      const [ms] = await node.ask<number[]>({ op: 'run', spec: run, rounds: 1 });
+      const [ms] = await node.request<number[]>({ op: 'run', spec: run, rounds: 1 });
       note('skein', ms!);
       noteCpu(before, { node: 1, supervisor: 2, 'launchers and shells': 3 });
       for (const peer of present) {

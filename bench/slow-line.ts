@@ -6,7 +6,7 @@ const LATE_MS = 2;
 /** The number of bytes that the proxy buffers in each direction. */
 const HELD_BYTES = 64 * 1024;
 
-export class SlowLine {
+export class SlowLink {
   readonly #server = createServer((from) => this.#join(from));
   readonly #sockets = new Set<Socket>();
   readonly #port: number;

@@ -27,8 +27,8 @@ export async function measureThroughput(
     await cluster.start(SLOTS);
     const leader = await cluster.leader();
     const measure = async (what: ReturnType<typeof spec>): Promise<Spread> => {
-      await leader.ask<number[]>({ op: 'run', spec: what, rounds: 1 });
-      const times = await leader.ask<number[]>({ op: 'run', spec: what, rounds });
+      await leader.request<number[]>({ op: 'run', spec: what, rounds: 1 });
+      const times = await leader.request<number[]>({ op: 'run', spec: what, rounds });
       return spread(times.map((ms) => (what.modules.length * 1000) / ms));
     };
     const flat = await measure(spec(modules, noop));

@@ -10,7 +10,7 @@ import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { NodeId } from '../src/core/lib/ids.ts';
-import { weighBuffersWithHeap } from '../src/io/buffer-weight.ts';
+import { tuneGcForBuffers } from '../src/io/buffer-weight.ts';
 import { realClock } from '../src/io/clock.ts';
 import { formatKey, loadClusterKey } from '../src/io/key/cluster-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from '../src/io/libp2p/transport.ts';
@@ -42,7 +42,7 @@ const REFILL_MS = 5;
 
 async function open(events: Partial<TransportEvents>): Promise<Libp2pTransport> {
   // Use the same garbage collector settings as a node.
-  weighBuffersWithHeap();
+  tuneGcForBuffers();
   const transport = await createLibp2pTransport({
     privateKey: await generateKeyPair('Ed25519'),
     psk: loadClusterKey({ key: formatKey(new Uint8Array(32)) }).psk,
@@ -59,7 +59,7 @@ async function open(events: Partial<TransportEvents>): Promise<Libp2pTransport> 
     message() {},
     peerUp() {},
     peerDown() {},
-    foreign() {},
+    incompatiblePeer() {},
     gossip() {},
     ...events,
   });

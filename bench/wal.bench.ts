@@ -9,7 +9,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Entry } from '../src/core/raft/types.ts';
-import { FolderDisk } from '../src/io/disk/disk.ts';
+import { DirectoryDisk } from '../src/io/disk/disk.ts';
 import type { Clock } from '../src/ports/clock.ts';
 import { LogStore } from '../src/runtime/storage/log-store.ts';
 import { recoverLog } from '../src/runtime/storage/recover.ts';
@@ -40,8 +40,8 @@ function entries(first: number, count: number): Entry[] {
   }));
 }
 
-function open(folder: string): { disk: FolderDisk; log: LogStore } {
-  const disk = new FolderDisk(folder);
+function open(folder: string): { disk: DirectoryDisk; log: LogStore } {
+  const disk = new DirectoryDisk(folder);
   const fatal = (error: Error): never => {
     throw error;
   };
@@ -95,7 +95,7 @@ async function singles(folder: string, appends: number): Promise<{ p50Ms: number
 
 function recovery(folder: string): { perSecond: number } {
   const begun = performance.now();
-  const { entries: found } = recoverLog(new FolderDisk(folder));
+  const { entries: found } = recoverLog(new DirectoryDisk(folder));
   return { perSecond: found.length / ((performance.now() - begun) / 1000) };
 }
 

@@ -31,7 +31,7 @@ import { Kernel, Process } from './kernel/kernel.ts';
 import { Ledger } from './ledger.ts';
 import { EXACT_CLOCK, type ClockShape } from './kernel/machine-clock.ts';
 import { cutDamage } from './mutants/damage.ts';
-import { EarlyAnswers } from './mutants/early-answers.ts';
+import { EarlyAcks } from './mutants/early-answers.ts';
 import { raiseLevelEarly } from './mutants/early-level.ts';
 import { ForgetfulDisk } from './mutants/ports.ts';
 import { mutatedTiming } from './mutants/timing.ts';
@@ -142,7 +142,8 @@ export class Cluster {
         electionMs: init.timing.electionMs,
         marginMs: init.timing.sessionTtlMs - init.timing.selfFenceMs,
         clocks: this.clocks,
-        isWordBroken: () => this.checkers.apart.isWordBroken,
+        hasConfirmedOffNodeRestarted: () =>
+          this.checkers.partitionChecker.hasConfirmedOffNodeRestarted,
       },
     );
     this.network.onSend = (from, to, channel, bytes) => {
@@ -225,7 +226,7 @@ export class Cluster {
       random.fork('executor'),
       node.blobs,
       (cid, size) => node.runtime?.blobs.added(cid, size),
-      () => node.lacksSomething,
+      () => node.lacksPrerequisite,
     );
     const mutants = node.mutants ?? this.init.mutants;
     if (mutants?.has('damage-cut') === true) cutDamage(node.disk.platter);
@@ -266,7 +267,7 @@ export class Cluster {
         : {
             mutants,
             proposals: (cell) =>
-              new EarlyAnswers(cell, mutants, (index, term) =>
+              new EarlyAcks(cell, mutants, (index, term) =>
                 probe.acknowledged?.(node.id, cell, index, term),
               ),
           }),
@@ -410,7 +411,7 @@ export class Cluster {
     );
     if (node.boot > 0) this.diskLost(node);
     node.disk.platter.restore(new Map(source?.disk.syncedImage()));
-    this.checkers.keeping.diskReplaced(node, source);
+    this.checkers.logRetention.diskReplaced(node, source);
   }
 
   // ── Queries ────────────────────────────────────────────────────────────────────────────────────
@@ -497,7 +498,7 @@ export class Cluster {
   }
 
   #note(node: SimNode, note: Note): void {
-    if (note.event === 'suspended') this.checkers.ages.saysItSlept(node);
+    if (note.event === 'suspended') this.checkers.ages.suspendReported(node);
     if (note.event === 'cell-founded') this.#founded(node);
     if (note.event === 'cell-founded' || note.event === 'cell-joining') this.#hadCell.add(node);
     this.onNote?.(node, note);

@@ -5,7 +5,7 @@
 import type { Limit } from '../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunId } from '../src/core/lib/ids.ts';
 import type { Execution } from '../src/ports/executor.ts';
-import type { Taken } from './workload/files.ts';
+import type { RequiredBlob } from './workload/files.ts';
 
 /**
  * How an execution ended: `finished` by itself, `stopped` by a cancel, timeout or fence, or
@@ -46,7 +46,7 @@ export class Ledger {
    * Called when an execution runs although executions that were claimed earlier already fill its
    * limit.
    */
-  onCrowd:
+  onLimitExceeded:
     | ((limit: Limit, before: readonly ExecutionRecord[], execution: ExecutionRecord) => void)
     | undefined;
   /** Called when two executions of one effectful module overlap. */
@@ -57,16 +57,16 @@ export class Ledger {
    * Called when a module starts with a missing or corrupt input file or bundle that no fault
    * explains.
    */
-  onLacking: ((execution: ExecutionRecord, lacking: Taken) => void) | undefined;
+  onMissingInput: ((execution: ExecutionRecord, lacking: RequiredBlob) => void) | undefined;
   /** Called when an execution resumes from a checkpoint that was computed from different inputs. */
-  onForeign: ((execution: ExecutionRecord) => void) | undefined;
+  onForeignCheckpoint: ((execution: ExecutionRecord) => void) | undefined;
   /** Called with an execution's full parameters when it starts. */
   onExecution: ((execution: Execution, node: NodeId) => void) | undefined;
   started = 0;
   /** Number of executions that resumed from a checkpoint. */
-  wentOn = 0;
+  resumedFromCheckpoint = 0;
   /** Number of input files that modules used despite undetectable bit rot. */
-  believed = 0;
+  undetectedRot = 0;
   readonly ended: Record<ExecutionEnd, number> = { finished: 0, stopped: 0, killed: 0 };
   /** Number of executions of modules that had been executed before. */
   repeated = 0;
@@ -138,7 +138,8 @@ export class Ledger {
       if (holder.fence < opened.fence) continue;
       const limit = holder.limits.find((one) => one.key === key);
       const before = [...holders].filter(({ fence }) => fence < holder.fence);
-      if (limit !== undefined && before.length >= limit.max) this.onCrowd?.(limit, before, holder);
+      if (limit !== undefined && before.length >= limit.max)
+        this.onLimitExceeded?.(limit, before, holder);
     }
   }
 

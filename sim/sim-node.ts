@@ -1,11 +1,11 @@
 /** One simulated machine, with the state that persists across restarts of its node. */
 import { LEVEL } from '../src/core/cell/spec/level.ts';
 import type { Capabilities } from '../src/core/cell/spec/types.ts';
-import type { DiskRoom } from '../src/ports/disk.ts';
+import type { DiskSpace } from '../src/ports/disk.ts';
 import type { CellId, MemberId, NodeId } from '../src/core/lib/ids.ts';
 import type { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import type { Replica } from '../src/runtime/member/replica.ts';
-import { BlobShelf } from './ports/blob-store.ts';
+import { BlobDisk } from './ports/blob-store.ts';
 import type { NodeView } from './checkers/checker.ts';
 import type { DiskFault, DiskOperation, SimDisk } from './ports/disk.ts';
 import type { SimExecutor } from './ports/executor.ts';
@@ -34,7 +34,7 @@ export class SimNode implements NodeView {
   readonly #synced: SyncedLog;
   readonly clock = new MachineClock();
   disk: SimDisk;
-  readonly blobs = new BlobShelf();
+  readonly blobs = new BlobDisk();
   boot = 0;
   /** Whether the node was asked to leave gracefully and has not exited yet. */
   leaving = false;
@@ -50,7 +50,7 @@ export class SimNode implements NodeView {
    * Whether a prerequisite is missing on this machine, so that every module fails immediately.
    * Persists across restarts.
    */
-  lacksSomething = false;
+  lacksPrerequisite = false;
   /** Feature level of the installed version. Read at boot. */
   level = LEVEL;
   /** Wire protocol version, read at boot. Only nodes with the same version can connect. */
@@ -66,7 +66,7 @@ export class SimNode implements NodeView {
   /** Virtual time at which the current disk stall ends. */
   diskStalledUntil = 0;
   /** The disk space to report; undefined means plenty. */
-  diskRoom: DiskRoom | undefined;
+  diskRoom: DiskSpace | undefined;
   /** Whether an injected fault has failed a disk operation, which allows the node to exit. */
   diskFailed = false;
   /** This node's former member IDs, which were lost permanently with a damaged or wiped disk. */

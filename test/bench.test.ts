@@ -7,7 +7,7 @@ import test from 'node:test';
 import { describeIdle, measureIdle } from '../bench/idle.bench.ts';
 import { describeLoop, measureLoop, type LoopFigures } from '../bench/loop.bench.ts';
 import { planAll } from '../bench/makespan.bench.ts';
-import { describeFiles, madeCases, planFiles } from '../bench/makespan-files.ts';
+import { describeFiles, syntheticWorkloads, planFiles } from '../bench/makespan-files.ts';
 import { workloads } from '../bench/makespan-workloads.ts';
 import { describePage, measurePage, type PageFigures } from '../bench/page.bench.ts';
 import { describePlan, measurePlan } from '../bench/plan.bench.ts';
@@ -118,7 +118,7 @@ test('bench makespan, planned: 4 and 16 slots over three nodes [full]', (t) => {
 });
 
 test('bench makespan, with files: accounting for transfers gives shorter plans [full]', () => {
-  const rows = planFiles(madeCases(), [4, 16]);
+  const rows = planFiles(syntheticWorkloads(), [4, 16]);
   for (const { graph, slots, plannedOverBlind, plannedMovedMib, blindMovedMib } of rows)
     assert.ok(plannedOverBlind <= 1.01 && plannedMovedMib <= blindMovedMib, `${graph} on ${slots}`);
   assert.ok(rows.filter(({ plannedOverBlind }) => plannedOverBlind < 0.7).length >= 4);

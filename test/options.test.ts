@@ -1,7 +1,7 @@
 /** Tests node options: precedence, validation of values and combinations, and timing profiles. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkGiven } from '../src/options/given.ts';
+import { checkLibraryOptions } from '../src/options/given.ts';
 import * as fc from 'fast-check';
 import { isSkeinError } from '../src/errors.ts';
 import {
@@ -313,8 +313,8 @@ test('variables that look mistyped are pointed out, others are left alone', () =
 
 test('a program gives options by name and kind, all that the command line has', () => {
   const given = { ...defaultOptions(), modules: {}, observer: {}, http: true };
-  assert.deepEqual(checkGiven(given), given);
-  assert.deepEqual(checkGiven({ name: undefined, slots: 2 }), { slots: 2 });
+  assert.deepEqual(checkLibraryOptions(given), given);
+  assert.deepEqual(checkLibraryOptions({ name: undefined, slots: 2 }), { slots: 2 });
   for (const [wrong, says] of [
     [{ httpPort: 'x' }, /httpPort is 'x', but must be \{ port: 0 to 65535/],
     [{ httpPort: { port: NaN, fixed: true } }, /httpPort is /],
@@ -324,10 +324,10 @@ test('a program gives options by name and kind, all that the command line has', 
     [{ profile: 'fast' }, /must be one of default, wired/],
     [{ key: 5_551_234 }, /^createNode: key must be a string$/],
   ] as const)
-    assert.throws(() => checkGiven(wrong), { code: 'OPTION_INVALID', message: says });
+    assert.throws(() => checkLibraryOptions(wrong), { code: 'OPTION_INVALID', message: says });
 });
 
 test('a program may give every option that the command line has', () => {
   const all = { ...defaultOptions(), httpAllowHost: ['skein.example.org'] };
-  assert.deepEqual(checkGiven(all), all);
+  assert.deepEqual(checkLibraryOptions(all), all);
 });

@@ -123,7 +123,7 @@ async function withOurs<T>(
     await cluster.start(SLOTS);
     const leader = await cluster.leader();
     return await use(
-      async (what) => (await leader.ask<number[]>({ op: 'run', spec: what, rounds: 1 }))[0]!,
+      async (what) => (await leader.request<number[]>({ op: 'run', spec: what, rounds: 1 }))[0]!,
     );
   } finally {
     await cluster.stop();

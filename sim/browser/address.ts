@@ -5,10 +5,10 @@
  * arrow.
  */
 import { parseScriptLine, type ScriptAction, type Target } from '../own-pipeline/script.ts';
-import type { Action, Deed, Machine, Story } from './story.ts';
+import type { Action, TimedAction, Machine, Story } from './story.ts';
 
 /** Maximum length of the URL fragment, so that mail and chat programs do not truncate the link. */
-export const ADDRESS_LENGTH_MAX = 8000;
+export const LINK_LENGTH_MAX = 8000;
 /** Maximum number of simulated nodes. They all run in one thread. */
 export const MACHINES_MAX = 25;
 const SLOTS_MAX = 1024;
@@ -33,7 +33,7 @@ export function encodeStory({
     ...(deeds.length === 0 ? [] : [`do=${deeds.map(deedText).join(';')}`]),
   ].join('&');
   const isLate = (deeds.at(-1)?.atMs ?? 0) > STORY_MS_MAX;
-  return isLate || address.length > ADDRESS_LENGTH_MAX ? undefined : address;
+  return isLate || address.length > LINK_LENGTH_MAX ? undefined : address;
 }
 
 /**
@@ -46,8 +46,8 @@ export function checkAction(action: Action, machines: number): void {
 
 /** @throws Error that describes the invalid part of the fragment and the expected form. */
 export function decodeStory(address: string): Story {
-  if (address.length > ADDRESS_LENGTH_MAX)
-    throw new Error(`the link is longer than ${ADDRESS_LENGTH_MAX} characters`);
+  if (address.length > LINK_LENGTH_MAX)
+    throw new Error(`the link is longer than ${LINK_LENGTH_MAX} characters`);
   const parts = new Map(
     address
       .replace(/^#/, '')
@@ -125,7 +125,7 @@ function decoded(text: string): string {
   }
 }
 
-function deedText({ atMs, action }: Deed): string {
+function deedText({ atMs, action }: TimedAction): string {
   return `${atMs}ms+${actionText(action)}`;
 }
 
@@ -158,7 +158,7 @@ function listText(targets: readonly Target[]): string {
   return targets.map((target) => (typeof target === 'number' ? target + 1 : target)).join(',');
 }
 
-function deedOf(text: string, machines: number): Deed {
+function deedOf(text: string, machines: number): TimedAction {
   const [time = '', word = '', work = ''] = text.split('+').map(decoded);
   if (word === 'submit') {
     const { atMs } = parseScriptLine(`${time} heal`, 'do', machines);

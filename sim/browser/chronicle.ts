@@ -11,7 +11,7 @@ import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
 import { describePaths, type NamedPath } from '../timeline/names.ts';
 import type { Action } from './story.ts';
-import type { HappeningKind } from './view.ts';
+import type { SimEventKind } from './view.ts';
 import { shownReason } from '../../src/core/cell/spec/sentences.ts';
 
 /** Longer lists of names are shortened to "a, b and N more". */
@@ -19,7 +19,7 @@ const NAMES_MAX = 3;
 /** Leaderless periods shorter than this are not mentioned. */
 const GAP_MS_MIN = 100;
 
-type Tell = (kind: HappeningKind, text: string) => void;
+type Tell = (kind: SimEventKind, text: string) => void;
 
 export class Chronicle {
   readonly #cluster: Cluster;

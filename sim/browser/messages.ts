@@ -1,7 +1,7 @@
 /** Messages between the web UI and the simulation worker. Each request gets one reply, in order. */
 import type { Action, Story } from './story.ts';
 import type { SessionView } from './view.ts';
-import type { Works } from './works.ts';
+import type { SimPipelines } from './works.ts';
 
 export type Request =
   /** Starts a new session. A story given as a string is a URL fragment. */
@@ -9,7 +9,7 @@ export type Request =
       readonly type: 'open';
       readonly story: Story | string;
       /** Pipelines that can be submitted in addition to the examples, by name. */
-      readonly works?: Works;
+      readonly works?: SimPipelines;
       /**
        * Virtual time in ms to advance to before the first view.
        * @default 0

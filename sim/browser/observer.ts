@@ -16,7 +16,7 @@ import { runName } from '../timeline/work.ts';
 import { Chronicle } from './chronicle.ts';
 import type { Action } from './story.ts';
 import type {
-  HappeningView,
+  SimEventView,
   MachineRole,
   MachineState,
   MachineView,
@@ -45,7 +45,7 @@ export class Observer {
   readonly #chronicle: Chronicle;
   /** Kernel time in virtual ms that views report as time 0. */
   readonly #originMs: number;
-  #happened: HappeningView[] = [];
+  #happened: SimEventView[] = [];
   /** Message counts since the last view, indexed by `from * nodeCount + to`. */
   readonly #traffic: Uint32Array;
   /** The runs last shown. They are kept because no state is available while all nodes are down. */
@@ -124,12 +124,15 @@ export class Observer {
       term: replica?.raft.term ?? 0,
       slots: node.capabilities.slots ?? this.#cluster.init.slots,
       turnMs: turnCostMs,
-      executions: Array.from(incarnation?.executor.underWay() ?? [], ({ record, progress }) => ({
-        run: runs.findIndex(([{ runId }]) => runId === record.runId),
-        module: record.name,
-        progress,
-        effectful: record.effectful,
-      })),
+      executions: Array.from(
+        incarnation?.executor.executionsInProgress() ?? [],
+        ({ record, progress }) => ({
+          run: runs.findIndex(([{ runId }]) => runId === record.runId),
+          module: record.name,
+          progress,
+          effectful: record.effectful,
+        }),
+      ),
     };
   }
 

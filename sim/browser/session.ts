@@ -13,19 +13,19 @@ import { Submission } from '../own-pipeline/submission.ts';
 import { checkAction, checkMachines, encodeStory } from './address.ts';
 import { form } from './forming.ts';
 import { Observer } from './observer.ts';
-import { StandingRuns } from './standing-runs.ts';
-import type { Action, Deed, Story } from './story.ts';
+import { InitialRuns } from './standing-runs.ts';
+import type { Action, TimedAction, Story } from './story.ts';
 import type { SessionView } from './view.ts';
-import { labelsOf, specOf, WORKS, type Works } from './works.ts';
+import { labelsOf, specOf, EXAMPLE_PIPELINES, type SimPipelines } from './works.ts';
 
 export class Session {
   readonly #cluster: Cluster;
   readonly #performer: Performer;
   readonly #observer: Observer;
-  readonly #works: Works;
+  readonly #works: SimPipelines;
   readonly #story: Story;
   readonly #originMs: number;
-  #deeds: readonly Deed[];
+  #deeds: readonly TimedAction[];
   /** Number of actions in `#deeds` that have been performed. */
   #done = 0;
   /** Cached URL fragment of the current story; undefined if it must be recomputed. */
@@ -35,14 +35,14 @@ export class Session {
    * @param works Pipelines that can be submitted in addition to the examples, by name.
    * @throws Error if the story is invalid.
    */
-  constructor(story: Story, works: Works = {}) {
+  constructor(story: Story, works: SimPipelines = {}) {
     const { seed, machines, deeds } = story;
     checkMachines(story);
     this.#story = story;
     this.#deeds = deeds;
-    this.#works = { ...WORKS, ...works };
+    this.#works = { ...EXAMPLE_PIPELINES, ...works };
     for (const { action } of deeds) this.#check(action);
-    const standing = new StandingRuns();
+    const standing = new InitialRuns();
     const cluster = new Cluster({
       seed,
       nodes: machines.length,

@@ -8,14 +8,14 @@ import { Proposals, type ProposalDone } from '../../src/runtime/member/proposals
 import type { Cluster } from '../cluster.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { Submission } from '../own-pipeline/submission.ts';
-import { specOf, type Step, type Works } from './works.ts';
+import { specOf, type Step, type SimPipelines } from './works.ts';
 
 /** Setup time before the story begins. Each node receives its claims with its next keepalive. */
 const BEFORE_MS = 2000;
 /** Time allowed for the runs to be accepted. */
 const ACCEPTED_MS = 1000;
 
-export class StandingRuns {
+export class InitialRuns {
   #isHolding = false;
 
   /** Creates each node's proposal queue, which drops the leader's own claims during setup. */
@@ -25,7 +25,7 @@ export class StandingRuns {
    * Submits the runs and claims their running modules.
    * @throws Error if the cluster does not accept the runs.
    */
-  begin(cluster: Cluster, works: Works): void {
+  begin(cluster: Cluster, works: SimPipelines): void {
     const standing = Object.entries(works).filter(([, steps]) =>
       steps.some(({ running }) => running !== undefined),
     );
@@ -71,7 +71,7 @@ class HeldClaims extends Proposals {
   }
 
   override add(command: Command, data: Uint8Array, done: ProposalDone | undefined): boolean {
-    // The leader's own claims have a completion callback; those proposed by `StandingRuns` do not.
+    // The leader's own claims have a completion callback; those proposed by `InitialRuns` do not.
     if (command.type !== 'claimBatch' || done === undefined || !this.#isHolding())
       return super.add(command, data, done);
     done(undefined);

@@ -16,7 +16,7 @@ export type Action =
   /** Submits one of the story's pipelines by name. */
   | { readonly type: 'submit'; readonly work: string };
 
-export interface Deed {
+export interface TimedAction {
   /** Whole virtual ms since the cluster formed. */
   readonly atMs: number;
   readonly action: Action;
@@ -37,5 +37,5 @@ export interface Story {
    */
   readonly away?: readonly number[];
   /** The user's actions in chronological order. */
-  readonly deeds: readonly Deed[];
+  readonly deeds: readonly TimedAction[];
 }

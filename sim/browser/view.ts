@@ -64,12 +64,12 @@ export interface RunView {
  * `fault` and `heal` are actions on nodes or the network. `leader` and `voters` are changes of
  * leadership and membership.
  */
-export type HappeningKind = 'fault' | 'heal' | 'leader' | 'voters' | 'work';
+export type SimEventKind = 'fault' | 'heal' | 'leader' | 'voters' | 'work';
 
 /** An event, described in a sentence that requires no knowledge of the protocol. */
-export interface HappeningView {
+export interface SimEventView {
   readonly atMs: number;
-  readonly kind: HappeningKind;
+  readonly kind: SimEventKind;
   readonly text: string;
 }
 
@@ -87,7 +87,7 @@ export interface SessionView {
   /** Runs in the order in which they were accepted. */
   readonly runs: readonly RunView[];
   /** Events since the previous view, oldest first. */
-  readonly happened: readonly HappeningView[];
+  readonly happened: readonly SimEventView[];
   /** Number of actions still to be replayed after a rewind. */
   readonly ahead: number;
   /**

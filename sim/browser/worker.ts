@@ -2,7 +2,7 @@
 import { decodeStory } from './address.ts';
 import type { Reply, Request } from './messages.ts';
 import { Session } from './session.ts';
-import type { Works } from './works.ts';
+import type { SimPipelines } from './works.ts';
 
 /** The subset of a worker's global scope that this file uses. */
 interface Scope {
@@ -12,7 +12,7 @@ interface Scope {
 
 const scope = globalThis as unknown as Scope;
 let session: Session | undefined;
-let works: Works = {};
+let works: SimPipelines = {};
 
 scope.addEventListener('message', ({ data }) => scope.postMessage(answer(data), []));
 

@@ -33,7 +33,7 @@ export interface Step {
   };
 }
 
-export type Works = Readonly<Record<string, readonly Step[]>>;
+export type SimPipelines = Readonly<Record<string, readonly Step[]>>;
 
 /**
  * @param beginMs Virtual time at which the story begins, used for steps that are already running.
@@ -44,7 +44,7 @@ export function specOf(name: string, steps: readonly Step[], beginMs = 0): RunSp
 }
 
 /** Returns the labels that a node needs to run the steps that are restricted to it. */
-export function labelsOf(machine: number, works: Works): Record<string, string> {
+export function labelsOf(machine: number, works: SimPipelines): Record<string, string> {
   const all = Object.values(works).flatMap((steps) =>
     steps.flatMap(({ only }) => (only?.includes(machine) === true ? [labelOf(only)] : [])),
   );
@@ -102,7 +102,7 @@ function fanned(first: Step, piece: Step, pieces: number, last: readonly Step[])
   ];
 }
 
-export const WORKS: Works = {
+export const EXAMPLE_PIPELINES: SimPipelines = {
   thumbnails: fanned(
     { name: 'fetch', durationMs: 1000 },
     { name: 'shrink', durationMs: 3000 },

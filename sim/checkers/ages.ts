@@ -29,7 +29,7 @@ export class AgeChecker implements Checker {
   }
 
   /** Called when a node concludes that its machine was suspended. */
-  saysItSlept({ id, name }: { readonly id: NodeId; readonly name: string }): void {
+  suspendReported({ id, name }: { readonly id: NodeId; readonly name: string }): void {
     const now = this.#conditions.now();
     if (this.#conditions.clocks.sleptMs(id, this.#wokeAt.get(id) ?? 0, now) === 0)
       this.#report(

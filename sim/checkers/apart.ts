@@ -3,9 +3,9 @@
  * to the other side nor an exclusive module that the other side could claim. S43: an effectful
  * module does not start again after a cell with no diverged cells has recorded its success.
  */
-import { hasRivals } from '../../src/core/cell/state/remote-executions.ts';
+import { hasExclusiveDivergedCell } from '../../src/core/cell/state/remote-executions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
-import { homesOf } from '../../src/core/cell/state/lineage.ts';
+import { originsOf } from '../../src/core/cell/state/lineage.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
@@ -13,7 +13,7 @@ import type { Fence } from '../../src/core/lib/ids.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
-export class ApartChecker implements Checker {
+export class PartitionChecker implements Checker {
   readonly #report: Report;
   readonly #ledger: Ledger;
   /** Fences already checked, such as those of claims made before the partition. */
@@ -42,7 +42,7 @@ export class ApartChecker implements Checker {
    * Whether a node that was confirmed to be off has restarted. From then on, exclusive modules may
    * overlap.
    */
-  get isWordBroken(): boolean {
+  get hasConfirmedOffNodeRestarted(): boolean {
     for (const [node, boot] of this.#vouched) if (node.boot > boot) return true;
     return false;
   }
@@ -50,7 +50,7 @@ export class ApartChecker implements Checker {
   applied({ node, cell, command, events, first, inherited = [] }: Applied): void {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    const before = state.kin.former.at(-1);
+    const before = state.lineage.former.at(-1);
     if (before !== undefined) this.#ledger.descends(cell, before.id);
     for (const run of inherited) this.#learnName(state, run);
     for (const event of events) {
@@ -59,7 +59,7 @@ export class ApartChecker implements Checker {
       if (module === undefined) continue;
       this.#learnName(state, module.run);
       // During a partition the other side does not see this success and treats the module as lost.
-      if (event.phase === 'succeeded' && !hasRivals(state))
+      if (event.phase === 'succeeded' && !hasExclusiveDivergedCell(state))
         this.#ledger.succeeded({ runId: event.runId, name: moduleName(module) });
       if (event.phase === 'claimed' && command?.type === 'claimBatch')
         this.#claimed(state, module, event.fence);
@@ -68,15 +68,15 @@ export class ApartChecker implements Checker {
 
   #learnName(state: CellState, { runId, number, requestKey }: RunRecord): void {
     if (this.#ledger.knows(runId)) return;
-    const ids = homesOf(state, number).map((home) => runIdOf(home.cell, home.number));
+    const ids = originsOf(state, number).map((home) => runIdOf(home.cell, home.number));
     this.#ledger.learn(ids, requestKey);
   }
 
-  #claimed({ kin }: CellState, module: ModuleRecord, fence: Fence): void {
+  #claimed({ lineage }: CellState, module: ModuleRecord, fence: Fence): void {
     const { run, index } = module;
     if (!run.shared || this.#known.has(fence)) return;
     this.#known.add(fence);
-    const rivals = [...kin.rivals.values()];
+    const rivals = [...lineage.divergedCells.values()];
     const isLeft = rivals.some(({ yields, after }) => yields && run.number > after);
     const isOnly = isExclusive(specOf(module)) && rivals.some(({ exclusive }) => exclusive);
     if (isLeft || isOnly)

@@ -18,7 +18,7 @@ import type {
 import type { Config, Entry, RaftLoad, Role, SnapshotMeta } from '../../src/core/raft/types.ts';
 import type { PlannableSession } from '../../src/core/plan/planner.ts';
 import type { RaftEnvelope } from '../../src/protocol/raft-codec.ts';
-import type { BlobShelf } from '../ports/blob-store.ts';
+import type { BlobDisk } from '../ports/blob-store.ts';
 import type { SyncedLog } from '../synced-log.ts';
 
 export interface RaftView {
@@ -51,7 +51,7 @@ export interface NodeView {
   readonly level: number;
   readonly replica: ReplicaView | undefined;
   /** The blobs on the node's disk. */
-  readonly blobs: BlobShelf;
+  readonly blobs: BlobDisk;
   /** Returns the part of this node's log in the cell that would survive a power loss now. */
   synced(cell: CellId): SyncedLog;
 }

@@ -99,7 +99,7 @@ export class ClaimChecker implements Checker {
     // S20: executions of an effectful module never overlap.
     ledger.onOverlap = (first, second) => this.#overlap(first, second);
     // S19: a module never resumes from a checkpoint that was computed from different inputs.
-    ledger.onForeign = ({ name, runId, node, fence }) =>
+    ledger.onForeignCheckpoint = ({ name, runId, node, fence }) =>
       report(
         'S19',
         `${name} of run ${runId} resumed on ${node} under fence ${fence} from a checkpoint of different inputs`,
@@ -109,7 +109,7 @@ export class ClaimChecker implements Checker {
   #overlap(first: ExecutionRecord, second: ExecutionRecord): void {
     const { clocks, marginMs } = this.#conditions;
     if (
-      this.#conditions.isWordBroken?.() === true ||
+      this.#conditions.hasConfirmedOffNodeRestarted?.() === true ||
       !clocks.hold(
         [...new Set([...this.#nodeOfSession.values(), first.node, second.node])],
         first.startedAt,

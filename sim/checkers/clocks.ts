@@ -23,7 +23,7 @@ export interface Conditions {
   readonly marginMs: number;
   readonly clocks: ClockRecord;
   /** Whether a node that was confirmed to be off has restarted. */
-  isWordBroken?(): boolean;
+  hasConfirmedOffNodeRestarted?(): boolean;
 }
 
 interface Rate {

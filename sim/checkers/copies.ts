@@ -17,8 +17,8 @@ import type {
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import type { CellId, Cid, NodeId } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
-import type { BlobShelf } from '../ports/blob-store.ts';
-import { isWrong } from '../workload/files.ts';
+import type { BlobDisk } from '../ports/blob-store.ts';
+import { isCorruptBlob } from '../workload/files.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
@@ -46,7 +46,7 @@ export class CopyChecker implements Checker {
     this.#report = report;
     this.#nodeOf = nodeOf;
     if (ledger !== undefined)
-      ledger.onLacking = ({ name, runId, node }, { cid, what }) =>
+      ledger.onMissingInput = ({ name, runId, node }, { cid, what }) =>
         report('S24', `${name} of run ${runId} started on ${node} without ${what} (${cid})`);
   }
 
@@ -185,7 +185,7 @@ export class CopyChecker implements Checker {
  * Returns the blobs of a file or tree that are missing. Blobs damaged by a fault count as present,
  * since the node could not know.
  */
-function lackingOf(shelf: BlobShelf, { cid, kind }: FilesRef): Cid[] {
+function lackingOf(shelf: BlobDisk, { cid, kind }: FilesRef): Cid[] {
   if (shelf.harmed.has(cid)) return [];
   if (isMissing(shelf, cid)) return [cid];
   const files =
@@ -194,9 +194,9 @@ function lackingOf(shelf: BlobShelf, { cid, kind }: FilesRef): Cid[] {
 }
 
 /** Whether the blob would be missing or corrupt after a power loss now. */
-function isMissing(shelf: BlobShelf, cid: Cid): boolean {
+function isMissing(shelf: BlobDisk, cid: Cid): boolean {
   const whole = shelf.whole.get(cid);
-  return whole === undefined || whole.loose === true || isWrong(shelf, cid);
+  return whole === undefined || whole.loose === true || isCorruptBlob(shelf, cid);
 }
 
 /**

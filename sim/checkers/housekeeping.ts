@@ -10,8 +10,8 @@ import type { FilesRef } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid } from '../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
-import type { BlobShelf } from '../ports/blob-store.ts';
-import { isWrong } from '../workload/files.ts';
+import type { BlobDisk } from '../ports/blob-store.ts';
+import { isCorruptBlob } from '../workload/files.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
 type Needed = ReadonlyMap<Cid, readonly string[]>;
@@ -41,7 +41,7 @@ export class HousekeepingChecker implements Checker {
 
   removing(node: NodeView, cid: Cid): void {
     const { blobs } = node;
-    if (blobs.harmed.has(cid) || isWrong(blobs, cid)) return;
+    if (blobs.harmed.has(cid) || isCorruptBlob(blobs, cid)) return;
     this.removed += 1;
     if (pinnedOn(blobs).has(cid))
       this.#report('S32', `${node.name} deleted the pinned blob ${cid}`);
@@ -61,7 +61,7 @@ export class HousekeepingChecker implements Checker {
    * @param since Wall time in ms. Blobs used later, or belonging to a run that ended later, may
    * remain.
    */
-  demandTidy({ name, blobs }: NodeView, since: number): void {
+  demandSwept({ name, blobs }: NodeView, since: number): void {
     const young = this.#neededOn(blobs, since);
     const pinned = pinnedOn(blobs);
     for (const [cid, { usedAt }] of blobs.whole) {
@@ -71,7 +71,7 @@ export class HousekeepingChecker implements Checker {
   }
 
   /** @param since Runs that ended at or after this wall time count as live. */
-  #neededOn(shelf: BlobShelf, since = Infinity): Needed {
+  #neededOn(shelf: BlobDisk, since = Infinity): Needed {
     const needed = new Map<Cid, string[]>();
     const add = (cid: Cid, run: string): void =>
       void needed.set(cid, [...(needed.get(cid) ?? []), run]);
@@ -89,15 +89,15 @@ export class HousekeepingChecker implements Checker {
 }
 
 /** Returns the pinned blobs, including the files of pinned trees. */
-function pinnedOn(shelf: BlobShelf): ReadonlySet<Cid> {
+function pinnedOn(shelf: BlobDisk): ReadonlySet<Cid> {
   const pinned = new Set(shelf.pins);
   for (const cid of shelf.pins) for (const file of listedIn(shelf, cid)) pinned.add(file);
   return pinned;
 }
 
 /** Returns the files of a tree, or an empty list if the blob is not a tree. */
-function listedIn(shelf: BlobShelf, cid: Cid): Cid[] {
-  const list = isWrong(shelf, cid) ? undefined : shelf.whole.get(cid);
+function listedIn(shelf: BlobDisk, cid: Cid): Cid[] {
+  const list = isCorruptBlob(shelf, cid) ? undefined : shelf.whole.get(cid);
   if (list === undefined) return [];
   try {
     return decodeTree(list.bytes).map((file) => file.cid);

@@ -10,7 +10,7 @@ import type { LogStep } from '../ports/process-disk.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 import { AgeChecker } from './ages.ts';
 import { ClaimChecker } from './claims.ts';
-import { ApartChecker } from './apart.ts';
+import { PartitionChecker } from './apart.ts';
 import type { Conditions } from './clocks.ts';
 import { ConditionChecker } from './conditions.ts';
 import { CopyChecker } from './copies.ts';
@@ -18,7 +18,7 @@ import { ElectionChecker } from './election.ts';
 import { GroupChecker } from './groups.ts';
 import { HousekeepingChecker } from './housekeeping.ts';
 import { IdempotencyChecker } from './idempotency.ts';
-import { KeepingChecker } from './keeping.ts';
+import { LogRetentionChecker } from './keeping.ts';
 import { LeaseChecker } from './leases.ts';
 import { LevelChecker } from './levels.ts';
 import { LimitChecker } from './limits.ts';
@@ -31,7 +31,7 @@ import { QuorumChecker } from './quorums.ts';
 import { ReadChecker } from './reads.ts';
 import { RequestChecker } from './requests.ts';
 import { RetryChecker } from './retries.ts';
-import { RoomChecker } from './room.ts';
+import { ReservationChecker } from './room.ts';
 import { StabilityChecker } from './stability.ts';
 import { StateChecker } from './state.ts';
 import { SyncChecker } from './sync.ts';
@@ -41,7 +41,7 @@ import { WriteChecker } from './writes.ts';
 
 export class Checkers {
   readonly logs: Logs;
-  readonly apart: ApartChecker;
+  readonly partitionChecker: PartitionChecker;
   readonly ages: AgeChecker;
   readonly elections: ElectionChecker;
   readonly membership: MembershipChecker;
@@ -56,9 +56,9 @@ export class Checkers {
   readonly policies: PolicyChecker;
   readonly requests: RequestChecker;
   readonly retries: RetryChecker;
-  readonly room: RoomChecker;
+  readonly reservations: ReservationChecker;
   readonly states: StateChecker;
-  readonly keeping: KeepingChecker;
+  readonly logRetention: LogRetentionChecker;
   readonly levels: LevelChecker;
   readonly limits: LimitChecker;
   readonly stability: StabilityChecker;
@@ -82,7 +82,7 @@ export class Checkers {
   ) {
     this.#nodeOf = nodeOf;
     this.logs = new Logs(report);
-    this.apart = new ApartChecker(report, ledger);
+    this.partitionChecker = new PartitionChecker(report, ledger);
     this.ages = new AgeChecker(report, conditions);
     this.elections = new ElectionChecker(report);
     this.membership = new MembershipChecker(report, this.logs, this.elections, nodeOf, conditions);
@@ -92,14 +92,14 @@ export class Checkers {
     this.housekeeping = new HousekeepingChecker(report);
     this.conditions = new ConditionChecker(report);
     this.policies = new PolicyChecker(report, ledger, conditions);
-    this.keeping = new KeepingChecker(report, () => conditions.now());
+    this.logRetention = new LogRetentionChecker(report, () => conditions.now());
     this.leases = new LeaseChecker(report, conditions);
     this.quorums = new QuorumChecker(report, this.logs, nodeOf);
     this.levels = new LevelChecker(report, nodeOf);
     this.limits = new LimitChecker(report);
     this.requests = new RequestChecker(report);
     this.retries = new RetryChecker(report, () => conditions.now());
-    this.room = new RoomChecker(report);
+    this.reservations = new ReservationChecker(report);
     this.states = new StateChecker(report);
     this.disks = new SyncChecker(report, this.logs, nodeOf);
     // Elections are checked first, so that the leader is known before its commits are checked.
@@ -115,12 +115,12 @@ export class Checkers {
       this.quorums,
       this.disks,
       this.leases,
-      this.apart,
+      this.partitionChecker,
       this.claims,
       this.copies,
       this.groups,
       this.housekeeping,
-      this.keeping,
+      this.logRetention,
       this.policies,
       this.conditions,
       this.requests,
@@ -129,7 +129,7 @@ export class Checkers {
       new WriteChecker(report),
       new IdempotencyChecker(report, ledger, nodeOf),
       this.retries,
-      this.room,
+      this.reservations,
       reads,
       this.states,
       this.limits,
@@ -207,7 +207,7 @@ export class Checkers {
   }
 
   logStep(node: NodeView, step: LogStep): void {
-    if (step !== 'dropping') this.keeping[step](node);
+    if (step !== 'dropping') this.logRetention[step](node);
     else for (const checker of this.#calls.dropping) checker.dropping(node);
   }
 
@@ -258,8 +258,8 @@ function inheritedRuns(
   isFirstOfCell: boolean,
 ): RunRecord[] | undefined {
   if (replica === undefined) return undefined;
-  const { runs, appliedIndex, kin } = replica.state;
-  if (isFirstOfCell && kin.former.length > 0) return [...runs.values()];
+  const { runs, appliedIndex, lineage } = replica.state;
+  if (isFirstOfCell && lineage.former.length > 0) return [...runs.values()];
   if (command?.type !== 'adopt') return undefined;
   return [...runs.values()].filter(({ revision }) => revision === appliedIndex);
 }

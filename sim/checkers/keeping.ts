@@ -10,7 +10,7 @@ import { PREVIOUS_LOG_KEPT_MS } from '../../src/runtime/cluster/transit.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
-export class KeepingChecker implements Checker {
+export class LogRetentionChecker implements Checker {
   readonly #report: Report;
   /**
    * Position of the newest accepted Submit in each cell. A log that has it also has all earlier
@@ -51,7 +51,7 @@ export class KeepingChecker implements Checker {
     if (before !== cell && node.replica?.cell === cell)
       this.#ancestors.set(
         cell,
-        node.replica.state.kin.former.map(({ id }) => id),
+        node.replica.state.lineage.former.map(({ id }) => id),
       );
     if (node.replica?.state.established === true && events.some(({ type }) => type === 'closed'))
       this.#merged.add(node);

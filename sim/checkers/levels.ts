@@ -10,7 +10,7 @@ import type { Channel } from '../../src/ports/transport.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import { decodeBulk, encodeBulk } from '../../src/protocol/bulk-codec.ts';
 import { decodeCommand } from '../../src/protocol/command-codec.ts';
-import { decodePlain } from '../../src/protocol/plain-codec.ts';
+import { decodeSnapshotValue } from '../../src/protocol/plain-codec.ts';
 import { decodeRaft, encodeRaft } from '../../src/protocol/raft-codec.ts';
 import { decodeSpec } from '../../src/protocol/spec-codec.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
@@ -101,7 +101,7 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
       // A header that continues in the next message cannot be decoded here. Only its content makes
       // it long; it starts like any other.
       if (header.length < message.sections[0]!) return undefined;
-      const [format] = decodePlain(header) as readonly unknown[];
+      const [format] = decodeSnapshotValue(header) as readonly unknown[];
       return format === FIRST_FORMAT ? undefined : `a snapshot of format ${String(format)}`;
     }
   }

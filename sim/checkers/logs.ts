@@ -173,7 +173,7 @@ export class Logs {
   #trackOf(node: NodeView, replica: ReplicaView, history: CellHistory): LogTrack {
     const known = this.#tracks.get(node.id);
     const { snapshot } = replica.raft;
-    const isNew = history.commitIndex === 0 && replica.state.kin.former.length > 0;
+    const isNew = history.commitIndex === 0 && replica.state.lineage.former.length > 0;
     if (isNew) history.base = snapshot.index;
     const current =
       known?.cell === replica.cell && known.member === replica.self && known.boot === node.boot;

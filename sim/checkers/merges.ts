@@ -51,7 +51,11 @@ export class MergeChecker implements Checker {
         this.#of(run).modules.set(name, run.expansions.get(module.template)?.count);
       if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
     }
-    if (state.level < TABLES_LEVEL || state.kin.homes.size + state.kin.former.length === 0) return;
+    if (
+      state.level < TABLES_LEVEL ||
+      state.lineage.origins.size + state.lineage.former.length === 0
+    )
+      return;
     for (const run of claimed) if (cancelledFor(run) === undefined) this.#claimed(state, run);
   }
 

@@ -60,7 +60,7 @@ export class PolicyChecker implements Checker {
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
     this.#report = report;
     this.#conditions = conditions;
-    ledger.onCrowd = (limit, before, execution) => this.#crowd(limit, before, execution);
+    ledger.onLimitExceeded = (limit, before, execution) => this.#crowd(limit, before, execution);
   }
 
   /**
@@ -75,7 +75,7 @@ export class PolicyChecker implements Checker {
     const { clocks, marginMs } = this.#conditions;
     const since = Math.min(execution.startedAt, ...before.map(({ startedAt }) => startedAt));
     if (
-      this.#conditions.isWordBroken?.() === true ||
+      this.#conditions.hasConfirmedOffNodeRestarted?.() === true ||
       !clocks.hold(
         [...new Set([...this.#nodes, execution.node, ...before.map(({ node }) => node)])],
         since,

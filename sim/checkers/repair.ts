@@ -2,14 +2,14 @@
  * L13: after the last fault, every artifact, log and submitted file of a retained run that a healthy
  * node has is soon on a second disk.
  */
-import { broughtFiles } from '../../src/core/cell/spec/files.ts';
+import { submittedBlobs } from '../../src/core/cell/spec/files.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
 import { INVENTORY_LEVEL } from '../../src/protocol/blob-codec.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Core } from '../runner/core-heal.ts';
-import { isWrong } from '../workload/files.ts';
+import { isCorruptBlob } from '../workload/files.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /**
@@ -64,7 +64,7 @@ function singleCopyIn(
 }
 
 function isSound({ blobs }: SimNode, cid: Cid): boolean {
-  return blobs.whole.has(cid) && !isWrong(blobs, cid);
+  return blobs.whole.has(cid) && !isCorruptBlob(blobs, cid);
 }
 
 /** A copy that a fault took or changed counts only until its node notices. */
@@ -75,7 +75,7 @@ function countsAsCopy(node: SimNode, cid: Cid): boolean {
 
 function* retainedIn({ runs }: CellState): Generator<Retained> {
   for (const { spec, modules, shortId } of runs.values()) {
-    for (const { cid, kind } of broughtFiles(spec)) yield { cid, kind, owner: `run ${shortId}` };
+    for (const { cid, kind } of submittedBlobs(spec)) yield { cid, kind, owner: `run ${shortId}` };
     for (const { index, outcome, executions, checkpoint } of modules) {
       const owner = `module ${index} of run ${shortId}`;
       for (const { cid, kind } of Object.values(outcome?.files ?? {})) yield { cid, kind, owner };

@@ -1,6 +1,6 @@
 /** Checks request deduplication (S21) and that acknowledged runs are never lost. */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
-import { hasGivenWay } from '../../src/core/cell/rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate } from '../../src/core/cell/rules/duplicate-runs.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
 
@@ -26,7 +26,7 @@ export class RequestChecker implements Checker {
         `request ${command.requestKey} created run ${reply.runId} after it had already created run ${before}`,
       );
     // A cell also knows the request keys of cells that it imported or succeeded.
-    const { former, homes } = node.replica?.state.kin ?? {};
+    const { former, origins: homes } = node.replica?.state.lineage ?? {};
     const isFromElsewhere =
       before === undefined && reply.duplicate && (former?.length ?? 0) + (homes?.size ?? 0) > 0;
     if (!isFromElsewhere && reply.duplicate !== (before !== undefined))
@@ -47,7 +47,7 @@ export class RequestChecker implements Checker {
       const key = `${cell} ${run.requestKey}`;
       const told = this.#runs.get(key);
       const before = told === undefined ? undefined : findRun(replica.state, told);
-      if (before !== undefined && hasGivenWay(replica.state, before))
+      if (before !== undefined && isCancelledAsDuplicate(replica.state, before))
         this.#runs.set(key, replica.state.requests.get(run.requestKey)?.runId ?? before.runId);
     }
   }

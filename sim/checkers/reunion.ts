@@ -27,7 +27,7 @@ const TOLD_MS = 10_000;
  * Heals the cluster and runs the final checks.
  * @returns The virtual ms taken.
  */
-export function reunite(cluster: Cluster, workload: Workload): number {
+export function healAndCheckMerge(cluster: Cluster, workload: Workload): number {
   const { kernel, nodes } = cluster;
   const start = kernel.now;
   cluster.line('world', 'healed: everything');
@@ -38,8 +38,8 @@ export function reunite(cluster: Cluster, workload: Workload): number {
   // Also wait for nodes that are about to take over or are in the middle of a takeover.
   const isOne = (): boolean =>
     isFormed(cluster, nodes) &&
-    cluster.leader()?.replica?.state.kin.rivals.size === 0 &&
-    nodes.every(({ runtime }) => runtime?.hearsMajority === true && !runtime.host.busy);
+    cluster.leader()?.replica?.state.lineage.divergedCells.size === 0 &&
+    nodes.every(({ runtime }) => runtime?.hasQuorum === true && !runtime.host.busy);
   if (!cluster.runUntil(isOne, ONE_CELL_MS, 100)) {
     cluster.report(
       'L12',
@@ -112,7 +112,7 @@ function isCancelledByClient({ phase, reason }: RunRecord): boolean {
 function describe({ nodes }: Cluster): string {
   return nodes
     .map(({ name, runtime, replica }) => {
-      const rivals = [...(replica?.state.kin.rivals.values() ?? [])].map(
+      const rivals = [...(replica?.state.lineage.divergedCells.values() ?? [])].map(
         ({ cell, absent }) => `, waiting for ${cell.slice(0, 8)} (${absent.join()})`,
       );
       return `${name} ${runtime?.phase} of ${runtime?.cell.slice(0, 8)}${rivals.join('')}`;

@@ -6,7 +6,7 @@
 import type { CellState, SessionRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
-export class RoomChecker implements Checker {
+export class ReservationChecker implements Checker {
   readonly #report: Report;
   /** Number of claims that released their resources while their outputs were replicated. */
   freed = 0;

@@ -72,14 +72,14 @@ export class TableChecker implements Checker {
     for (const { id } of this.#pausesOf(target)) {
       const isImported = known.imported.has(id);
       if (known.own.has(id) || (isImported && !isOfRun)) this.#ended.add(id);
-      if (known.own.has(id) || isImported || (isOfRun && state.kin.homes.size > 0))
+      if (known.own.has(id) || isImported || (isOfRun && state.lineage.origins.size > 0))
         this.#mayHaveEnded.add(id);
     }
   }
 
   /** A cell that takes over also applies entries that were never committed. */
   #inherit(cell: CellId, state: CellState, first: Command | undefined) {
-    const parent = this.#cells.get(state.kin.former.at(-1)?.id as CellId);
+    const parent = this.#cells.get(state.lineage.former.at(-1)?.id as CellId);
     const known = { own: new Set<string>(), imported: new Set<string>(), index: 0 };
     this.#cells.set(cell, known);
     const firstId = first === undefined ? undefined : writeIdOf(first);

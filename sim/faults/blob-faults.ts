@@ -3,13 +3,13 @@
  * full.
  */
 import type { Cid } from '../../src/core/lib/ids.ts';
-import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
+import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 export class BlobFaults {
-  readonly #bench: FaultBench;
+  readonly #bench: FaultContext;
 
-  constructor(bench: FaultBench) {
+  constructor(bench: FaultContext) {
     this.#bench = bench;
   }
 
@@ -100,14 +100,14 @@ export class BlobFaults {
     const { cluster, mix, random } = this.#bench;
     const node = this.#holder();
     if (node === undefined) return 'nothing';
-    if (node.blobs.bytesTold !== Infinity) return 'nothing';
-    node.blobs.bytesTold = Math.ceil(node.blobs.bytes * random.between(0.8, 2));
+    if (node.blobs.bytesReported !== Infinity) return 'nothing';
+    node.blobs.bytesReported = Math.ceil(node.blobs.bytes * random.between(0.8, 2));
     cluster.line(
       node.name,
-      `has a disk of ${node.blobs.bytesTold} bytes for ${node.blobs.bytes} bytes of blobs`,
+      `has a disk of ${node.blobs.bytesReported} bytes for ${node.blobs.bytes} bytes of blobs`,
     );
     this.#bench.after(random.exponential(mix.blobsTightMeanMs), () => {
-      node.blobs.bytesTold = Infinity;
+      node.blobs.bytesReported = Infinity;
     });
     return true;
   }

@@ -4,7 +4,7 @@
  */
 import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
 import type { Cluster } from '../cluster.ts';
-import type { FaultBench, FaultKind } from './fault-kind.ts';
+import type { FaultContext, FaultKind } from './fault-kind.ts';
 import type { PartingMix } from './split-brain.ts';
 import { bothWays, type Path } from './partitions.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -25,16 +25,16 @@ const JOIN_BREAK_RATE = 0.6;
 const BROKEN_OFF_MEAN_MS = 5000;
 
 /** Returns the paths between the two groups of nodes that start as separate clusters. */
-export function strangerPaths({ nodes }: Cluster, { strangers }: PartingMix): Path[] {
+export function separateClusterPaths({ nodes }: Cluster, { strangers }: PartingMix): Path[] {
   const ids = nodes.map(({ id }) => id);
   return bothWays(ids.slice(0, ids.length - strangers), ids.slice(ids.length - strangers));
 }
 
 export class CellFaults {
-  readonly #bench: FaultBench;
+  readonly #bench: FaultContext;
   readonly #mix: PartingMix;
 
-  constructor(bench: FaultBench, mix: PartingMix) {
+  constructor(bench: FaultContext, mix: PartingMix) {
     this.#bench = bench;
     this.#mix = mix;
   }
@@ -55,7 +55,7 @@ export class CellFaults {
     if (this.#mix.strangers > 0)
       this.#healAfter(
         random.between(0, this.#bench.remainingMs()),
-        strangerPaths(cluster, this.#mix),
+        separateClusterPaths(cluster, this.#mix),
       );
     cluster.onNote = (node, { event }) => {
       if (event === 'cell-succeeded') this.#bench.count('parted');
@@ -160,7 +160,7 @@ export class CellFaults {
     if (words.length === 0) return 'nothing';
     const { asked, node } = random.pick(words);
     cluster.line(asked.name, `an operator confirms that ${node.name} is off`);
-    cluster.checkers.apart.vouchedFor(node);
+    cluster.checkers.partitionChecker.vouchedFor(node);
     const { process, runtime } = asked.incarnation!;
     process.run(() =>
       runtime.write({ type: 'vouch', node: node.id, by: 'who has looked' }, () => undefined),
@@ -175,7 +175,7 @@ export class CellFaults {
       .filter(
         ({ runtime, replica }) =>
           runtime?.phase === 'stalled' ||
-          [...(replica?.state.kin.rivals.values() ?? [])].some(({ yields }) => yields),
+          [...(replica?.state.lineage.divergedCells.values() ?? [])].some(({ yields }) => yields),
       );
     if (waiting.length === 0) return 'nothing';
     const node = random.pick(waiting);

@@ -12,7 +12,7 @@ import { isSkeinError } from '../../src/errors.ts';
 import { canLose } from '../runner/core-heal.ts';
 import { imageReader } from '../ports/disk.ts';
 import { RETRY_MS_MAX } from './faults.ts';
-import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
+import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 type Image = ReadonlyMap<string, Uint8Array>;
@@ -32,10 +32,10 @@ interface Backup {
 }
 
 export class DiskDamage {
-  readonly #bench: FaultBench;
+  readonly #bench: FaultContext;
   #backup: Backup | undefined;
 
-  constructor(bench: FaultBench) {
+  constructor(bench: FaultContext) {
     this.#bench = bench;
   }
 

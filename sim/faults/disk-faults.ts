@@ -3,16 +3,16 @@
  * program takes any freed space at once, so only overwrites succeed.
  */
 import type { DiskFault, DiskOperation } from '../ports/disk.ts';
-import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
+import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /** A full disk still accepts up to this many bytes. */
 const LAST_BYTES_MAX = 4096;
 
 export class DiskFaults {
-  readonly #bench: FaultBench;
+  readonly #bench: FaultContext;
 
-  constructor(bench: FaultBench) {
+  constructor(bench: FaultContext) {
     this.#bench = bench;
     // Restart a node that exited, as a service manager would, and count it. Only an injected fault
     // may cause such an exit.

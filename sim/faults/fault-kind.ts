@@ -4,7 +4,7 @@ import type { Prng } from '../kernel/prng.ts';
 import type { FaultMix } from './faults.ts';
 
 /** The services that the injector provides to each kind of fault. */
-export interface FaultBench {
+export interface FaultContext {
   readonly cluster: Cluster;
   readonly mix: FaultMix;
   readonly random: Prng;

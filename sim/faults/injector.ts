@@ -4,7 +4,7 @@ import { CellFaults } from './cell-faults.ts';
 import type { Cluster } from '../cluster.ts';
 import { DiskDamage } from './disk-damage.ts';
 import { DiskFaults } from './disk-faults.ts';
-import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
+import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 import { RETRY_MS_MAX, type FaultMix } from './faults.ts';
 import { MachineFaults } from './machine-faults.ts';
 import { MembershipFaults } from './membership-faults.ts';
@@ -21,7 +21,7 @@ const FIRST_WITHIN = 0.6;
 /** Mean delay before retrying a fault that cannot be injected now. */
 const AGAIN_MS = RETRY_MS_MAX / 1.5;
 
-export class FaultInjector implements FaultBench {
+export class FaultInjector implements FaultContext {
   /** Number of occurrences of each kind. Every enabled kind starts with a count of 0. */
   readonly figures: Record<string, number> = {};
   readonly cluster: Cluster;

@@ -1,15 +1,15 @@
 /** Machine faults: crashes, pauses, suspends, slowdowns and wrong clocks. */
 import type { CrashKind } from '../cluster.ts';
-import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
+import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /** Longest time that a crash waits for a disk write to begin. */
 const WRITE_WAIT_MS = 2000;
 
 export class MachineFaults {
-  readonly #bench: FaultBench;
+  readonly #bench: FaultContext;
 
-  constructor(bench: FaultBench) {
+  constructor(bench: FaultContext) {
     this.#bench = bench;
   }
 
@@ -137,11 +137,11 @@ export class MachineFaults {
   #lack(): Injection {
     const { cluster, mix, random } = this.#bench;
     const node = random.pick(cluster.nodes);
-    if (node.lacksSomething) return 'nothing';
-    node.lacksSomething = true;
+    if (node.lacksPrerequisite) return 'nothing';
+    node.lacksPrerequisite = true;
     cluster.line(node.name, 'loses a prerequisite, so all modules fail on it');
     this.#bench.after(random.exponential(mix.lackMeanMs), () => {
-      node.lacksSomething = false;
+      node.lacksPrerequisite = false;
       cluster.line(node.name, 'regains the missing prerequisite');
     });
     return true;

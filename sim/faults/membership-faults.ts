@@ -1,14 +1,14 @@
 /** Membership changes: graceful leaves and returns, upgrades, and new nodes joining. */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import type { FaultBench, FaultKind, Injection } from './fault-kind.ts';
+import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 
 /** Fraction of leaving nodes that stop at once, without finishing their executions. */
 const HURRIED = 0.3;
 
 export class MembershipFaults {
-  readonly #bench: FaultBench;
+  readonly #bench: FaultContext;
 
-  constructor(bench: FaultBench) {
+  constructor(bench: FaultContext) {
     this.#bench = bench;
   }
 

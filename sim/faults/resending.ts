@@ -3,7 +3,7 @@ import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
-import type { FaultBench } from './fault-kind.ts';
+import type { FaultContext } from './fault-kind.ts';
 
 const DELAY_MEANS_MS = [0.1, 100, 2000];
 /** Most commands are claims and results. All others are resent this many times as often. */
@@ -11,7 +11,7 @@ const RARE_FACTOR = 10;
 
 const needsWriteId = new Set(['sessionOpen', 'cancel', 'runPause', 'queuePause', 'nodeDrain']);
 
-export function startResending(bench: FaultBench): void {
+export function startResending(bench: FaultContext): void {
   const { cluster, mix } = bench;
   if (mix.resendRate === 0) return;
   const random = bench.random.fork('resends');

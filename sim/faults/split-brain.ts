@@ -48,7 +48,7 @@ export function drawParting(random: Prng, nodes: number): PartingMix {
  * Disables faults that conflict with `--parting`: a side with one node cannot repair its disk, and
  * older versions wait for a quorum instead of taking over.
  */
-export function besideParting(faults: FaultMix): FaultMix {
+export function withoutPartingConflicts(faults: FaultMix): FaultMix {
   return {
     ...faults,
     flipEveryMs: 0,

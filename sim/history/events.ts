@@ -13,10 +13,10 @@ import type { z } from 'zod';
 import type { call, reply, view } from './schema.ts';
 
 export type Call = Readonly<z.infer<typeof call>>;
-export type RunSeen = Readonly<Omit<z.infer<typeof view>, 'modules'>> & {
+export type ObservedRun = Readonly<Omit<z.infer<typeof view>, 'modules'>> & {
   readonly modules: readonly string[];
 };
-export type Reply = Readonly<Exclude<z.infer<typeof reply>, { type: 'run' }>> | RunSeen;
+export type Reply = Readonly<Exclude<z.infer<typeof reply>, { type: 'run' }>> | ObservedRun;
 export type HistoryEvent =
   /** `at` is in ms, on any clock that all events of the history share. */
   | {

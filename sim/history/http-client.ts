@@ -14,7 +14,7 @@ import { isSkeinError } from '../../src/errors.ts';
 import type { Client } from '../../src/cli/client/client.ts';
 import type { Call, Reply } from './events.ts';
 import type { Recorder } from './recorder.ts';
-import { runSeen, type RunShown } from './run-seen.ts';
+import { observeRun, type ObservableRun } from './run-seen.ts';
 
 export interface HttpAnswer {
   readonly status: number;
@@ -104,7 +104,7 @@ export class RecordedClient {
       node,
       { type: 'read', run, consistency, session },
       ['GET', `/api/v1/runs/${run}?consistency=${consistency}`],
-      (told) => runSeen(told as RunShown),
+      (told) => observeRun(told as ObservableRun),
     );
   }
 

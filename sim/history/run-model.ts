@@ -22,11 +22,11 @@
  *
  * The specification holds only while the cell retains the run and its request key.
  */
-import type { Call, Reply, RunSeen } from './events.ts';
+import type { Call, Reply, ObservedRun } from './events.ts';
 import type { Model } from './wgl.ts';
 
 /** `ended` means that a cancel returned `final`, which does not reveal the outcome. */
-export type KnownPhase = RunSeen['phase'] | 'ended';
+export type KnownPhase = ObservedRun['phase'] | 'ended';
 
 /** The known state of the run at one point of a linearization. */
 export interface KnownRun {
@@ -119,7 +119,7 @@ export function reaches(
  * Whether a view is consistent: a run ends exactly when its last module does, or later if the files
  * of a cached module must be located first.
  */
-export function isPossible({ phase, modules }: RunSeen): boolean {
+export function isPossible({ phase, modules }: ObservedRun): boolean {
   if (modules.length === 0) return true;
   const over = modules.every((module) => apart(module).result !== '');
   return (
@@ -132,7 +132,7 @@ export function isPossible({ phase, modules }: RunSeen): boolean {
  * Combines two observations of the run.
  * @returns undefined if they contradict each other.
  */
-function join(known: KnownRun, seen: RunSeen): KnownRun | undefined {
+function join(known: KnownRun, seen: ObservedRun): KnownRun | undefined {
   const modules =
     known.modules.length === 0
       ? seen.modules

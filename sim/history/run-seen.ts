@@ -1,11 +1,11 @@
 /** Extracts from a run's view the facts that later views must never contradict. */
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
-import type { RunSeen } from './events.ts';
+import type { ObservedRun } from './events.ts';
 
 /** The fields of a run's view, from HTTP or in-process, that the specification covers. */
-export interface RunShown {
-  readonly phase: RunSeen['phase'];
+export interface ObservableRun {
+  readonly phase: ObservedRun['phase'];
   readonly reason?: string;
   readonly moduleList: readonly {
     readonly phase: string;
@@ -18,7 +18,7 @@ export interface RunShown {
 /** The reasons for which a merge cancels a run because of its duplicate. */
 const duplicateReasons = ['duplicate', 'duplicateRemoved', 'duplicateCancelled'] as const;
 
-export function runSeen({ phase, reason = '', moduleList }: RunShown): RunSeen {
+export function observeRun({ phase, reason = '', moduleList }: ObservableRun): ObservedRun {
   const isTwin = duplicateReasons.some((code) => beginsAs(reason, code, 'shown'));
   return {
     type: 'run',
@@ -33,13 +33,13 @@ export function runSeen({ phase, reason = '', moduleList }: RunShown): RunSeen {
  * execution, and a hash of its values if the view includes them. Generations after the first add
  * the prefix `#N`.
  */
-function moduleResult(module: RunShown['moduleList'][number]): string {
+function moduleResult(module: ObservableRun['moduleList'][number]): string {
   const { generation = 1 } = module;
   const result = resultOf(module);
   return generation === 1 ? result : `#${generation} ${result}`;
 }
 
-function resultOf({ phase, fence, values }: RunShown['moduleList'][number]): string {
+function resultOf({ phase, fence, values }: ObservableRun['moduleList'][number]): string {
   if (!['succeeded', 'cached', 'failed', 'skipped', 'cancelled'].includes(phase)) return '';
   const names = Object.keys(values).sort();
   if (names.length === 0) return `${phase} ${fence}`;

@@ -11,7 +11,7 @@ import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Call, Reply } from './events.ts';
 import type { Pending, Recorder } from './recorder.ts';
-import { runSeen, type RunShown } from './run-seen.ts';
+import { observeRun, type ObservableRun } from './run-seen.ts';
 
 export interface KnownRun {
   readonly runId: RunId;
@@ -19,7 +19,7 @@ export interface KnownRun {
 }
 
 /** A callback that receives either an error or a value. */
-export type Told<T> = (error: SkeinError | undefined, value?: T) => void;
+export type ReplyCallback<T> = (error: SkeinError | undefined, value?: T) => void;
 
 export const CANCEL_REASON = 'the client changed its mind';
 
@@ -33,7 +33,7 @@ export class SimClient {
     this.#recorder = recorder;
   }
 
-  submit(node: SimNode, spec: RunSpec, key: string, told: Told<KnownRun>): boolean {
+  submit(node: SimNode, spec: RunSpec, key: string, told: ReplyCallback<KnownRun>): boolean {
     const replaceable = spec.concurrency === undefined ? {} : ({ replaceable: true } as const);
     const cleansUp = hasConditions(spec.modules) ? ({ cleansUp: true } as const) : {};
     return this.#at(
@@ -58,7 +58,7 @@ export class SimClient {
     before: KnownRun,
     failedOnly: boolean,
     key: string,
-    told: Told<KnownRun>,
+    told: ReplyCallback<KnownRun>,
   ): boolean {
     const run = numberAt(node, before);
     if (run === undefined) return false;
@@ -75,7 +75,7 @@ export class SimClient {
     );
   }
 
-  cancel(node: SimNode, known: KnownRun, told: Told<void>): boolean {
+  cancel(node: SimNode, known: KnownRun, told: ReplyCallback<void>): boolean {
     const run = numberAt(node, known);
     if (run === undefined) return false;
     return this.#at(node, { type: 'cancel', run: known.runId }, (runtime, pending) => {
@@ -116,7 +116,7 @@ export class SimClient {
         end();
         ended();
         pending.returned(
-          runSeen({ phase: event.phase as RunPhase, reason: event.note, moduleList: [] }),
+          observeRun({ phase: event.phase as RunPhase, reason: event.note, moduleList: [] }),
         );
       });
     });
@@ -161,9 +161,9 @@ function sessionOf(node: SimNode): string {
   return `${node.name}.${node.boot}`;
 }
 
-function readInto(pending: Pending): Told<Json> {
+function readInto(pending: Pending): ReplyCallback<Json> {
   return (error, value) => {
-    if (value !== undefined) pending.returned(runSeen(value as unknown as RunShown));
+    if (value !== undefined) pending.returned(observeRun(value as unknown as ObservableRun));
     else if (error?.code === 'RUN_NOT_FOUND') pending.returned({ type: 'unknownRun' });
     else pending.lost(codeOf(error));
   };

@@ -2,7 +2,7 @@
  * The second half of S23: successive reads by one client from one node process never go backwards,
  * even though the node may answer from a stale replica.
  */
-import { describeOperation, type ClientOperation, type RunSeen } from './events.ts';
+import { describeOperation, type ClientOperation, type ObservedRun } from './events.ts';
 import { reaches } from './run-model.ts';
 
 interface LocalRead {
@@ -10,7 +10,7 @@ interface LocalRead {
   readonly invokedAt: number;
   readonly returnedAt: number;
   /** The reply, or undefined if the run was not found. */
-  readonly seen: RunSeen | undefined;
+  readonly seen: ObservedRun | undefined;
 }
 
 /**
@@ -55,7 +55,7 @@ function localRead(operation: ClientOperation): LocalRead[] {
   ];
 }
 
-function isForward(before: RunSeen | undefined, after: RunSeen | undefined): boolean {
+function isForward(before: ObservedRun | undefined, after: ObservedRun | undefined): boolean {
   return before === undefined || (after !== undefined && reaches(before, after));
 }
 

@@ -3,14 +3,14 @@ import { spawnSync } from 'node:child_process';
 
 const COMMAND_MS = 20_000;
 
-export interface Ran {
+export interface ShellResult {
   readonly code: number;
   readonly stdout: string;
   /** The command's stderr, or the reason why it could not be started. */
   readonly problem: string;
 }
 
-export function attempt(command: string, args: readonly string[], input = ''): Ran {
+export function attempt(command: string, args: readonly string[], input = ''): ShellResult {
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     input,
     encoding: 'utf8',

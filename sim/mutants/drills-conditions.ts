@@ -3,7 +3,7 @@
  * failure.
  */
 import { FAILURE } from '../../src/core/cell/state/conditions.ts';
-import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
@@ -38,7 +38,7 @@ const cancelledRun: Drill = {
   play(stage) {
     stage.submit([
       ...modulesOf(1, { kind: 'ok', durationMs: 5000 }),
-      after({ text: 'always()', under: UNDER_ALL, open: false }),
+      after({ text: 'always()', under: ALL_STATUSES_MASK, open: false }),
     ]);
     stage.run(1000);
     const { leader } = stage;
@@ -63,7 +63,11 @@ const leaderDiesBeforeCleanUp: Drill = {
     const retry = { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
     stage.submit([
       ...modulesOf(1, { kind: 'fail', durationMs: 500 }, { retry }),
-      after({ text: "needs.m0.result != 'success' && always()", under: UNDER_ALL, open: true }),
+      after({
+        text: "needs.m0.result != 'success' && always()",
+        under: ALL_STATUSES_MASK,
+        open: true,
+      }),
     ]);
     const { leader } = stage;
     const others = stage.cluster.nodes.filter((node) => node !== leader);

@@ -5,7 +5,7 @@
 import type { ModuleRecord } from '../../src/core/cell/state/state.ts';
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import { VARIES_VARIABLE } from '../workload/behaviour.ts';
-import { bring, bundledRun } from '../workload/bundles.ts';
+import { uploadRunFiles, bundledRun } from '../workload/bundles.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
 
@@ -85,7 +85,7 @@ const codeElsewhere: Drill = {
   play(stage) {
     const { leader } = stage;
     const spec = bundledRun('functions', modulesOf(12, SHORT));
-    bring(leader, spec);
+    uploadRunFiles(leader, spec);
     stage.submitRun(spec);
     stage.until(
       'the run to succeed',

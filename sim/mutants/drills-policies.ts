@@ -169,7 +169,7 @@ const machineThatLacks: Drill = {
   scenery: SCENERY,
   play(stage) {
     const { leader } = stage;
-    leader.lacksSomething = true;
+    leader.lacksPrerequisite = true;
     stage.submit(modulesOf(1, SECOND));
     stage.run(4000);
   },

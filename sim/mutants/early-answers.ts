@@ -7,7 +7,7 @@ import type { Command } from '../../src/core/cell/spec/types.ts';
 import { runOfEntry, type CellId, type LogIndex, type Term } from '../../src/core/lib/ids.ts';
 import { Proposals, type ProposalDone } from '../../src/runtime/member/proposals.ts';
 
-export const answerMutants = [
+export const ackMutants = [
   {
     name: 'ack-before-commit',
     rule: 'fsync, client',
@@ -16,9 +16,9 @@ export const answerMutants = [
   },
 ] as const;
 
-type AnswerMutant = (typeof answerMutants)[number]['name'];
+type AnswerMutant = (typeof ackMutants)[number]['name'];
 
-export class EarlyAnswers extends Proposals {
+export class EarlyAcks extends Proposals {
   readonly #cell: CellId;
   readonly #isOn: () => boolean;
   readonly #acknowledged: (index: LogIndex, term: Term) => void;

@@ -5,7 +5,7 @@ import { drills, type DrillName } from './drills.ts';
 import type { Hunt } from './hunts.ts';
 import { playScenario } from '../scenarios/play.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
-import { Over, Stage, type StageInit } from '../runner/stage.ts';
+import { ScriptEnded, Stage, type StageInit } from '../runner/stage.ts';
 
 export interface Found extends Violation {
   readonly seed: string;
@@ -22,7 +22,7 @@ export function playDrill(name: DrillName, init: StageInit): Violation | undefin
     stage.form();
     drill.play(stage);
   } catch (error) {
-    if (!(error instanceof Over)) throw error;
+    if (!(error instanceof ScriptEnded)) throw error;
   }
   return stage.cluster.violation;
 }

@@ -198,7 +198,7 @@ export const hunts: readonly Hunt[] = [
  * rules stay in case the other rule is wrong or a member runs an older version. Unit tests cover
  * each one (test/core/raft/support).
  */
-export const secondLines: readonly { readonly mutant: string; readonly why: string }[] = [
+export const redundantSafeguards: readonly { readonly mutant: string; readonly why: string }[] = [
   {
     mutant: 'prevote-silent',
     why: 'A node that hears a leader of a later term has that leader’s Noop, or receives it shortly. The candidate lacks that entry, so it cannot win until it has heard from that leader itself, which also gives it the term.',

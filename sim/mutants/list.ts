@@ -2,7 +2,7 @@
 import { cellMutants, policyMutants } from '../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../src/runtime/mutants.ts';
-import { answerMutants } from './early-answers.ts';
+import { ackMutants } from './early-answers.ts';
 import { levelMutants } from './early-level.ts';
 import { portMutants } from './ports.ts';
 import { timingMutants } from './timing.ts';
@@ -21,7 +21,7 @@ export const mutants: readonly Mutant[] = [
   ...policyMutants.filter(({ rule }) => rule !== 'claims: hedging'),
   ...runtimeMutants,
   ...timingMutants,
-  ...answerMutants,
+  ...ackMutants,
   ...levelMutants,
   ...portMutants,
 ];

@@ -4,7 +4,7 @@
  */
 import { stderr, stdout } from '../../src/terminal/standard-streams.ts';
 import { hunt, playControl, playHunt, type Found } from './hunt.ts';
-import { hunts, secondLines, type Hunt } from './hunts.ts';
+import { hunts, redundantSafeguards, type Hunt } from './hunts.ts';
 import { mutants } from './list.ts';
 import { mutantTable } from './table.ts';
 
@@ -64,7 +64,7 @@ function parse(argv: readonly string[]): MutantArguments {
 function rowOf(name: string): Hunt {
   const row = hunts.find(({ mutant }) => mutant === name);
   if (row !== undefined) return row;
-  const second = secondLines.find(({ mutant }) => mutant === name);
+  const second = redundantSafeguards.find(({ mutant }) => mutant === name);
   if (second !== undefined)
     throw new Error(
       `${name} disables a redundant safeguard, so no drill can detect it. ${second.why}`,
@@ -99,7 +99,7 @@ function goThrough({ rows, seeds }: MutantArguments): number {
         `${name} → ${found.invariant.padEnd(3)} → seed ${found.seed}${found.seed === row.seed ? '' : ` (hunts.ts lists seed ${row.seed})`} → ${(found.time / 1000).toFixed(2)} s of virtual time: ${found.message.slice(0, 100)}`,
       );
   }
-  const lines = rows === hunts ? secondLines : [];
+  const lines = rows === hunts ? redundantSafeguards : [];
   for (const { mutant, why } of lines) print(`${mutant.padEnd(44)} → redundant safeguard: ${why}`);
   print(
     bad === 0

@@ -4,7 +4,7 @@
  * for a kill that the supervisor skips.
  */
 import type { Clock } from '../../src/ports/clock.ts';
-import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
+import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../src/ports/disk.ts';
 import { decodePayload, readHeader } from '../../src/runtime/storage/frame.ts';
 import { IDENTITY_FILE, TEMPORARY_SUFFIX } from '../../src/runtime/storage/names.ts';
 
@@ -140,8 +140,8 @@ export class ForgetfulDisk implements Disk {
     else this.#disk.syncFolder(done);
   }
 
-  room(done: (error?: Error, room?: DiskRoom) => void): void {
-    this.#disk.room(done);
+  space(done: (error?: Error, room?: DiskSpace) => void): void {
+    this.#disk.space(done);
   }
 
   #has(mutant: PortMutant): boolean {

@@ -2,7 +2,7 @@
  * Generates the mutant table in docs/internals/scenarios.md from `hunts`, so that it cannot go
  * stale.
  */
-import { hunts, secondLines } from './hunts.ts';
+import { hunts, redundantSafeguards } from './hunts.ts';
 import { mutants } from './list.ts';
 
 const BEGIN = '<!-- mutants: made by `npm run sim:mutants -- --table` -->';
@@ -30,7 +30,7 @@ export function mutantTable(): string {
     'Redundant safeguards: disabling one of these rules alone has no visible effect, because another rule masks it.',
     '',
   );
-  for (const { mutant, why } of secondLines) lines.push(`- \`${mutant}\`: ${why}`);
+  for (const { mutant, why } of redundantSafeguards) lines.push(`- \`${mutant}\`: ${why}`);
   lines.push('', END);
   return lines.join('\n');
 }

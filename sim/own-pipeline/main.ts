@@ -12,9 +12,9 @@ import {
   EXIT_USAGE,
   exitCodeOf,
 } from '../runner/exit-codes.ts';
-import { Teller } from '../runner/narrator.ts';
+import { SimReporter } from '../runner/narrator.ts';
 import { stderr } from '../../src/terminal/standard-streams.ts';
-import { noPlace } from './no-place.ts';
+import { nullBlobStore } from './no-place.ts';
 import { OwnRun, type OwnRunInit } from './own-run.ts';
 import { formatOwnRun } from './report.ts';
 import { parseScript, parseScriptLine, type ScriptLine } from './script.ts';
@@ -57,7 +57,7 @@ async function prepare(args: MainArguments, given: PipelineArguments): Promise<P
   const { nodes, mutants, seeds } = args;
   const script = readScript(given, nodes);
   const compiled = await compileRun(await loadPipeline(given.file), given.params, {
-    place: noPlace,
+    place: nullBlobStore,
   });
   const { spec, remarks } = simulatedRun(compiled, given.durations, given.slots);
   const lastMs = Math.max(0, ...script.map(({ atMs, forMs = 0 }) => atMs + forMs));
@@ -103,7 +103,7 @@ function play(
   const healthyMs = init.script.length === 0 ? undefined : healthy(init);
   const own = new OwnRun(init);
   own.form();
-  const teller = new Teller(
+  const teller = new SimReporter(
     args,
     {
       seed: init.seed,

@@ -9,7 +9,7 @@ import { cidOf, DIGEST_BYTES } from '../../src/protocol/cid.ts';
 const cid = cidOf('raw', new Uint8Array(DIGEST_BYTES));
 const named = (size: number): NamedBlob => ({ cid, size });
 
-export const noPlace: BlobPlace = {
+export const nullBlobStore: BlobPlace = {
   putFiles: (files) => Promise.all(files.map(async (file) => named((await stat(file)).size))),
   putTree: () => Promise.resolve(named(0)),
   putBytes: ({ byteLength }) => Promise.resolve(named(byteLength)),

@@ -2,7 +2,7 @@
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { formatDuration } from '../../src/pipeline/text/units.ts';
 import type { ExecutionRecord } from '../ledger.ts';
-import type { Reign } from '../timeline/leadership.ts';
+import type { LeaderPeriod } from '../timeline/leadership.ts';
 import { readable } from '../timeline/names.ts';
 import type { OwnRun } from './own-run.ts';
 import { shownReason } from '../../src/core/cell/spec/sentences.ts';
@@ -26,7 +26,7 @@ function plural(count: number, one: string): string {
  */
 export function formatOwnRun(
   own: OwnRun,
-  reigns: readonly Reign[],
+  reigns: readonly LeaderPeriod[],
   scripted: number,
   healthyMs: number | undefined,
 ): string[] {
@@ -114,7 +114,7 @@ function executionText(
 }
 
 /** Describes the sequence of leaders and the leaderless periods between them. */
-function leadersText(reigns: readonly Reign[], { cluster, originMs }: OwnRun): string {
+function leadersText(reigns: readonly LeaderPeriod[], { cluster, originMs }: OwnRun): string {
   const endMs = cluster.kernel.now - originMs;
   const parts: string[] = [];
   let leaderlessMs = 0;

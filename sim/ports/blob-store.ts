@@ -12,7 +12,7 @@ import type {
   StoredBlob,
   StoredPart,
 } from '../../src/ports/blobs.ts';
-import type { DiskRoom } from '../../src/ports/disk.ts';
+import type { DiskSpace } from '../../src/ports/disk.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
 const OPERATION_MS = 0.3;
@@ -42,7 +42,7 @@ interface Whole {
 }
 
 /** The blobs on one machine's disk. They persist across restarts of the node. */
-export class BlobShelf {
+export class BlobDisk {
   readonly whole = new Map<Cid, Whole>();
   readonly parts = new Map<Cid, Uint8Array>();
   /** Wall time in ms of the last write to each partial blob. */
@@ -68,7 +68,7 @@ export class BlobShelf {
   /** Capacity in bytes. Writes beyond it fail. */
   bytesMax = Infinity;
   /** The size that the disk reports, which may differ from its real capacity. */
-  bytesTold = Infinity;
+  bytesReported = Infinity;
 
   get bytes(): number {
     let sum = 0;
@@ -139,12 +139,12 @@ function grown(part: Uint8Array, length: number): Uint8Array {
 
 /** The BlobStore port of one process. Callbacks never fire after the process has died. */
 export class SimBlobStore implements BlobStore {
-  readonly #shelf: BlobShelf;
+  readonly #shelf: BlobDisk;
   readonly #clock: Clock;
   /** The unsynced blobs written by this process, with the callbacks waiting for their sync. */
   readonly #loose = new Map<Cid, BlobDone[]>();
 
-  constructor(shelf: BlobShelf, clock: Clock) {
+  constructor(shelf: BlobDisk, clock: Clock) {
     this.#shelf = shelf;
     this.#clock = clock;
   }
@@ -280,8 +280,8 @@ export class SimBlobStore implements BlobStore {
     });
   }
 
-  room(done: BlobDone<DiskRoom>): void {
-    const { bytesTold, bytes } = this.#shelf;
+  diskSpace(done: BlobDone<DiskSpace>): void {
+    const { bytesReported: bytesTold, bytes } = this.#shelf;
     this.#later(0, () => done(undefined, { free: bytesTold - bytes, total: bytesTold }));
   }
 

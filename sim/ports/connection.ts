@@ -218,7 +218,7 @@ export class End implements ConnectionEnd {
   close(): void {
     if (!this.open) return;
     this.open = false;
-    this.tellOther();
+    this.notifyPeerOfClose();
     this.owner.closed(this);
   }
 
@@ -226,7 +226,7 @@ export class End implements ConnectionEnd {
    * Sends a FIN or RST. If the path is blocked or this machine has no power, the other side has to
    * time out instead.
    */
-  tellOther(): void {
+  notifyPeerOfClose(): void {
     const network = this.#network;
     if (!this.other.open || this.#isCut() || !this.owner.host.powered) return;
     network.kernel.after(network.drawDelay(), undefined, () => this.other.close());

@@ -4,7 +4,7 @@
  * `crash` its callbacks never fire, and `reopen` gives the next process the surviving data.
  */
 import type { Clock } from '../../src/ports/clock.ts';
-import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
+import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../src/ports/disk.ts';
 import type { Random } from '../../src/ports/random.ts';
 import { naturalLog } from '../kernel/logarithm.ts';
 import { Platter, type CrashReport, type FileChange } from './disk-image.ts';
@@ -25,7 +25,7 @@ export interface DiskOperation {
 }
 
 /** The size reported by default. It is small so that the node's disk reserve is small too. */
-const AMPLE: DiskRoom = { free: 1024 * 1024, total: 1024 * 1024 };
+const AMPLE: DiskSpace = { free: 1024 * 1024, total: 1024 * 1024 };
 
 /**
  * A fault in one disk operation:
@@ -50,7 +50,7 @@ export interface SimDiskInit {
    * Returns the disk space to report.
    * @default plenty
    */
-  readonly room?: () => DiskRoom | undefined;
+  readonly room?: () => DiskSpace | undefined;
 }
 
 export interface CrashOptions {
@@ -169,7 +169,7 @@ export class SimDisk implements Disk {
     );
   }
 
-  room(done: (error?: Error, room?: DiskRoom) => void): void {
+  space(done: (error?: Error, room?: DiskSpace) => void): void {
     this.#init.clock.setTimer(0, () => {
       if (this.#alive) done(undefined, this.#init.room?.() ?? AMPLE);
     });

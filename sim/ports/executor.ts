@@ -16,9 +16,16 @@ import {
   outputOf,
   VARIES_VARIABLE,
 } from '../workload/behaviour.ts';
-import { leaveCheckpoint, reachedIn } from '../workload/checkpoints.ts';
-import type { BlobShelf } from './blob-store.ts';
-import { isAtHand, isWrong, leave, leaveFiles, made, takenBy } from '../workload/files.ts';
+import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
+import type { BlobDisk } from './blob-store.ts';
+import {
+  isUsableInput,
+  isCorruptBlob,
+  storeSimBlob,
+  storeOutputFiles,
+  simBlobOf,
+  requiredBlobsOf,
+} from '../workload/files.ts';
 import type { Kernel, Process } from '../kernel/kernel.ts';
 import type { ExecutionEnd, ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -67,7 +74,7 @@ export class SimExecutor implements Executor {
   readonly #node: NodeId;
   readonly #ledger: Ledger;
   readonly #random: Prng;
-  readonly #shelf: BlobShelf;
+  readonly #shelf: BlobDisk;
   readonly #added: (cid: Cid, size: number) => void;
   readonly #fails: () => boolean;
   readonly #running = new Map<Fence, Running>();
@@ -86,7 +93,7 @@ export class SimExecutor implements Executor {
     node: NodeId,
     ledger: Ledger,
     random: Prng,
-    shelf: BlobShelf,
+    shelf: BlobDisk,
     added: (cid: Cid, size: number) => void,
     fails: () => boolean,
   ) {
@@ -139,12 +146,12 @@ export class SimExecutor implements Executor {
       running.timeout = this.#modules.setTimer(spec.timeoutMs, () =>
         this.cancel(fence, 'grace', 'MODULE_TIMEOUT'),
       );
-    const taken = takenBy(execution);
-    const lacking = taken.find(({ cid }) => !isAtHand(this.#shelf, cid));
+    const taken = requiredBlobsOf(execution);
+    const lacking = taken.find(({ cid }) => !isUsableInput(this.#shelf, cid));
     if (lacking !== undefined) {
       // A missing input is a violation unless a fault removed it after it was fetched.
       if (!this.#shelf.whole.has(lacking.cid) && !this.#shelf.harmed.has(lacking.cid))
-        this.#ledger.onLacking?.(record, lacking);
+        this.#ledger.onMissingInput?.(record, lacking);
       running.timer = this.#modules.setTimer(0, () => {
         if (this.#end(running, 'stopped', false))
           this.#tell(running, {
@@ -160,11 +167,11 @@ export class SimExecutor implements Executor {
       return;
     }
     for (const { cid, what } of taken) {
-      if (!isWrong(this.#shelf, cid)) continue;
+      if (!isCorruptBlob(this.#shelf, cid)) continue;
       // Bit rot that leaves no trace cannot be detected locally, so it is counted instead of
       // reported.
-      if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.believed += 1;
-      else this.#ledger.onLacking?.(record, { cid, what: `an intact copy of ${what}` });
+      if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.undetectedRot += 1;
+      else this.#ledger.onMissingInput?.(record, { cid, what: `an intact copy of ${what}` });
     }
     if (this.#fails()) {
       running.timer = this.#modules.setTimer(this.#random.exponential(FAIL_MEAN_MS), () =>
@@ -192,10 +199,10 @@ export class SimExecutor implements Executor {
 
   /** Returns the progress in ms that an earlier execution saved in its checkpoint. */
   #reached({ execution, record }: Running): number {
-    const reached = reachedIn(this.#shelf, execution.checkpoint);
+    const reached = readSimCheckpoint(this.#shelf, execution.checkpoint);
     if (reached === undefined) return 0;
-    this.#ledger.wentOn += 1;
-    if (reached.sum !== sumOf(execution)) this.#ledger.onForeign?.(record);
+    this.#ledger.resumedFromCheckpoint += 1;
+    if (reached.sum !== sumOf(execution)) this.#ledger.onForeignCheckpoint?.(record);
     return reached.doneMs;
   }
 
@@ -210,7 +217,7 @@ export class SimExecutor implements Executor {
       const doneMs = beforeMs + this.#kernel.now - record.startedAt;
       // The node turns the files that the supervisor copied into blobs.
       this.#kernel.after(0, this.#process, () => {
-        const files = leaveCheckpoint(
+        const files = storeSimCheckpoint(
           this.#shelf,
           { sum: sumOf(execution), doneMs },
           this.#process.wall(),
@@ -264,7 +271,10 @@ export class SimExecutor implements Executor {
    * Yields the running executions with their progress from 0 to 1, or -1 for one that never
    * finishes.
    */
-  *underWay(): Generator<{ readonly record: ExecutionRecord; readonly progress: number }> {
+  *executionsInProgress(): Generator<{
+    readonly record: ExecutionRecord;
+    readonly progress: number;
+  }> {
     for (const { record, beganAt, dueAt } of this.#running.values()) {
       const share = (this.#kernel.now - beganAt) / (dueAt - beganAt);
       yield { record, progress: dueAt === Infinity ? -1 : Math.min(1, share) };
@@ -375,7 +385,9 @@ export class SimExecutor implements Executor {
       });
     const sum = sumOf(running.execution);
     const values = { sum, ...listOutput(spec.env, sum) };
-    const files = ok ? leaveFiles(this.#shelf, spec, sum, this.#process.wall(), this.#added) : {};
+    const files = ok
+      ? storeOutputFiles(this.#shelf, spec, sum, this.#process.wall(), this.#added)
+      : {};
     // If the node cannot store the outputs, the module is requeued for another node.
     if (files === undefined)
       return this.#tell(running, {
@@ -399,8 +411,8 @@ export class SimExecutor implements Executor {
   #leaveLog(running: Running): Pick<Outcome, 'log'> {
     const bytes = new TextEncoder().encode(this.#printed(running));
     if (bytes.byteLength < LOG_BYTES_MIN) return {};
-    const blob = made(bytes);
-    if (!leave(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
+    const blob = simBlobOf(bytes);
+    if (!storeSimBlob(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
     return { log: { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 } };
   }
 

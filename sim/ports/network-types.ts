@@ -69,7 +69,7 @@ export interface Medium {
     addresses: readonly string[],
     done: (result: DialOutcome) => void,
   ): void;
-  asksWhoListens(from: Endpoint, peer: NodeId, done: (listens: boolean) => void): void;
+  probeListener(from: Endpoint, peer: NodeId, done: (listens: boolean) => void): void;
   dropped(end: ConnectionEnd): void;
 }
 
@@ -110,5 +110,5 @@ export interface ConnectionEnd {
   send(channel: Channel, bytes: Uint8Array): boolean;
   retransmit(): void;
   close(): void;
-  tellOther(): void;
+  notifyPeerOfClose(): void;
 }

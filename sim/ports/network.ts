@@ -98,7 +98,7 @@ export class Network implements Medium {
     host.transport = transport;
     // Reset the connections that peers still hold to the previous process.
     for (const peer of this.hosts)
-      for (const end of this.#endsOf(host, peer)) if (!end.open) end.tellOther();
+      for (const end of this.#endsOf(host, peer)) if (!end.open) end.notifyPeerOfClose();
     return transport;
   }
 
@@ -146,7 +146,7 @@ export class Network implements Medium {
     for (const end of this.#endsOf(a, b)) {
       if (end.owner.host === a && end.open) end.retransmit();
       // A side that has closed in the meantime answers the next segment with a reset.
-      if (!end.open) end.tellOther();
+      if (!end.open) end.notifyPeerOfClose();
     }
   }
 
@@ -232,7 +232,7 @@ export class Network implements Medium {
    * Probes whether the peer's port is open. The operating system accepts connections even for a
    * paused process.
    */
-  asksWhoListens(from: Endpoint, peer: NodeId, done: (listens: boolean) => void): void {
+  probeListener(from: Endpoint, peer: NodeId, done: (listens: boolean) => void): void {
     const to = this.#byId.get(peer);
     this.kernel.after(this.drawDelay() + this.drawDelay(), undefined, () =>
       done(to?.transport?.listening === true && this.canReach(from.host, to)),

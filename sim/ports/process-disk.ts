@@ -2,7 +2,7 @@
  * One process's view of its disk. Disk operations continue while the process is paused. Their
  * callbacks fire when it resumes, and never after it has died.
  */
-import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../src/ports/disk.ts';
+import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../src/ports/disk.ts';
 import { DROPPED_FILE, LEAVING_FILE, PREVIOUS_FILE } from '../../src/runtime/storage/names.ts';
 import type { SimDisk } from './disk.ts';
 import type { Process } from '../kernel/kernel.ts';
@@ -64,8 +64,8 @@ export class ProcessDisk implements Disk {
     this.#disk.syncFolder(this.#inProcess(done));
   }
 
-  room(done: (error?: Error, room?: DiskRoom) => void): void {
-    this.#disk.room((error, room) => this.#process.run(() => done(error, room)));
+  space(done: (error?: Error, room?: DiskSpace) => void): void {
+    this.#disk.space((error, room) => this.#process.run(() => done(error, room)));
   }
 
   #inProcess(done: DiskDone): DiskDone {

@@ -133,7 +133,7 @@ export class SimTransport implements Transport, Endpoint {
   }
 
   listens(peer: NodeId, done: (listens: boolean) => void): void {
-    this.#network.asksWhoListens(this, peer, (listens) => this.process.run(() => done(listens)));
+    this.#network.probeListener(this, peer, (listens) => this.process.run(() => done(listens)));
   }
 
   /**
@@ -214,7 +214,7 @@ export class SimTransport implements Transport, Endpoint {
 
   met(peer: Endpoint): void {
     const why = `${peer.self} speaks version ${peer.wireVersion}, this node ${this.wireVersion}`;
-    this.process.run(() => this.#events?.foreign(peer.self, why));
+    this.process.run(() => this.#events?.incompatiblePeer(peer.self, why));
   }
 
   /**
@@ -252,7 +252,7 @@ export class SimTransport implements Transport, Endpoint {
     for (const end of this.#ends.values()) {
       end.open = false;
       this.#network.dropped(end);
-      end.tellOther();
+      end.notifyPeerOfClose();
     }
     this.#ends.clear();
     this.#endList.length = 0;

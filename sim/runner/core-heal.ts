@@ -86,14 +86,14 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
   };
   for (const node of nodes) {
     node.diskFault = undefined;
-    node.blobs.bytesMax = node.blobs.bytesTold = Infinity;
+    node.blobs.bytesMax = node.blobs.bytesReported = Infinity;
     // Complete any rolling upgrade or graceful leave by restarting the node.
     if (node.leaving || node.level < LEVEL) cluster.crashNode(node, 'process');
     node.level = LEVEL;
     if (node.state === 'down') cluster.bootNode(node);
     cluster.resumeNode(node);
     cluster.slowNode(node, 0);
-    node.lacksSomething = false;
+    node.lacksPrerequisite = false;
     const { rate } = node.clock;
     cluster.setClockRate(node, Math.min(1 + DRIFT_MAX, Math.max(1 - DRIFT_MAX, rate)));
   }

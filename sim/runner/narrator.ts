@@ -33,7 +33,7 @@ export function checkPageFile(option: string, file: string): void {
     throw new Error(`${option} ${file}: expected a file, found a directory`);
 }
 
-export class Teller {
+export class SimReporter {
   readonly #wishes: Wishes;
   readonly #title: PageTitle;
   readonly #print: (text: string) => void;

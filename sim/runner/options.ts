@@ -5,12 +5,12 @@ import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
 import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
 import { drawFaults, NO_FAULTS, type FaultMix } from '../faults/faults.ts';
-import { besideParting, drawParting, type PartingMix } from '../faults/split-brain.ts';
+import { withoutPartingConflicts, drawParting, type PartingMix } from '../faults/split-brain.ts';
 import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import { drawPolicies } from '../workload/policies.ts';
 import { Prng } from '../kernel/prng.ts';
 import { drawRepeats } from '../workload/repeating.ts';
-import { CURIOSITY, type WorkloadMix } from '../workload/workload.ts';
+import { CLIENT_ACTIVITY, type WorkloadMix } from '../workload/workload.ts';
 
 export interface SimArguments {
   readonly seed: string;
@@ -83,7 +83,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
   const checkpoints = random.fork('checkpoints');
   const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
-  const drawn = parting === true ? besideParting(all) : all;
+  const drawn = parting === true ? withoutPartingConflicts(all) : all;
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   return {
     seed,
@@ -111,7 +111,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
         // Older versions reject these pipeline keys.
         ...(drawn.upgradeEveryMs > 0 ? { conditionRate: 0, graceRate: 0, hungryRate: 0 } : {}),
       },
-      curiosity: CURIOSITY,
+      curiosity: CLIENT_ACTIVITY,
       checkpointRate,
       ...(policies === undefined ? {} : { policies }),
       ...(repeats === undefined ? {} : { repeats }),

@@ -3,10 +3,10 @@
  * require progress, and run the final checks.
  */
 import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
-import { strangerPaths } from '../faults/cell-faults.ts';
+import { separateClusterPaths } from '../faults/cell-faults.ts';
 import { LivenessChecker } from '../checkers/liveness.ts';
 import { demandRepair } from '../checkers/repair.ts';
-import { reunite } from '../checkers/reunion.ts';
+import { healAndCheckMerge } from '../checkers/reunion.ts';
 import { Cluster, type Violation } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from './formation.ts';
 import { coreIsMajority, healCore, mainHistory } from './core-heal.ts';
@@ -152,7 +152,7 @@ export class Simulation {
     if (this.#cluster.violation !== undefined) return;
     // Replies from independent sides of a partition are not linearizable, so S23 is not checked.
     if (this.#options.parting !== undefined) {
-      this.#recoveryMs = reunite(this.#cluster, this.#workload);
+      this.#recoveryMs = healAndCheckMerge(this.#cluster, this.#workload);
       return;
     }
     this.#liveness();
@@ -169,7 +169,8 @@ export class Simulation {
     const split = early.length - (parting?.strangers ?? 0);
     const groups = [early.slice(0, split), early.slice(split)].filter(({ length }) => length > 0);
     if (parting !== undefined)
-      for (const [from, to] of strangerPaths(cluster, parting)) cluster.network.cut(from, to);
+      for (const [from, to] of separateClusterPaths(cluster, parting))
+        cluster.network.cut(from, to);
     const areFormed = (): boolean => groups.every((group) => isFormed(cluster, group));
     for (const node of early)
       cluster.kernel.after(random.between(0, 2000), undefined, () => cluster.bootNode(node));
@@ -247,7 +248,8 @@ export class Simulation {
         ({ commitIndex, cell }) =>
           commitIndex > 0 &&
           cluster.nodes.some(
-            (node) => node.synced(cell).cell === cell || cluster.checkers.keeping.keeps(node, cell),
+            (node) =>
+              node.synced(cell).cell === cell || cluster.checkers.logRetention.keeps(node, cell),
           ),
       ).length;
     // Merging cells needs all their nodes. Only `--parting` seeds heal every node and require a
@@ -320,7 +322,7 @@ export class Simulation {
     const ageMs = 2 * (blobRetentionMs + blobSweepMs) + blobRecentMs + TIDY_MS;
     for (const node of this.#core)
       if (node.incarnation !== undefined)
-        this.#cluster.checkers.housekeeping.demandTidy(
+        this.#cluster.checkers.housekeeping.demandSwept(
           node,
           node.incarnation.process.wall() - ageMs,
         );
@@ -380,9 +382,9 @@ export class Simulation {
         retries: this.#workload.retries,
         filed: checkers.copies.committed,
         sentBack: checkers.copies.sentBack,
-        freed: checkers.room.freed,
+        freed: checkers.reservations.freed,
         invalidated: checkers.copies.invalidated,
-        wentOn: ledger.wentOn,
+        wentOn: ledger.resumedFromCheckpoint,
         swept: checkers.housekeeping.removed,
         clientPauses: this.#workload.pauses,
         operations: this.#history?.operations ?? 0,

@@ -4,7 +4,7 @@ import type { PageOutcome } from '../html/recording.ts';
 import { describeOptions, drawOptions, type SimArguments } from './options.ts';
 import { formatFigures } from './report.ts';
 import { Simulation, type SimResult } from './run.ts';
-import { Teller } from './narrator.ts';
+import { SimReporter } from './narrator.ts';
 
 export type Print = (text: string) => void;
 
@@ -35,7 +35,11 @@ export function replayCommand(
 }
 
 /** @param teller Observes the simulation, if given. */
-function simulateSeed(args: MainArguments, seed: string, teller: Teller | undefined): SimResult {
+function simulateSeed(
+  args: MainArguments,
+  seed: string,
+  teller: SimReporter | undefined,
+): SimResult {
   const given = simArguments(args, seed);
   const options = drawOptions(given);
   const started = performance.now();
@@ -56,7 +60,7 @@ export function runSeed(
   const title = { seed, options, replay: replayCommand(args, seed) };
   if (!quiet) print(`options  ${options}`);
   const tells = args.trace !== 'off' || (args.html !== undefined && !quiet);
-  const teller = new Teller(args, title, print);
+  const teller = new SimReporter(args, title, print);
   const result = simulateSeed(args, seed, tells ? teller : undefined);
   if (result.violation === undefined) {
     if (!quiet) print(formatFigures(result));
@@ -64,7 +68,7 @@ export function runSeed(
     return result;
   }
   // Replay the same history with a timeline attached, to show what led to the violation.
-  const witness = tells ? teller : new Teller({ ...args, trace: 'off' }, title, print);
+  const witness = tells ? teller : new SimReporter({ ...args, trace: 'off' }, title, print);
   if (!tells) simulateSeed(args, seed, witness);
   if (args.trace === 'off') witness.printLast();
   witness.printViolation(result.violation);

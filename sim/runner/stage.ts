@@ -27,7 +27,7 @@ export interface StageInit {
   readonly print?: (line: string) => void;
 }
 
-export interface Scenery {
+export interface StageSetup {
   readonly nodes: number;
   readonly network?: Partial<NetworkOptions>;
   readonly storage?: StorageTuning;
@@ -62,7 +62,7 @@ export interface Submission {
  * Thrown to end a drill or scenario after a checker reports a violation or the script cannot
  * continue.
  */
-export class Over extends Error {}
+export class ScriptEnded extends Error {}
 
 const NO_WORK = {
   submitEveryMs: 1e9,
@@ -89,7 +89,7 @@ export class Stage {
       absent = 0,
       takeover = 'never',
       level = LEVEL,
-    }: Scenery,
+    }: StageSetup,
   ) {
     this.cluster = new Cluster({
       seed,
@@ -121,7 +121,7 @@ export class Stage {
   // ── Time ───────────────────────────────────────────────────────────────────────────────────────
 
   run(ms: number): void {
-    if (!this.cluster.run(ms)) throw new Over();
+    if (!this.cluster.run(ms)) throw new ScriptEnded();
   }
 
   /** Fails because the script cannot continue as written. */
@@ -135,7 +135,7 @@ export class Stage {
    */
   until(what: string, done: () => boolean, withinMs = 10_000, stepMs = 0.05): void {
     if (this.cluster.runUntil(done, withinMs, stepMs)) return;
-    if (this.cluster.violation !== undefined) throw new Over();
+    if (this.cluster.violation !== undefined) throw new ScriptEnded();
     this.stuck(`timed out after ${withinMs} ms waiting for ${what}`);
   }
 
@@ -145,7 +145,7 @@ export class Stage {
    */
   comes(done: () => boolean, withinMs: number, stepMs = 1): boolean {
     const came = this.cluster.runUntil(done, withinMs, stepMs);
-    if (this.cluster.violation !== undefined) throw new Over();
+    if (this.cluster.violation !== undefined) throw new ScriptEnded();
     return came;
   }
 
@@ -250,7 +250,7 @@ export class Stage {
     );
     workload.stop();
     new LivenessChecker(this.cluster, { cell, nodes, broken }, workload).check();
-    if (this.cluster.violation !== undefined) throw new Over();
+    if (this.cluster.violation !== undefined) throw new ScriptEnded();
   }
 
   // ── Work ───────────────────────────────────────────────────────────────────────────────────────
@@ -261,7 +261,7 @@ export class Stage {
 
   busy(): Workload {
     const workload = busyWorkload(this.cluster);
-    if (this.cluster.violation !== undefined) throw new Over();
+    if (this.cluster.violation !== undefined) throw new ScriptEnded();
     return workload;
   }
 

@@ -21,7 +21,7 @@ function oneModule(): RunSpec {
 
 export const addedWhileDown: Scenario = {
   name: 'added-while-down',
-  tells: 'a node is added while another is down; then two of the three voters fail',
+  description: 'a node is added while another is down; then two of the three voters fail',
   proof: { mutants: ['joint-not-finished'], invariants: ['L4'] },
   scenery: { nodes: 4, absent: 1 },
   play(scene) {

@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const appliedOnce: Scenario = {
   name: 'applied-once',
-  tells: 'nodes crash during disk writes; no entry is applied twice or skipped',
+  description: 'nodes crash during disk writes; no entry is applied twice or skipped',
   proof: { mutants: ['dedupe-not-restored'], invariants: ['S15', 'S21', 'S23'] },
   scenery: {
     nodes: 3,

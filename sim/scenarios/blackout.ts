@@ -6,7 +6,7 @@ import type { Scenario } from './scenario.ts';
 
 export const blackout: Scenario = {
   name: 'blackout',
-  tells: 'all nodes lose power at once; every acknowledged submit survives',
+  description: 'all nodes lose power at once; every acknowledged submit survives',
   proof: { mutants: ['ack-before-commit'], invariants: ['S8', 'S21'] },
   scenery: { nodes: 5, diskMeanMs: 2 },
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const blockedLeader: Scenario = {
   name: 'blocked-leader',
-  tells: "the leader's event loop is blocked for seconds and then handles stale requests",
+  description: "the leader's event loop is blocked for seconds and then handles stale requests",
   proof: { mutants: ['read-unconfirmed'], invariants: ['S23'] },
   scenery: { nodes: 5 },
   play(scene) {

@@ -10,7 +10,7 @@ const ROUNDS = 20;
 
 export const busyMachines: Scenario = {
   name: 'busy-machines',
-  tells:
+  description:
     'each node in turn is starved of CPU for over half an election timeout; the leader does not change',
   proof: {
     argument:

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const cableForAMoment: Scenario = {
   name: 'cable-for-a-moment',
-  tells: 'two partitioned nodes reconnect only briefly; exclusive modules keep waiting',
+  description: 'two partitioned nodes reconnect only briefly; exclusive modules keep waiting',
   proof: {
     argument:
       'Effectful modules are running on the old leader, so the S20 checker would detect the other node starting them.',

@@ -4,11 +4,11 @@
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
-import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
+import { startMerge, demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const cancelOnTheWay: Scenario = {
   name: 'cancel-on-the-way',
-  tells: 'a cancel that is in flight during a merge does not hit another run',
+  description: 'a cancel that is in flight during a merge does not hit another run',
   proof: { mutants: ['number-outlives-cell'], invariants: ['S44'] },
   scenery: { nodes: 2, absent: 1, slots: 1, takeover: 'two' },
   play(scene) {
@@ -21,7 +21,7 @@ export const cancelOnTheWay: Scenario = {
     );
     scene.run(100);
     const { number } = scene.runOf(ours![10]!, junior.leader)!;
-    beginToMeet(scene, junior);
+    startMerge(scene, junior);
     scene.until('the merge source to close', () => junior.leader.replica?.state.closedFor !== '');
     const { process, runtime } = junior.leader.incarnation!;
     process.run(() =>

@@ -2,19 +2,19 @@
  * A run with a cleanup module is cancelled once through a follower, whose connection stalls until
  * it has resent the cancel.
  */
-import { UNDER_ALL } from '../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../src/core/cell/spec/limits.ts';
 import { chain, pairOf, send, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 
 export const cancelResent: Scenario = {
   name: 'cancel-resent',
-  tells: 'a cancel that a node sends twice counts once, so the cleanup module runs',
+  description: 'a cancel that a node sends twice counts once, so the cleanup module runs',
   proof: { mutants: ['resent-write-applied'], invariants: ['S40', 'S46'] },
   scenery: TWO_NODES,
   play(scene) {
     const [first, second] = pairOf(scene);
     const [work, cleanUp] = chain(50_000, 8000);
-    const condition = { text: 'always()', under: UNDER_ALL, open: false };
+    const condition = { text: 'always()', under: ALL_STATUSES_MASK, open: false };
     const key = scene.submit([work!, { ...cleanUp!, condition }]);
     scene.run(200);
     scene.cutOneWay(first, second);

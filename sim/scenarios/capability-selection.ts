@@ -11,7 +11,7 @@ import type { Scenario } from './scenario.ts';
 
 export const capabilitySelection: Scenario = {
   name: 'capability-selection',
-  tells:
+  description:
     'modules run only on nodes that meet their requirements, and wait until such a node exists',
   proof: {
     argument:

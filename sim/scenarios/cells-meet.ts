@@ -5,11 +5,11 @@
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
-import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
+import { startMerge, demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const cellsMeet: Scenario = {
   name: 'cells-meet',
-  tells: 'two clusters with runs start to merge, are partitioned midway, and merge later',
+  description: 'two clusters with runs start to merge, are partitioned midway, and merge later',
   proof: { mutants: ['move-not-taken-back'], invariants: ['L9'] },
   scenery: { nodes: 5, absent: 2, takeover: 'two' },
   play(scene) {
@@ -21,7 +21,7 @@ export const cellsMeet: Scenario = {
         keys.push(scene.submit(modulesOf(3, work, { effectful: i % 5 === 0 }), { node: leader }));
         scene.run(100);
       }
-    beginToMeet(scene, junior);
+    startMerge(scene, junior);
     scene.split(senior.nodes, junior.nodes);
     scene.run(15_000);
     const alone = scene.submit(modulesOf(1, { kind: 'ok', durationMs: 500 }), {

@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 
 export const clonedDirectory: Scenario = {
   name: 'cloned-directory',
-  tells: "a voter's data directory is copied to a second machine, and both nodes run",
+  description: "a voter's data directory is copied to a second machine, and both nodes run",
   proof: {
     argument:
       'A copy that acted as the original member would cast a second vote. The scenario asserts that it never does, and that it joins as a new member.',

@@ -2,7 +2,7 @@
 import type { MainArguments } from '../runner/arguments.ts';
 import { EXIT_OK, exitCodeOf } from '../runner/exit-codes.ts';
 import type { PageOutcome } from '../html/recording.ts';
-import { Teller } from '../runner/narrator.ts';
+import { SimReporter } from '../runner/narrator.ts';
 import { scenarios } from './list.ts';
 import { playScenario, type Played } from './play.ts';
 import { scenarioTable } from './table.ts';
@@ -17,7 +17,7 @@ export function listScenarios(table: boolean, print: Print): void {
     return;
   }
   const width = Math.max(...scenarios.map(({ name }) => name.length));
-  for (const { name, tells } of scenarios) print(`${name.padEnd(width)}  ${tells}`);
+  for (const { name, description: tells } of scenarios) print(`${name.padEnd(width)}  ${tells}`);
 }
 
 /** @returns The highest exit code of all seeds. */
@@ -48,13 +48,13 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
   ].join(' ');
   const title = {
     seed: `${scenario.name}, seed ${seed}`,
-    options: scenario.tells,
+    options: scenario.description,
     replay,
   };
   const tells = args.trace !== 'off' || (args.html !== undefined && args.seeds.length === 1);
-  const play = (teller: Teller | undefined): Played =>
+  const play = (teller: SimReporter | undefined): Played =>
     playScenario(scenario, { seed, mutants }, (cluster) => void teller?.attach(cluster));
-  const teller = new Teller(args, title, print);
+  const teller = new SimReporter(args, title, print);
   const started = performance.now();
   const played = play(tells ? teller : undefined);
   const { violation, cluster } = played;
@@ -65,7 +65,7 @@ function playSeed(args: MainArguments, scenario: Scenario, seed: string, print: 
     return played;
   }
   // Replay the same history with a timeline attached, to show what led to the violation.
-  const witness = tells ? teller : new Teller({ ...args, trace: 'off' }, title, print);
+  const witness = tells ? teller : new SimReporter({ ...args, trace: 'off' }, title, print);
   if (!tells) play(witness);
   if (args.trace === 'off') witness.printLast();
   witness.printViolation(violation);

@@ -13,7 +13,8 @@ const CALLS = 12;
 
 export const computingFunction: Scenario = {
   name: 'computing-function',
-  tells: "a registered function blocks its node's event loop for 15 s and is called only once",
+  description:
+    "a registered function blocks its node's event loop for 15 s and is called only once",
   proof: {
     argument:
       'A node that is silent for this long would lose its session, and other nodes would restart its functions, unless the leader can tell that it is only busy.',

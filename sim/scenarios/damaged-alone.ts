@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 
 export const damagedAlone: Scenario = {
   name: 'damaged-alone',
-  tells: "a bit flips in the only voter's log, and an empty node starts beside it",
+  description: "a bit flips in the only voter's log, and an empty node starts beside it",
   proof: { mutants: ['damage-forgotten'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1 },
   play(scene) {

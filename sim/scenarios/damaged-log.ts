@@ -9,7 +9,8 @@ import type { Scenario } from './scenario.ts';
 
 export const damagedLog: Scenario = {
   name: 'damaged-log',
-  tells: 'two logs are damaged in the middle; their nodes do not vote and rejoin as new members',
+  description:
+    'two logs are damaged in the middle; their nodes do not vote and rejoin as new members',
   proof: { mutants: ['damage-cut'], invariants: ['S5'] },
   scenery: { nodes: 5, storage: { segmentBytes: 2000, snapshotEntries: 100_000 } },
   play(scene) {

@@ -34,7 +34,7 @@ function raiseTerm(scene: Scene, node: SimNode): void {
 
 export const demotedNode: Scenario = {
   name: 'demoted-node',
-  tells: 'removed and demoted nodes with a higher term do not keep deposing leaders',
+  description: 'removed and demoted nodes with a higher term do not keep deposing leaders',
   proof: { mutants: ['removed-accepted'], invariants: ['L10'] },
   scenery: { nodes: 5 },
   play(scene) {

@@ -9,7 +9,7 @@ import { demandOneCell } from './two-clusters.ts';
 
 export const doneApart: Scenario = {
   name: 'done-apart',
-  tells:
+  description:
     'conditional effectful items that ran on one side of a partition do not run again after the merge',
   proof: { mutants: ['effects-not-taken'], invariants: ['S43'] },
   scenery: { nodes: 2, takeover: 'two' },

@@ -7,7 +7,8 @@ import type { Scenario } from './scenario.ts';
 
 export const duplicateApart: Scenario = {
   name: 'duplicate-apart',
-  tells: 'duplicate runs share their idempotency keys, and a live one yields to one that succeeded',
+  description:
+    'duplicate runs share their idempotency keys, and a live one yields to one that succeeded',
   proof: { mutants: ['live-duplicate-continues'], invariants: ['S50'] },
   scenery: TWO_NODES,
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const eitherOfTwo: Scenario = {
   name: 'either-of-two',
-  tells: 'either of two nodes dies during a run; the other takes over and later readmits it',
+  description: 'either of two nodes dies during a run; the other takes over and later readmits it',
   proof: { mutants: ['nobody-goes-on'], invariants: ['L3'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {

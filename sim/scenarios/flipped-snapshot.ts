@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 
 export const flippedSnapshot: Scenario = {
   name: 'flipped-snapshot',
-  tells: "a bit flips in one node's snapshot just as the leader dies",
+  description: "a bit flips in one node's snapshot just as the leader dies",
   proof: {
     argument:
       "Only the snapshot's checksum protects its node from a wrong state. A node that used the snapshot would act as its old member, and the scenario asserts that this never happens.",

@@ -4,7 +4,8 @@ import type { Scenario } from './scenario.ts';
 
 export const groupApart: Scenario = {
   name: 'group-apart',
-  tells: 'after a merge, a run waits for an older run of its concurrency group from the other side',
+  description:
+    'after a merge, a run waits for an older run of its concurrency group from the other side',
   proof: { mutants: ['imported-run-goes-last'], invariants: ['S49'] },
   scenery: TWO_NODES,
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const heldUpStandby: Scenario = {
   name: 'held-up-standby',
-  tells: 'the standby of two nodes is paused for 20 s and does not take over',
+  description: 'the standby of two nodes is paused for 20 s and does not take over',
   proof: { mutants: ['held-up-goes-on'], invariants: ['L5'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {

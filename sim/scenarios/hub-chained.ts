@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const hubChained: Scenario = {
   name: 'hub-chained',
-  tells: 'three nodes form a chain; the far end does not depose the leader',
+  description: 'three nodes form a chain; the far end does not depose the leader',
   proof: { mutants: ['no-prevote'], invariants: ['L10'] },
   scenery: { nodes: 3 },
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const hubConstrained: Scenario = {
   name: 'hub-constrained',
-  tells:
+  description:
     'only a node that lacks entries reaches a majority; there is no leader until one more link heals',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },
   scenery: { nodes: 5 },

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const hubQuorumLoss: Scenario = {
   name: 'hub-quorum-loss',
-  tells: 'all nodes reach only one hub; the old leader steps down and the hub is elected',
+  description: 'all nodes reach only one hub; the old leader steps down and the hub is elected',
   proof: { mutants: ['no-check-quorum'], invariants: ['L1'] },
   scenery: { nodes: 5 },
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const hundredConcurrent: Scenario = {
   name: 'hundred-concurrent',
-  tells: '110 modules run at once, and one module per run waits for the others',
+  description: '110 modules run at once, and one module per run waits for the others',
   proof: { mutants: ['claim-before-needs'], invariants: ['S19'] },
   scenery: { nodes: 5, slots: 24 },
   play(scene) {

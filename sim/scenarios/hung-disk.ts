@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const hungDisk: Scenario = {
   name: 'hung-disk',
-  tells: "the leader's disk hangs while it keeps sending heartbeats",
+  description: "the leader's disk hangs while it keeps sending heartbeats",
   proof: { mutants: ['disk-watchdog-off'], invariants: ['L1'] },
   scenery: { nodes: 5 },
   play(scene) {

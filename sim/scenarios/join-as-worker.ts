@@ -4,7 +4,8 @@ import { demandReleased, keepsLog, twoClusters } from './two-clusters.ts';
 
 export const joinAsWorker: Scenario = {
   name: 'join-as-worker',
-  tells: 'a node joins a large cluster as a worker and deletes its previous log after a minute',
+  description:
+    'a node joins a large cluster as a worker and deletes its previous log after a minute',
   proof: {
     argument: 'The scenario waits until the previous log exists, and then until it is deleted.',
   },

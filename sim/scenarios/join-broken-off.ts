@@ -7,14 +7,14 @@ import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';
-import { beginToMeet, demandOneCell, demandReleased, twoClusters } from './two-clusters.ts';
+import { startMerge, demandOneCell, demandReleased, twoClusters } from './two-clusters.ts';
 
 /** More disk operations than it takes to set a log aside, or to restore it. */
 const WRITES_MAX = 12;
 
 export const joinBrokenOff: Scenario = {
   name: 'join-broken-off',
-  tells:
+  description:
     'the network fails after a merge, before the joining node has the new log; it continues from the old one',
   proof: { mutants: ['previous-log-wiped'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1, slots: 2, takeover: 'always' },
@@ -25,9 +25,11 @@ export const joinBrokenOff: Scenario = {
     const ordinary = modulesOf(3, { kind: 'ok', durationMs: 1000 });
     const keys = [effectful, ordinary].map((modules) => scene.submit(modules, { node: joiner }));
     scene.run(100);
-    beginToMeet(scene, junior);
+    startMerge(scene, junior);
     const hasClosed = (): boolean =>
-      [...scene.replica(senior.leader).state.kin.rivals.values()].some(({ over }) => over);
+      [...scene.replica(senior.leader).state.lineage.divergedCells.values()].some(
+        ({ over }) => over,
+      );
     scene.until('the merge to finish', hasClosed);
     scene.isolate(joiner);
     losePowerWhileWriting(scene, joiner);

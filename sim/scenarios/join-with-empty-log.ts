@@ -8,7 +8,7 @@ import { demandReleased, twoClusters } from './two-clusters.ts';
 
 export const joinWithEmptyLog: Scenario = {
   name: 'join-with-empty-log',
-  tells: "the merge target dies while the joining node's new log is still empty",
+  description: "the merge target dies while the joining node's new log is still empty",
   proof: { mutants: ['previous-log-released-early'], invariants: ['S37'] },
   scenery: { nodes: 2, absent: 1, takeover: 'two' },
   play(scene) {

@@ -18,7 +18,7 @@ const RUN_BYTES = MODULES * BALLASTS_PER_MODULE * BALLAST_LENGTH;
 
 export const largeRun: Scenario = {
   name: 'large-run',
-  tells: 'a 9 MB run is submitted through a follower and then merged, over a slow link',
+  description: 'a 9 MB run is submitted through a follower and then merged, over a slow link',
   proof: { mutants: ['no-back-pressure'], invariants: ['L14'] },
   scenery: { nodes: 2, takeover: 'two', network: { bytesPerMs: 2000 } },
   play(scene) {

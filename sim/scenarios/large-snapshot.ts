@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const largeSnapshot: Scenario = {
   name: 'large-snapshot',
-  tells: 'a snapshot that takes seconds to transfer delays neither heartbeats nor clients',
+  description: 'a snapshot that takes seconds to transfer delays neither heartbeats nor clients',
   proof: {
     argument:
       'If the snapshot shared a stream with the heartbeats, the followers would elect a new leader, which L10 detects. The scenario also asserts that the follower catches up, which requires the complete snapshot.',

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const lateNetwork: Scenario = {
   name: 'late-network',
-  tells:
+  description:
     'a node that was confirmed off starts before its network is up, and restarts no effectful module',
   proof: { mutants: ['no-look-around'], invariants: ['S20'] },
   scenery: { nodes: 2, takeover: 'two' },

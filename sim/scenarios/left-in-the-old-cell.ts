@@ -4,11 +4,11 @@
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
-import { beginToMeet, demandOneCell, twoClusters } from './two-clusters.ts';
+import { startMerge, demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const leftInTheOldCell: Scenario = {
   name: 'left-in-the-old-cell',
-  tells:
+  description:
     'a node is partitioned during a merge; its limit permit is not reassigned while its module may still run',
   proof: { mutants: ['rival-gone-early'], invariants: ['S28'] },
   scenery: { nodes: 4, absent: 3, slots: 1, takeover: 'two' },
@@ -19,7 +19,7 @@ export const leftInTheOldCell: Scenario = {
     const modules = modulesOf(5, { kind: 'ok', durationMs: 30_000 }, { policy });
     const key = scene.submit(modules, { node: junior.leader });
     scene.run(1000);
-    beginToMeet(scene, junior);
+    startMerge(scene, junior);
     scene.isolate(junior.nodes.find((node) => node !== junior.leader)!);
     scene.run(10_000);
     scene.healAll();

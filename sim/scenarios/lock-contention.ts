@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const lockContention: Scenario = {
   name: 'lock-contention',
-  tells:
+  description:
     'all nodes compete for a few claims while leaders are killed; each claim has one holder at a time',
   proof: { mutants: ['session-expires-early'], invariants: ['S20'] },
   scenery: { nodes: 5, slots: 8, network: { cutNoticedMinMs: 60_000, cutNoticedMaxMs: 60_001 } },

@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const lopsidedLogs: Scenario = {
   name: 'lopsided-logs',
-  tells:
+  description:
     'five logs have different lengths after a power failure; the new leader has every committed entry',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },
   scenery: { nodes: 5 },

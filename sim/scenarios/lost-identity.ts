@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const lostIdentity: Scenario = {
   name: 'lost-identity',
-  tells: "a voter's identity file is deleted",
+  description: "a voter's identity file is deleted",
   proof: {
     argument:
       'If the node continued as its old member, it would send messages under that ID, and the scenario asserts that it does not.',

@@ -9,7 +9,7 @@ const LAYER = 10;
 
 export const manyJobs: Scenario = {
   name: 'many-jobs',
-  tells:
+  description:
     'seven workers run forty modules in four layers; each module runs once and every worker is used',
   proof: { mutants: ['claim-before-needs'], invariants: ['S19'] },
   scenery: { nodes: 7, slots: 2 },

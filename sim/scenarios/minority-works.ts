@@ -8,7 +8,8 @@ import type { Scenario } from './scenario.ts';
 
 export const minorityWorks: Scenario = {
   name: 'minority-works',
-  tells: 'five nodes are partitioned three against two; both sides accept runs and merge later',
+  description:
+    'five nodes are partitioned three against two; both sides accept runs and merge later',
   proof: { mutants: ['yield-ignored'], invariants: ['S42'] },
   scenery: { nodes: 5, takeover: 'two' },
   play(scene) {
@@ -41,7 +42,7 @@ export const minorityWorks: Scenario = {
     const { replica } = scene.newLeader();
     scene.demand(
       'L5',
-      replica?.state.kin.former.length === 0,
+      replica?.state.lineage.former.length === 0,
       'the majority merged into the minority instead of the reverse',
     );
     for (const key of [before, alone]) scene.demandSuccess(key, 120_000);

@@ -11,7 +11,7 @@ const OLD: ReadonlySet<string> = new Set(['no-prevote', 'no-check-quorum']);
 
 export const mixedSettings: Scenario = {
   name: 'mixed-settings',
-  tells:
+  description:
     'a rolling upgrade from a version without PreVote and CheckQuorum does not deadlock the cluster',
   proof: { mutants: ['vote-without-log-check'], invariants: ['S3'] },
   scenery: { nodes: 3 },

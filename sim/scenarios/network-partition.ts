@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const networkPartition: Scenario = {
   name: 'network-partition',
-  tells: 'the leader is partitioned into the minority during a run',
+  description: 'the leader is partitioned into the minority during a run',
   proof: { mutants: ['no-check-quorum'], invariants: ['S25', 'L1'] },
   scenery: { nodes: 5, slots: 2 },
   play(scene) {

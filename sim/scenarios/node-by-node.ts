@@ -25,7 +25,7 @@ function install(scene: Scene, node: SimNode, level: number, how: 'stopped' | 'k
 
 export const nodeByNode: Scenario = {
   name: 'node-by-node',
-  tells: 'three nodes are upgraded in turn, and one is temporarily downgraded',
+  description: 'three nodes are upgraded in turn, and one is temporarily downgraded',
   proof: { mutants: ['level-raised-early'], invariants: ['S36'] },
   scenery: { nodes: 4, absent: 1, level: 0 },
   play(scene) {

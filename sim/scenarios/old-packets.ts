@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 
 export const oldPackets: Scenario = {
   name: 'old-packets',
-  tells: 'messages are duplicated, and all of them are replayed ten minutes later',
+  description: 'messages are duplicated, and all of them are replayed ten minutes later',
   proof: {
     argument:
       'Replayed messages take the same code path as all others. A reply or vote that counted in a later term would change a term or a commit, and the scenario asserts that this never happens.',

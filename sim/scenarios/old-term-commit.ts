@@ -13,7 +13,7 @@ const ENTRIES = 8;
 
 export const oldTermCommit: Scenario = {
   name: 'old-term-commit',
-  tells: 'an entry of an earlier term is stored on a majority but is not committed',
+  description: 'an entry of an earlier term is stored on a majority but is not committed',
   proof: { mutants: ['commit-old-term'], invariants: ['S7', 'S3'] },
   scenery: { nodes: 5, diskMeanMs: 2, network: { delayMinMs: 3 } },
   play(scene) {

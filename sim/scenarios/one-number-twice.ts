@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const oneNumberTwice: Scenario = {
   name: 'one-number-twice',
-  tells:
+  description:
     'both sides of a partition accept different runs at the same log indexes, and all runs survive',
   proof: { mutants: ['uncertain-ids-kept'], invariants: ['S37', 'S21'] },
   scenery: { nodes: 5, takeover: 'two' },

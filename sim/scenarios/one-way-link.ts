@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const oneWayLink: Scenario = {
   name: 'one-way-link',
-  tells:
+  description:
     'a node can send but not receive; as a follower it disturbs no election, and as a leader it steps down',
   proof: { mutants: ['no-prevote'], invariants: ['L10'] },
   scenery: { nodes: 5 },

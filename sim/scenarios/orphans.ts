@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const orphans: Scenario = {
   name: 'orphans',
-  tells:
+  description:
     'a node is killed while its modules run; they do not finish, and restart only after they are dead',
   proof: { mutants: ['orphans-live'], invariants: ['S20'] },
   scenery: { nodes: 5 },

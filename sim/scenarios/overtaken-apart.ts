@@ -4,7 +4,7 @@ import type { Scenario } from './scenario.ts';
 
 export const overtakenApart: Scenario = {
   name: 'overtaken-apart',
-  tells: 'after a merge, an older run of a concurrency group does not overwrite a newer one',
+  description: 'after a merge, an older run of a concurrency group does not overwrite a newer one',
   proof: { mutants: ['overtaken-run-continues'], invariants: ['S49'] },
   scenery: TWO_NODES,
   play(scene) {

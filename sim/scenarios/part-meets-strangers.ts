@@ -8,7 +8,7 @@ import { demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const partMeetsStrangers: Scenario = {
   name: 'part-meets-strangers',
-  tells:
+  description:
     'one side of a partition merges into an unrelated cluster, which then also waits for the other side',
   proof: { mutants: ['rivals-left-behind'], invariants: ['S20', 'S43'] },
   scenery: { nodes: 4, absent: 1, takeover: 'two' },

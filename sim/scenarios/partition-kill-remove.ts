@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const partitionKillRemove: Scenario = {
   name: 'partition-kill-remove',
-  tells: 'a partition, three kills and a removal in quick succession while clients write',
+  description: 'a partition, three kills and a removal in quick succession while clients write',
   proof: { mutants: ['leader-counts-unsynced'], invariants: ['S5'] },
   scenery: { nodes: 5, diskMeanMs: 2 },
   play(scene) {

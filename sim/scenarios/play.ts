@@ -1,6 +1,6 @@
 /** Runs one scenario with one seed. */
 import type { Cluster, Violation } from '../cluster.ts';
-import { Over, type StageInit } from '../runner/stage.ts';
+import { ScriptEnded, type StageInit } from '../runner/stage.ts';
 import { Scene } from './scene.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -25,10 +25,10 @@ export function playScenario(
   try {
     scene.form();
     for (const mutant of init.mutants) mutants.add(mutant);
-    cluster.line('world', `${scenario.name}: ${scenario.tells}`);
+    cluster.line('world', `${scenario.name}: ${scenario.description}`);
     scenario.play(scene);
   } catch (error) {
-    if (!(error instanceof Over)) throw error;
+    if (!(error instanceof ScriptEnded)) throw error;
   }
   return { violation: cluster.violation, cluster };
 }

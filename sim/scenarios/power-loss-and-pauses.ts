@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 
 export const powerLossAndPauses: Scenario = {
   name: 'power-loss-and-pauses',
-  tells: 'a node loses its unsynced log tail while pauses determine the next quorum',
+  description: 'a node loses its unsynced log tail while pauses determine the next quorum',
   proof: { mutants: ['reply-before-sync-append'], invariants: ['S8', 'S3'] },
   scenery: { nodes: 3, diskMeanMs: 2 },
   play(scene) {

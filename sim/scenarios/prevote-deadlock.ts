@@ -10,7 +10,7 @@ import type { Scene } from './scene.ts';
 
 export const prevoteDeadlock: Scenario = {
   name: 'prevote-deadlock',
-  tells:
+  description:
     'a long log with a low term meets a short log with a high term, also during a membership change',
   proof: { mutants: ['no-term-adoption'], invariants: ['L1'] },
   scenery: { nodes: 4, network: { cutNoticedMinMs: 100, cutNoticedMaxMs: 200 } },

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const publishedApart: Scenario = {
   name: 'published-apart',
-  tells: 'modules that succeeded on one side of a partition are not recorded as cancelled',
+  description: 'modules that succeeded on one side of a partition are not recorded as cancelled',
   proof: { mutants: ['foreign-success-dropped'], invariants: ['S48'] },
   scenery: TWO_NODES,
   play(scene) {

@@ -47,7 +47,7 @@ function countOn(scene: Scene, key: string, node: SimNode, begin = 'take'): numb
 
 export const queueAtHolder: Scenario = {
   name: 'queue-at-holder',
-  tells: 'modules run on the node that has their large inputs, unless its queue is too long',
+  description: 'modules run on the node that has their large inputs, unless its queue is too long',
   proof: {
     argument:
       'The same graph runs twice with different durations and must be placed differently. The ledger records where each module really ran.',

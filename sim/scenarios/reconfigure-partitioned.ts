@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const reconfigurePartitioned: Scenario = {
   name: 'reconfigure-partitioned',
-  tells: 'both sides of a partition change the membership while clients write',
+  description: 'both sides of a partition change the membership while clients write',
   proof: { mutants: ['single-majority-in-joint'], invariants: ['S10', 'S5'] },
   scenery: { nodes: 5 },
   play(scene) {

@@ -7,7 +7,8 @@ import type { Scenario } from './scenario.ts';
 
 export const recoveryRedistribution: Scenario = {
   name: 'recovery-redistribution',
-  tells: 'a worker dies and returns; its modules move, and it gets a share of the remaining work',
+  description:
+    'a worker dies and returns; its modules move, and it gets a share of the remaining work',
   proof: { mutants: ['session-never-expires'], invariants: ['L3'] },
   scenery: { nodes: 5, slots: 2 },
   play(scene) {

@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts';
 
 export const removedReturns: Scenario = {
   name: 'removed-returns',
-  tells:
+  description:
     'the first node leaves, is wiped, rejoins, and replays a configuration in which it was the only voter',
   proof: { mutants: ['nonvoter-campaigns'], invariants: ['S10'] },
   scenery: { nodes: 5 },

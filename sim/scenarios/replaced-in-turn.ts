@@ -2,14 +2,14 @@
  * A run ends while its node is alone. A second node joins and the first is lost permanently; then a
  * third joins and the second is lost. The run's artifacts, logs and code must survive both losses.
  */
-import { bring, bundledRun } from '../workload/bundles.ts';
+import { uploadRunFiles, bundledRun } from '../workload/bundles.ts';
 import { demandRepair } from '../checkers/repair.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 
 export const replacedInTurn: Scenario = {
   name: 'replaced-in-turn',
-  tells: 'a run ends on a single node, which is then replaced twice; all files survive',
+  description: 'a run ends on a single node, which is then replaced twice; all files survive',
   proof: { mutants: ['no-repair'], invariants: ['L13'] },
   scenery: { nodes: 3, absent: 2, takeover: 'two' },
   play(scene) {
@@ -22,7 +22,7 @@ export const replacedInTurn: Scenario = {
       { files: { inputs: [], outputs } },
     );
     const spec = bundledRun('alone', modules);
-    bring(holder, spec);
+    uploadRunFiles(holder, spec);
     scene.demandSuccess(scene.submitRun(spec), 20_000);
     const cids = [...holder.blobs.whole.keys()];
     for (const next of scene.others(holder)) {

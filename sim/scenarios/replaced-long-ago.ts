@@ -7,7 +7,8 @@ import type { Scenario } from './scenario.ts';
 
 export const replacedLongAgo: Scenario = {
   name: 'replaced-long-ago',
-  tells: 'a node that was replaced long ago starts alone, then finds the cluster and joins it',
+  description:
+    'a node that was replaced long ago starts alone, then finds the cluster and joins it',
   proof: { mutants: ['stranger-takes-all'], invariants: ['S45'] },
   scenery: { nodes: 5, absent: 3, takeover: 'two' },
   play(scene) {

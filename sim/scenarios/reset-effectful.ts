@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const resetEffectful: Scenario = {
   name: 'reset-effectful',
-  tells:
+  description:
     'a live worker with effectful modules loses its connection; they are reassigned only after its fence deadline',
   proof: { mutants: ['effectful-released-early'], invariants: ['S20'] },
   scenery: { nodes: 5, network: { cutNoticedMinMs: 200, cutNoticedMaxMs: 400 } },

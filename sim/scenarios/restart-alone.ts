@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const restartAlone: Scenario = {
   name: 'restart-alone',
-  tells:
+  description:
     'all nodes restart partitioned from each other; none makes itself the only voter based on an old configuration',
   proof: {
     argument:

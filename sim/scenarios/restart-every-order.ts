@@ -17,7 +17,7 @@ const ORDERS = [
 
 export const restartEveryOrder: Scenario = {
   name: 'restart-every-order',
-  tells: 'all three nodes restart, in every possible order',
+  description: 'all three nodes restart, in every possible order',
   proof: { mutants: ['hard-state-unsynced', 'frame-unsynced'], invariants: ['S8', 'S5', 'S6'] },
   scenery: { nodes: 3, diskMeanMs: 2 },
   play(scene) {

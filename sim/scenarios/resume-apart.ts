@@ -9,7 +9,8 @@ import type { Scenario } from './scenario.ts';
 
 export const resumeApart: Scenario = {
   name: 'resume-apart',
-  tells: 'a resume and an undrain on one side of a partition are still in force after the merge',
+  description:
+    'a resume and an undrain on one side of a partition are still in force after the merge',
   proof: { mutants: ['tombstones-dropped'], invariants: ['S47'] },
   scenery: TWO_NODES,
   play(scene) {

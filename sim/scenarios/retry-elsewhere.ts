@@ -14,7 +14,8 @@ import type { Scenario } from './scenario.ts';
 
 export const retryElsewhere: Scenario = {
   name: 'retry-elsewhere',
-  tells: 'the leader dies between the commit and the reply; the client retries on another node',
+  description:
+    'the leader dies between the commit and the reply; the client retries on another node',
   proof: { mutants: ['dedupe-off'], invariants: ['S21', 'S23'] },
   scenery: { nodes: 5, network: { delayMinMs: 5 } },
   play(scene) {

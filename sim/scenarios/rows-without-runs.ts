@@ -5,7 +5,7 @@ import type { Scenario } from './scenario.ts';
 
 export const rowsWithoutRuns: Scenario = {
   name: 'rows-without-runs',
-  tells: 'a cell that has table rows but no runs is merged, not wiped',
+  description: 'a cell that has table rows but no runs is merged, not wiped',
   proof: { mutants: ['rows-do-not-establish'], invariants: ['S47'] },
   scenery: { ...TWO_NODES, absent: 1 },
   play(scene) {

@@ -1,5 +1,5 @@
 import type { Invariant } from '../checkers/checker.ts';
-import type { Scenery } from '../runner/stage.ts';
+import type { StageSetup } from '../runner/stage.ts';
 import type { Scene } from './scene.ts';
 
 /**
@@ -10,7 +10,7 @@ export interface Scenario {
   /** The scenario's name, which matches its file name. */
   readonly name: string;
   /** One-line description for `--list`. */
-  readonly tells: string;
+  readonly description: string;
   /**
    * Evidence that the scenario can fail: mutants that make it violate one of these invariants, or a
    * written argument.
@@ -18,6 +18,6 @@ export interface Scenario {
   readonly proof:
     | { readonly mutants: readonly string[]; readonly invariants: readonly Invariant[] }
     | { readonly argument: string };
-  readonly scenery: Scenery;
+  readonly scenery: StageSetup;
   readonly play: (scene: Scene) => void;
 }

@@ -8,8 +8,8 @@ import type { Broken } from '../runner/core-heal.ts';
 import type { ExecutionRecord } from '../ledger.ts';
 import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import type { SimNode } from '../sim-node.ts';
-import { Over, Stage } from '../runner/stage.ts';
-import { CURIOSITY, Workload } from '../workload/workload.ts';
+import { ScriptEnded, Stage } from '../runner/stage.ts';
+import { CLIENT_ACTIVITY, Workload } from '../workload/workload.ts';
 
 /** The workload of `clients()`: small runs of all kinds, with occasional reads and cancels. */
 const CLIENTS = {
@@ -18,7 +18,7 @@ const CLIENTS = {
   answerTimeoutMs: 1000,
   runsMax: 10_000,
   pipelines: { ...PIPELINE_MIX, modulesMax: 4, durationMeanMs: 50, hangRate: 0, tightRate: 0 },
-  curiosity: { ...CURIOSITY, readEveryMs: 500 },
+  curiosity: { ...CLIENT_ACTIVITY, readEveryMs: 500 },
 };
 const BOOT_MS = 100;
 
@@ -32,7 +32,7 @@ export class Scene extends Stage {
    */
   demand(invariant: Invariant, holds: boolean, message: string | (() => string)): void {
     if (!holds) this.cluster.report(invariant, typeof message === 'string' ? message : message());
-    if (this.cluster.violation !== undefined) throw new Over();
+    if (this.cluster.violation !== undefined) throw new ScriptEnded();
   }
 
   /**
@@ -66,7 +66,7 @@ export class Scene extends Stage {
    */
   protected override stuck(what: string): never {
     this.cluster.report('L1', what);
-    throw new Over();
+    throw new ScriptEnded();
   }
 
   /**

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const slowFollower: Scenario = {
   name: 'slow-follower',
-  tells: "a slow follower does not exhaust the leader's memory",
+  description: "a slow follower does not exhaust the leader's memory",
   proof: { mutants: ['window-unbounded'], invariants: ['S26'] },
   scenery: {
     nodes: 3,

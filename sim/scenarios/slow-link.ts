@@ -12,7 +12,7 @@ const RUNS = 15;
 
 export const slowLink: Scenario = {
   name: 'slow-link',
-  tells: 'a burst of several megabytes over slow links causes no election',
+  description: 'a burst of several megabytes over slow links causes no election',
   proof: { mutants: ['window-unbounded'], invariants: ['L10', 'L2', 'S26'] },
   scenery: { nodes: 3, network: { bytesPerMs: 1000 } },
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const snapshotCrash: Scenario = {
   name: 'snapshot-crash',
-  tells:
+  description:
     'power fails between storing a snapshot and resetting the log, while old chunks arrive late',
   proof: { mutants: ['snapshot-name-unsynced'], invariants: ['S8', 'S5'] },
   scenery: {

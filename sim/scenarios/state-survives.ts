@@ -15,7 +15,7 @@ const FROM_SPLIT = { variable: 'IN', module: 0, output: 'o' } as const;
 
 export const stateSurvives: Scenario = {
   name: 'state-survives',
-  tells:
+  description:
     'all copies of a needed file are lost; only its module runs again, and the final artifact survives its producer',
   proof: { mutants: ['invalidate-keeps-generation'], invariants: ['S18'] },
   scenery: { nodes: 7 },

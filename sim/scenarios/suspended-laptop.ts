@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const suspendedLaptop: Scenario = {
   name: 'suspended-laptop',
-  tells:
+  description:
     'a machine is suspended; on waking it neither finishes an expired effectful module nor trusts its lease',
   proof: {
     argument:

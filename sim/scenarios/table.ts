@@ -9,7 +9,7 @@ const END = '<!-- end of scenarios -->';
 
 export function scenarioTable(): string {
   const lines = [BEGIN, '', '| Name | What happens | Fails with mutant |', '| --- | --- | --- |'];
-  for (const { name, tells, proof } of scenarios)
+  for (const { name, description: tells, proof } of scenarios)
     lines.push(
       `| \`${name}\` | ${tells} | ${'argument' in proof ? 'none; see its file' : proof.mutants.map((mutant) => `\`${mutant}\``).join(', ')} |`,
     );

@@ -4,7 +4,7 @@ import type { Scenario } from './scenario.ts';
 
 export const takeoverKeepsId: Scenario = {
   name: 'takeover-keeps-id',
-  tells: 'a run keeps its ID when a node takes over after a restart',
+  description: 'a run keeps its ID when a node takes over after a restart',
   proof: { mutants: ['commit-mark-ignored'], invariants: ['S44'] },
   scenery: TWO_NODES,
   play(scene) {

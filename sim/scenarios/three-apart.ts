@@ -8,7 +8,8 @@ import { demandOneCell } from './two-clusters.ts';
 
 export const threeApart: Scenario = {
   name: 'three-apart',
-  tells: 'three nodes each continue alone from the same entry, and no two executions share a fence',
+  description:
+    'three nodes each continue alone from the same entry, and no two executions share a fence',
   proof: { mutants: ['fences-not-spread'], invariants: ['S17'] },
   scenery: { nodes: 3, slots: 1, takeover: 'always' },
   play(scene) {

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const transferRacesHeartbeat: Scenario = {
   name: 'transfer-races-heartbeat',
-  tells: 'leadership is transferred at a random moment between two heartbeats',
+  description: 'leadership is transferred at a random moment between two heartbeats',
   proof: { mutants: ['transfer-respects-lease'], invariants: ['L1'] },
   scenery: { nodes: 3, network: { delayMinMs: 5, delayJitterMs: 3 } },
   play(scene) {

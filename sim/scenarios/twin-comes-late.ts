@@ -9,7 +9,8 @@ import { demandOneCell, twoClusters } from './two-clusters.ts';
 
 export const twinComesLate: Scenario = {
   name: 'twin-comes-late',
-  tells: 'a node that missed a merge returns with a duplicate run that was cancelled and removed',
+  description:
+    'a node that missed a merge returns with a duplicate run that was cancelled and removed',
   proof: { mutants: ['twins-forgotten'], invariants: ['S44'] },
   scenery: { nodes: 4, absent: 3, takeover: 'two' },
   play(scene) {

@@ -8,7 +8,7 @@ import { demandOneCell } from './two-clusters.ts';
 
 export const twinsMoveOn: Scenario = {
   name: 'twins-move-on',
-  tells: 'one of two duplicate runs continues, even through a second merge',
+  description: 'one of two duplicate runs continues, even through a second merge',
   proof: { mutants: ['twins-end-each-other'], invariants: ['L2'] },
   scenery: { nodes: 3, absent: 2, takeover: 'two' },
   play(scene) {

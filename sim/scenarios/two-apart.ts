@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const twoApart: Scenario = {
   name: 'two-apart',
-  tells: 'two nodes are partitioned while one of them runs exclusive modules',
+  description: 'two nodes are partitioned while one of them runs exclusive modules',
   proof: { mutants: ['rivals-ignored'], invariants: ['S42', 'S20'] },
   scenery: { nodes: 2, takeover: 'two' },
   play(scene) {

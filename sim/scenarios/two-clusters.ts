@@ -27,9 +27,9 @@ export function twoClusters(scene: Scene): { readonly senior: Side; readonly jun
 }
 
 /** Heals the partition and waits until the merge source has stopped starting work. */
-export function beginToMeet(scene: Scene, { leader }: Side): void {
+export function startMerge(scene: Scene, { leader }: Side): void {
   scene.healAll();
-  const isMoving = (): boolean => (leader.replica?.state.kin.movingTo ?? '') !== '';
+  const isMoving = (): boolean => (leader.replica?.state.lineage.mergingInto ?? '') !== '';
   scene.until('the merge to start', isMoving, 20_000, 0.2);
 }
 

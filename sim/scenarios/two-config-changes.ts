@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 
 export const twoConfigChanges: Scenario = {
   name: 'two-config-changes',
-  tells: 'two leaders change the membership in different terms, and the old leader returns',
+  description: 'two leaders change the membership in different terms, and the old leader returns',
   proof: { mutants: ['config-before-noop'], invariants: ['S9'] },
   scenery: { nodes: 5, diskMeanMs: 2 },
   play(scene) {

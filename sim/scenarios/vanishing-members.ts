@@ -8,7 +8,8 @@ import type { Scenario } from './scenario.ts';
 
 export const vanishingMembers: Scenario = {
   name: 'vanishing-members',
-  tells: 'new voters die during a joint configuration; a leader removes itself during a partition',
+  description:
+    'new voters die during a joint configuration; a leader removes itself during a partition',
   proof: { mutants: ['joint-not-finished'], invariants: ['L1', 'L4'] },
   scenery: { nodes: 7 },
   play(scene) {

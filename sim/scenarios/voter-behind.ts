@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const voterBehind: Scenario = {
   name: 'voter-behind',
-  tells: 'a voter that does not know the new members must still vote for one of them',
+  description: 'a voter that does not know the new members must still vote for one of them',
   proof: {
     argument:
       'A voter that rejected candidates outside its own configuration would leave the two new members one vote short forever. The scenario asserts that these three nodes elect a leader.',

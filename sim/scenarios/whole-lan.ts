@@ -16,7 +16,7 @@ const MESSAGES_PER_SECOND_MAX = 200;
 
 export const wholeLan: Scenario = {
   name: 'whole-lan',
-  tells:
+  description:
     'a hundred nodes form one cell, share work, and survive a killed leader and a power failure',
   proof: {
     argument:

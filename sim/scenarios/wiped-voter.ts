@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 
 export const wipedVoter: Scenario = {
   name: 'wiped-voter',
-  tells:
+  description:
     'a voter returns with an empty disk and gets a vote request from a candidate that lacks committed entries',
   proof: {
     argument:

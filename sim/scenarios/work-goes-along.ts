@@ -13,7 +13,7 @@ const SHORT_RUNS = 40;
 
 export const workGoesAlong: Scenario = {
   name: 'work-goes-along',
-  tells:
+  description:
     'executions continue when their cell merges into another, and a following client sees the run end',
   proof: { mutants: ['work-left-behind'], invariants: ['S45'] },
   scenery: { nodes: 2, takeover: 'two' },

@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 export const workerFailure: Scenario = {
   name: 'worker-failure',
-  tells:
+  description:
     'a worker loses power while running modules; other nodes restart them without using up an attempt',
   proof: { mutants: ['session-never-expires'], invariants: ['L3'] },
   scenery: { nodes: 5 },

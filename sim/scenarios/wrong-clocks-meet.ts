@@ -10,7 +10,8 @@ const MONTH_MS = 30 * 24 * 3_600_000;
 
 export const wrongClocksMeet: Scenario = {
   name: 'wrong-clocks-meet',
-  tells: 'two clusters whose clocks are a month apart merge; a retry does not wait for that month',
+  description:
+    'two clusters whose clocks are a month apart merge; a retry does not wait for that month',
   proof: { mutants: ['foreign-times-kept'], invariants: ['L2'] },
   scenery: { nodes: 2, absent: 1, takeover: 'two' },
   play(scene) {

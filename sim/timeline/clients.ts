@@ -9,7 +9,7 @@ type Say = (kind: EventKind, who: string, text: string) => void;
 /** Limit on remembered requests, since those sent to a process that dies never complete. */
 const OPEN_MAX = 10_000;
 
-export class ClientStory {
+export class ClientTimeline {
   readonly #say: Say;
   readonly #open = new Map<number, Invocation>();
 

@@ -5,7 +5,7 @@ import type { NodeView } from '../checkers/checker.ts';
 import { readable } from './names.ts';
 
 /** One node's period as leader. Times are in ms. */
-export interface Reign {
+export interface LeaderPeriod {
   readonly node: string;
   readonly term: number;
   readonly cell: CellId;
@@ -27,8 +27,8 @@ const roleWords: Readonly<Record<Role, string>> = {
 
 export class Leadership {
   /** All leadership periods, ordered by start time. */
-  readonly reigns: Reign[] = [];
-  readonly #current = new Map<CellId, Reign>();
+  readonly reigns: LeaderPeriod[] = [];
+  readonly #current = new Map<CellId, LeaderPeriod>();
   /** Term of each node that considers itself leader, by node name. */
   readonly #leading = new Map<string, number>();
   /** The last role and term reported for each node, for `--trace=all`. */
@@ -116,7 +116,7 @@ export class Leadership {
     if (reign?.node === name && reign.term === term) reign.until = undefined;
   }
 
-  #add(reign: Reign): void {
+  #add(reign: LeaderPeriod): void {
     this.reigns.push(reign);
     const before = this.#current.get(reign.cell);
     if (before !== undefined) before.until ??= reign.since;
@@ -130,7 +130,10 @@ export class Leadership {
   }
 }
 
-function describeBefore({ node, term, since, until, claims, results }: Reign, now: number): string {
+function describeBefore(
+  { node, term, since, until, claims, results }: LeaderPeriod,
+  now: number,
+): string {
   const gap =
     until === undefined
       ? `${node} may not have noticed yet`

@@ -6,12 +6,12 @@ import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Applied, NodeView } from '../checkers/checker.ts';
 import type { Cluster } from '../cluster.ts';
 import type { TraceLine } from '../kernel/trace.ts';
-import { ClientStory } from './clients.ts';
+import { ClientTimeline } from './clients.ts';
 import type { EventKind, Listener } from './events.ts';
 import { describeConfig, Leadership } from './leadership.ts';
 import { readable } from './names.ts';
 import { stripOf } from './strip.ts';
-import { WorkStory } from './work.ts';
+import { WorkTimeline } from './work.ts';
 
 /** Node log events that the timeline already reports in its own lines. */
 const TOLD_OTHERWISE = /^(?:leader-elected|membership):/;
@@ -26,7 +26,7 @@ export class Timeline {
   readonly leadership: Leadership;
   readonly #cluster: Cluster;
   readonly #listeners: Listener[] = [];
-  readonly #work = new Map<CellId, WorkStory>();
+  readonly #work = new Map<CellId, WorkTimeline>();
 
   /**
    * @param originMs The virtual time to show as 0. Pass the current time to ignore everything
@@ -37,7 +37,7 @@ export class Timeline {
     this.originMs = originMs;
     this.leadership = new Leadership((kind, who, text) => this.say(kind, who, text));
     for (const node of cluster.nodes) this.leadership.known(node, this.now);
-    const clients = new ClientStory((kind, who, text) => this.say(kind, who, text));
+    const clients = new ClientTimeline((kind, who, text) => this.say(kind, who, text));
     cluster.onClient = (event) => clients.event(event);
     cluster.trace.onLine = (line) => this.#line(line);
     cluster.checkers.watch({
@@ -82,7 +82,10 @@ export class Timeline {
       this.say('members', node.name, describeConfig(entry.config));
     let story = this.#work.get(cell);
     if (story === undefined)
-      this.#work.set(cell, (story = new WorkStory((kind, who, text) => this.say(kind, who, text))));
+      this.#work.set(
+        cell,
+        (story = new WorkTimeline((kind, who, text) => this.say(kind, who, text))),
+      );
     const { claims, results } = story.applied(applied, this.now);
     this.leadership.count(cell, 'claims', claims);
     this.leadership.count(cell, 'results', results);

@@ -17,7 +17,7 @@ export function fenceText(fence: Fence): string {
 }
 
 /** Tracks the runs and claims of one cell. */
-export class WorkStory {
+export class WorkTimeline {
   readonly #say: Say;
   /** The node that last claimed each module, by run and module. */
   readonly #holders = new Map<string, string>();

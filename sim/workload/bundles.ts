@@ -3,17 +3,17 @@
  * behaviour, so the bytes are arbitrary.
  */
 import type { FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { broughtFiles } from '../../src/core/cell/spec/files.ts';
+import { submittedBlobs } from '../../src/core/cell/spec/files.ts';
 import { commandOf } from './behaviour.ts';
-import { made, type Made } from './files.ts';
+import { simBlobOf, type SimBlob } from './files.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 
 const SIZES = [300, 3000, 40_000];
 
 /** There are only a few bundles, so that several runs share one. */
-const bundles: readonly Made[] = SIZES.map((size, at) =>
-  made(new TextEncoder().encode(`// bundle ${at}\n`.padEnd(size, '.'))),
+const bundles: readonly SimBlob[] = SIZES.map((size, at) =>
+  simBlobOf(new TextEncoder().encode(`// bundle ${at}\n`.padEnd(size, '.'))),
 );
 const bytesOf = new Map(bundles.map(({ cid, bytes }) => [cid, bytes]));
 
@@ -63,17 +63,17 @@ export const COMPUTING_FUNCTION = commandOf({ kind: 'ok', durationMs: 15_000 });
  * Uploads a run's files to the node unless it has them, as a client does before submitting.
  * @returns false if the node is down or its disk is full.
  */
-export function bring(node: SimNode, spec: RunSpec): boolean {
-  for (const { cid } of broughtFiles(spec)) if (!put(node, cid)) return false;
+export function uploadRunFiles(node: SimNode, spec: RunSpec): boolean {
+  for (const { cid } of submittedBlobs(spec)) if (!put(node, cid)) return false;
   return true;
 }
 
 /** Uploads all bundles again, so that a cluster that lost every copy can finish its runs. */
-export function bringAgain(node: SimNode): void {
+export function reuploadBundles(node: SimNode): void {
   for (const { cid } of bundles) put(node, cid);
 }
 
-function put(node: SimNode, cid: Made['cid']): boolean {
+function put(node: SimNode, cid: SimBlob['cid']): boolean {
   const { blobs, incarnation } = node;
   const bytes = bytesOf.get(cid);
   if (incarnation === undefined) return false;

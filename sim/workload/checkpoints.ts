@@ -6,8 +6,8 @@
 import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
 import { behaviourText, behaviourOf, commandOf, VARIES_VARIABLE } from './behaviour.ts';
-import type { BlobShelf } from '../ports/blob-store.ts';
-import { isWrong, leave, made, type Added } from './files.ts';
+import type { BlobDisk } from '../ports/blob-store.ts';
+import { isCorruptBlob, storeSimBlob, simBlobOf, type BlobAdded } from './files.ts';
 import type { Prng } from '../kernel/prng.ts';
 
 /** Mean extra duration of a module with checkpoints, which are at least one second apart. */
@@ -15,7 +15,7 @@ export const CHECKPOINTED_MS = 3000;
 const EVERY_MS = [1000, 1000, 2000];
 const VARIES_RATE = 0.5;
 
-export interface Reached {
+export interface CheckpointProgress {
   /** The output that the module will produce, which identifies its inputs. */
   readonly sum: number;
   readonly doneMs: number;
@@ -57,16 +57,16 @@ function checkpointed(random: Prng, module: ModuleSpec): ModuleSpec {
  * Stores a checkpoint.
  * @returns undefined if the disk is full.
  */
-export function leaveCheckpoint(
-  shelf: BlobShelf,
-  { sum, doneMs }: Reached,
+export function storeSimCheckpoint(
+  shelf: BlobDisk,
+  { sum, doneMs }: CheckpointProgress,
   at: number,
-  added: Added,
+  added: BlobAdded,
 ): FilesRef | undefined {
-  const file = made(new TextEncoder().encode(`${sum} ${Math.floor(doneMs)}\n`));
+  const file = simBlobOf(new TextEncoder().encode(`${sum} ${Math.floor(doneMs)}\n`));
   const size = file.bytes.byteLength;
-  const tree = made(encodeTree([{ path: 'reached', cid: file.cid, size, executable: false }]));
-  return leave(shelf, file, at, added) && leave(shelf, tree, at, added)
+  const tree = simBlobOf(encodeTree([{ path: 'reached', cid: file.cid, size, executable: false }]));
+  return storeSimBlob(shelf, file, at, added) && storeSimBlob(shelf, tree, at, added)
     ? { kind: 'tree', cid: tree.cid, name: '', size, count: 1 }
     : undefined;
 }
@@ -75,8 +75,11 @@ export function leaveCheckpoint(
  * Reads a checkpoint.
  * @returns undefined if there is none or it is corrupt.
  */
-export function reachedIn(shelf: BlobShelf, [file]: readonly BlobFile[]): Reached | undefined {
-  if (file === undefined || isWrong(shelf, file.cid)) return undefined;
+export function readSimCheckpoint(
+  shelf: BlobDisk,
+  [file]: readonly BlobFile[],
+): CheckpointProgress | undefined {
+  if (file === undefined || isCorruptBlob(shelf, file.cid)) return undefined;
   const [sum, doneMs] = new TextDecoder()
     .decode(shelf.whole.get(file.cid)!.bytes)
     .split(' ')

@@ -11,7 +11,7 @@ import { cidOf, readCid } from '../../src/protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
 import { ownName } from './behaviour.ts';
-import type { BlobShelf } from '../ports/blob-store.ts';
+import type { BlobDisk } from '../ports/blob-store.ts';
 
 const FILE_BYTES_MAX = 3000;
 
@@ -25,7 +25,7 @@ export const LARGE_BYTES = BLOB_CHUNK_BYTES;
 /** One in this many outputs is a tree of files. */
 const TREE_EVERY = 3;
 
-export interface Made {
+export interface SimBlob {
   readonly cid: Cid;
   readonly bytes: Uint8Array;
 }
@@ -35,25 +35,25 @@ export interface Made {
  */
 const names = new WeakMap<Uint8Array, Cid>();
 
-export function made(bytes: Uint8Array): Made {
+export function simBlobOf(bytes: Uint8Array): SimBlob {
   const cid = names.get(bytes) ?? cidOf('raw', sha256(bytes));
   names.set(bytes, cid);
   return { cid, bytes };
 }
 
-function fileOf(module: string, output: string, part: number, sum: number): Made {
+function fileOf(module: string, output: string, part: number, sum: number): SimBlob {
   const text = `${module} ${output} ${part} ${sum}\n`;
   if (output.startsWith(LARGE_OUTPUT))
-    return made(new TextEncoder().encode(text.padEnd(LARGE_BYTES, '.')));
+    return simBlobOf(new TextEncoder().encode(text.padEnd(LARGE_BYTES, '.')));
   const size = new Hasher().text(module).text(output).word(part).digest()[0] % FILE_BYTES_MAX;
-  return made(new TextEncoder().encode(text.repeat(1 + Math.floor(size / text.length))));
+  return simBlobOf(new TextEncoder().encode(text.repeat(1 + Math.floor(size / text.length))));
 }
 
 function partsOf(
   module: string,
   output: string,
   sum: number,
-): { readonly isTree: boolean; readonly parts: readonly Made[] } {
+): { readonly isTree: boolean; readonly parts: readonly SimBlob[] } {
   const isTree =
     !output.startsWith(LARGE_OUTPUT) &&
     new Hasher().text(module).text(output).digest()[0] % TREE_EVERY === 0;
@@ -69,14 +69,19 @@ export function cidsOf(module: string, output: string, sum: number): Cid[] {
 }
 
 /** Notifies the node of a new blob on its disk. */
-export type Added = (cid: Cid, size: number) => void;
+export type BlobAdded = (cid: Cid, size: number) => void;
 
 /**
  * Stores a blob.
  * @param at Wall time in ms.
  * @returns false if the disk is full.
  */
-export function leave(shelf: BlobShelf, { cid, bytes }: Made, at: number, added: Added): boolean {
+export function storeSimBlob(
+  shelf: BlobDisk,
+  { cid, bytes }: SimBlob,
+  at: number,
+  added: BlobAdded,
+): boolean {
   if (!shelf.whole.has(cid) && shelf.bytes + bytes.byteLength > shelf.bytesMax) return false;
   shelf.put(cid, bytes, undefined, at);
   added(cid, bytes.byteLength);
@@ -89,21 +94,21 @@ export function leave(shelf: BlobShelf, { cid, bytes }: Made, at: number, added:
  * @param at Wall time in ms.
  * @returns undefined if the disk is full.
  */
-export function leaveFiles(
-  shelf: BlobShelf,
+export function storeOutputFiles(
+  shelf: BlobDisk,
   { name, files }: ModuleSpec,
   sum: number,
   at: number,
-  added: Added,
+  added: BlobAdded,
 ): Record<string, FilesRef> | undefined {
   const refs: Record<string, FilesRef> = {};
-  const keep = (one: Made): boolean => leave(shelf, one, at, added);
+  const keep = (one: SimBlob): boolean => storeSimBlob(shelf, one, at, added);
   for (const output of files?.outputs ?? []) {
     const { isTree, parts } = partsOf(ownName(name), output.name, sum);
     if (!parts.every(keep)) return undefined;
     const size = parts.reduce((bytes, part) => bytes + part.bytes.byteLength, 0);
     if (isTree) {
-      const tree = made(
+      const tree = simBlobOf(
         encodeTree(
           parts.map((part, at) => ({
             path: `part-${at}`,
@@ -122,20 +127,20 @@ export function leaveFiles(
 }
 
 /** A blob that an execution needs to start: an input file, a checkpoint or its code. */
-export interface Taken {
+export interface RequiredBlob {
   readonly cid: Cid;
   readonly what: string;
 }
 
-export function takenBy({
+export function requiredBlobsOf({
   inputs,
   item,
   checkpoint,
   spec: { action },
   bundle,
-}: Execution): Taken[] {
+}: Execution): RequiredBlob[] {
   const code = action.type === 'bundle' ? bundle(action.bundle) : undefined;
-  const taken: Taken[] = inputs.flatMap(({ variable, files }) =>
+  const taken: RequiredBlob[] = inputs.flatMap(({ variable, files }) =>
     files.map(({ cid }) => ({ cid, what: `input ${variable}` })),
   );
   if (item !== undefined && item.file !== null)
@@ -148,13 +153,13 @@ export function takenBy({
 /**
  * The executor's check before it passes a file to a module: the file exists and was not modified.
  */
-export function isAtHand({ whole }: BlobShelf, cid: Cid): boolean {
+export function isUsableInput({ whole }: BlobDisk, cid: Cid): boolean {
   const file = whole.get(cid);
   return file !== undefined && file.written !== true && file.unsealed !== true;
 }
 
 /** Whether the stored bytes do not match the CID. */
-export function isWrong({ whole }: BlobShelf, cid: Cid): boolean {
+export function isCorruptBlob({ whole }: BlobDisk, cid: Cid): boolean {
   const file = whole.get(cid);
-  return file !== undefined && readCid(cid)?.kind === 'raw' && made(file.bytes).cid !== cid;
+  return file !== undefined && readCid(cid)?.kind === 'raw' && simBlobOf(file.bytes).cid !== cid;
 }

@@ -8,12 +8,12 @@ import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../../src/errors.ts';
 import { answerQuery } from '../../src/runtime/client/queries.ts';
-import { bring, bringAgain } from './bundles.ts';
+import { uploadRunFiles, reuploadBundles } from './bundles.ts';
 import { withCheckpoints } from './checkpoints.ts';
 import type { Cluster } from '../cluster.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
-import { runSeen, type RunShown } from '../history/run-seen.ts';
+import { observeRun, type ObservableRun } from '../history/run-seen.ts';
 import { SimClient, type KnownRun } from '../history/sim-client.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { drawPipeline, type PipelineMix } from './pipelines.ts';
@@ -36,7 +36,7 @@ export interface WorkloadMix {
    * Client activity besides submitting and cancelling.
    * @default none
    */
-  readonly curiosity?: CuriosityMix;
+  readonly curiosity?: ClientActivityMix;
   /**
    * Scheduling policies and pauses.
    * @default none
@@ -51,7 +51,7 @@ export interface WorkloadMix {
   readonly repeats?: RepeatMix;
 }
 
-export interface CuriosityMix {
+export interface ClientActivityMix {
   /** Mean interval in ms between two reads, across all clients. */
   readonly readEveryMs: number;
   /**
@@ -67,7 +67,7 @@ export interface CuriosityMix {
   readonly resultRate: number;
 }
 
-export const CURIOSITY: CuriosityMix = {
+export const CLIENT_ACTIVITY: ClientActivityMix = {
   readEveryMs: 250,
   strongRate: 0.4,
   twiceRate: 0.1,
@@ -229,7 +229,7 @@ export class Workload {
    */
   resumeAll(state: CellState, nodes: readonly SimNode[]): void {
     this.#pausing?.resumeAll(state, nodes);
-    for (const node of nodes) bringAgain(node);
+    for (const node of nodes) reuploadBundles(node);
   }
 
   // ── Submits ────────────────────────────────────────────────────────────────────────────────────
@@ -297,7 +297,7 @@ export class Workload {
    * @returns false if the node is down or has no disk space for the run's files.
    */
   #ask(request: Request, node: SimNode, failed: () => void = () => {}): boolean {
-    if (!bring(node, request.spec)) return false;
+    if (!uploadRunFiles(node, request.spec)) return false;
     return request.client.submit(node, request.spec, request.key, (error, value) => {
       if (value !== undefined) this.#cluster.checkers.requests.answered(request.key, value.runId);
       if (request.answered) return;
@@ -366,7 +366,7 @@ export class Workload {
     });
   }
 
-  #look(mix: CuriosityMix): void {
+  #look(mix: ClientActivityMix): void {
     this.#after(this.#curious.exponential(mix.readEveryMs), () => {
       if (this.#stopped) return;
       const client = this.#curious.pick(this.#clients);
@@ -403,7 +403,9 @@ export class Workload {
       });
       const answer = answerQuery(state, () => ({}), 'run', runId);
       pending.returned(
-        isSkeinError(answer) ? { type: 'unknownRun' } : runSeen(answer as unknown as RunShown),
+        isSkeinError(answer)
+          ? { type: 'unknownRun' }
+          : observeRun(answer as unknown as ObservableRun),
       );
     }
   }
@@ -415,7 +417,7 @@ export class Workload {
     return verdict;
   }
 
-  #happens(rate: Exclude<keyof CuriosityMix, 'readEveryMs'>): boolean {
+  #happens(rate: Exclude<keyof ClientActivityMix, 'readEveryMs'>): boolean {
     const { curiosity } = this.#mix;
     return curiosity !== undefined && this.#curious.chance(curiosity[rate]);
   }

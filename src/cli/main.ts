@@ -11,7 +11,7 @@ import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
 import type { CliIo } from './io.ts';
-import { typedEnvironment, typedPath } from '../options/typed.ts';
+import { normaliseEnvironment, expandPath } from '../options/typed.ts';
 import { addKey } from './commands/key.ts';
 import { addLog } from './commands/log.ts';
 import { addLogs } from './commands/logs.ts';
@@ -41,10 +41,10 @@ export interface MainInit {
 export async function main({ argv, io: given, startNode }: MainInit): Promise<number> {
   let io = given;
   try {
-    io = { ...given, env: typedEnvironment(given.env) };
+    io = { ...given, env: normaliseEnvironment(given.env) };
     const context: UpContext = { io, startNode, exitCode: exitCodes.ok };
     refuseKeys(argv);
-    await buildProgram(context).parseAsync([...withVerb(argv)], { from: 'user' });
+    await buildProgram(context).parseAsync([...withDefaultCommand(argv)], { from: 'user' });
     return context.exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return commanderExit(io, error);
@@ -57,7 +57,7 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
  * Inserts the default command `up` if the arguments name no command, except for `--help` and
  * `--version`.
  */
-export function withVerb(argv: readonly string[]): readonly string[] {
+export function withDefaultCommand(argv: readonly string[]): readonly string[] {
   const [first] = argv;
   const isAlone = first === '--help' || first === '-h' || first === '--version' || first === '-V';
   return first === undefined || (first.startsWith('-') && !isAlone) ? ['up', ...argv] : argv;
@@ -118,7 +118,7 @@ export function buildProgram(context: UpContext): DocumentedCommand {
 function readPaths(command: Command, { env }: CliIo): void {
   for (const option of command.options)
     if (/<(?:file|dir)>$/i.test(option.flags))
-      option.argParser((text: string) => typedPath(text, `--${option.name()}`, env));
+      option.argParser((text: string) => expandPath(text, `--${option.name()}`, env));
 }
 
 /**

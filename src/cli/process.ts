@@ -1,5 +1,5 @@
 /** Connects the command line to this process's streams, signals and exit code. */
-import { weighBuffersWithHeap } from '../io/buffer-weight.ts';
+import { tuneGcForBuffers } from '../io/buffer-weight.ts';
 import { processIo } from './io.ts';
 import { main } from './main.ts';
 import { WRAPPED_VARIABLE } from './reexecute.ts';
@@ -20,7 +20,7 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
   process.stderr.on('error', onError);
   const startNode = async () => {
     startsNode = true;
-    weighBuffersWithHeap();
+    tuneGcForBuffers();
     return (await import('../io/start.ts')).startNode;
   };
   process.exitCode = await main({ argv, io: processIo(isWrapped), startNode });

@@ -13,18 +13,18 @@ import { line, type CliIo } from './io.ts';
 const STALE_MS_MIN = 3000;
 const CONNECTION_OPTIONS = 'Connection options';
 
-export interface VerbContext {
+export interface CommandContext {
   readonly io: CliIo;
   /** The exit code of the command that ran. */
   exitCode: ExitCode;
 }
 
 /** Adds a command to its parent. */
-export type AddVerb = (program: DocumentedCommand, context: VerbContext) => void;
+export type AddCommand = (program: DocumentedCommand, context: CommandContext) => void;
 
 /** Wraps a command's action so that its exit code is stored in the context. */
 export function action<A extends unknown[]>(
-  context: VerbContext,
+  context: CommandContext,
   run: (...values: A) => Promise<ExitCode> | ExitCode,
 ): (...values: A) => Promise<void> {
   return async (...values) => {
@@ -86,7 +86,7 @@ const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?(?:Z|[+-]\d\d:\d\d)?)?$/
  * An `argParser` for a point in time: a duration ago, or a date in the local time zone.
  * @returns A function that maps the current time to that point, both in Unix milliseconds.
  */
-export function moment(value: string): (now: number) => number {
+export function pointInTime(value: string): (now: number) => number {
   const agoMs = parseDuration(value.trim());
   if (agoMs !== undefined) return (now) => Math.max(0, now - agoMs);
   const at = DATE.test(value) ? Date.parse(value.length === 10 ? `${value}T00:00` : value) : NaN;

@@ -17,7 +17,7 @@ const ballast: ArrayBuffer[] = [];
  * Applies the tuning to the whole process, so it must not be called for an embedded node. It does
  * nothing except on the V8 of Node.js 24, because other versions reject the flag.
  */
-export function weighBuffersWithHeap(): void {
+export function tuneGcForBuffers(): void {
   if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;
   setFlagsFromString('--external-memory-accounted-in-global-limit');
   ballast.push(new ArrayBuffer(BALLAST_BYTES));

@@ -2,7 +2,7 @@
  * Embeds a node in another program. It is the same node as `node dist/node.js`, and can also run
  * the program's functions as modules.
  */
-import { checkGiven } from '../options/given.ts';
+import { checkLibraryOptions } from '../options/given.ts';
 import { checkTiming, timingProfiles } from '../options/timing.ts';
 import { defaultOptions, type NodeOptions } from '../options.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
@@ -37,7 +37,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Runni
     observer = { notify: () => undefined },
     http = true,
     ...given
-  } = checkGiven(options);
+  } = checkLibraryOptions(options);
   const { profile = 'default' } = given;
   const resolved: NodeOptions = {
     ...defaultOptions(),

@@ -10,7 +10,7 @@ const windows = process.platform === 'win32';
 const FILE_MODE = 0o644;
 const PROGRAM_MODE = 0o755;
 
-export function readMarks(stats: BigIntStats): FileMarks {
+export function readFileMetadata(stats: BigIntStats): FileMarks {
   return marksOf(stats, windows);
 }
 
@@ -18,7 +18,7 @@ export function readMarks(stats: BigIntStats): FileMarks {
  * Applies metadata to a file. The mode is set last, because it may remove needed permissions.
  * Throws file system errors.
  */
-export async function mark(
+export async function applyFileMetadata(
   file: string,
   { executable, marks }: { readonly executable: boolean; readonly marks?: FileMarks | undefined },
 ): Promise<void> {

@@ -10,7 +10,7 @@ import { decodeCommand } from '../protocol/command-codec.ts';
 import { encodeEntry } from '../protocol/entry-codec.ts';
 import { restoreImage } from '../runtime/member/snapshot-image.ts';
 import { recoverLog } from '../runtime/storage/recover.ts';
-import { FolderDisk } from './disk/disk.ts';
+import { DirectoryDisk } from './disk/disk.ts';
 
 /** A module result that the log records as accepted. */
 export interface RecordedResult {
@@ -39,7 +39,7 @@ export interface OfflineLog {
 /** @param dataDir The data directory of a stopped node. */
 export function readOfflineLog(dataDir: string): OfflineLog {
   const folder = join(dataDir, 'log');
-  const recovered = existsSync(folder) ? recoverLog(new FolderDisk(folder)) : undefined;
+  const recovered = existsSync(folder) ? recoverLog(new DirectoryDisk(folder)) : undefined;
   const entries = recovered?.entries ?? [];
   const first = entries[0]?.index ?? 0;
   return {

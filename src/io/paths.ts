@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Nodes without `--data-dir` use the directories `0`, `1`, … in turn, up to this number. */
-export const SLOT_FOLDERS_MAX = 64;
+export const DEFAULT_DATA_DIRS_MAX = 64;
 /** Linux allows 107 bytes in a Unix socket path, and macOS 103. */
 const SOCKET_PATH_BYTES_MAX = 100;
 /** The name of the socket in the data directory. */
@@ -36,17 +36,17 @@ export function cacheRoot(env: Environment = process.env): string {
   return join(env['HOME'] ?? homedir(), '.cache', 'skein');
 }
 
-export function slotFolder(env: Environment, slot: number): string {
+export function defaultDataDir(env: Environment, slot: number): string {
   return join(dataRoot(env), String(slot));
 }
 
 /** Returns the names of the default data directories under `root`, in numeric order. */
-export function slotNames(root: string): string[] {
+export function defaultDataDirNames(root: string): string[] {
   try {
     return readdirSync(root)
       .filter((name) => /^\d+$/.test(name))
       .toSorted((a, b) => Number(a) - Number(b))
-      .slice(0, SLOT_FOLDERS_MAX);
+      .slice(0, DEFAULT_DATA_DIRS_MAX);
   } catch {
     // The directory does not exist if no node has run here yet.
     return [];

@@ -14,12 +14,12 @@ interface NamedModule {
  * that would collide (`a/b` and `a_b`) get distinct directories, regardless of which modules are
  * downloaded.
  */
-export function foldersOf(modules: readonly NamedModule[]): Map<string, string> {
+export function moduleDirectories(modules: readonly NamedModule[]): Map<string, string> {
   const folders = new Map<string, string>();
   const taken = new Set([RUN_FILE]);
   for (const { name, item } of modules) {
     if (item !== null) continue;
-    const wanted = folderName(name);
+    const wanted = safeDirectoryName(name);
     let folder = wanted;
     for (let again = 2; taken.has(folder); again++) folder = `${wanted}~${again}`;
     taken.add(folder);
@@ -31,27 +31,27 @@ export function foldersOf(modules: readonly NamedModule[]): Map<string, string> 
     const digits = String(Math.max(0, (items.get(item.of) ?? 0) - 1)).length;
     folders.set(
       name,
-      `${folders.get(item.of) ?? folderName(item.of)}/${String(item.index).padStart(digits, '0')}`,
+      `${folders.get(item.of) ?? safeDirectoryName(item.of)}/${String(item.index).padStart(digits, '0')}`,
     );
   }
   return folders;
 }
 
 /** Sanitises an untrusted name, so that it cannot escape its parent directory. */
-export function folderName(name: string): string {
+export function safeDirectoryName(name: string): string {
   return /^\.{0,2}$/.test(name) ? `_${name}` : name.replaceAll(/[/\\\0]/g, '_');
 }
 
 /** Sanitises each component of an untrusted path. */
 export function safePath(file: string): string {
-  return file.split('/').map(folderName).join('/');
+  return file.split('/').map(safeDirectoryName).join('/');
 }
 
 /**
  * Returns the wanted module with its items, or all modules if `wanted` is undefined.
  * @param find Resolves display names and name prefixes.
  */
-export async function modulesCalled<T extends Pick<NamedModule, 'name' | 'item'>>(
+export async function selectModules<T extends Pick<NamedModule, 'name' | 'item'>>(
   { moduleList }: { readonly moduleList: readonly T[] },
   wanted: string | undefined,
   find: (wanted: string) => Promise<Pick<NamedModule, 'name'>>,

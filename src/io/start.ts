@@ -16,34 +16,34 @@ import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
 import { RuntimeNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
-import { Troubles } from '../runtime/troubles.ts';
+import { NodeConditions } from '../runtime/troubles.ts';
 import { programName } from './program-name.ts';
 import { VERSION } from '../version.ts';
 import { loadAverage, probeCapabilities } from './capabilities/capabilities.ts';
 import { realClock } from './clock.ts';
-import { roomOfMachine } from './capabilities/use.ts';
+import { measureHostUsage } from './capabilities/use.ts';
 import { launchersAllowed, slotsAllowed } from './capabilities/slots.ts';
 import { PathToolFinder } from './capabilities/tool-finder.ts';
 import { acquireDataDir, type DataDir } from './data-dir/data-dir.ts';
 import { rememberDataDir } from './data-dir/known-dirs.ts';
 import { fenceCommand } from './fence-command.ts';
-import { FolderDisk } from './disk/disk.ts';
+import { DirectoryDisk } from './disk/disk.ts';
 import { cacheKeysWith } from './executor/node/cache-keys.ts';
 import { createExecutor, type ProcessExecutor } from './executor/node/executor.ts';
-import { FolderBlobStore } from './blobs/folder-store.ts';
+import { DirectoryBlobStore } from './blobs/folder-store.ts';
 import { MISSING_FILES_EVERY_MS, MissingFiles } from './blobs/missing-files.ts';
 import { NodeBlobs } from './blobs/node-blobs.ts';
-import { shelfOf } from './blobs/shelf.ts';
+import { executorFileStore } from './blobs/shelf.ts';
 import { zstdCompressor } from './blobs/zstd.ts';
 import { httpAccess, type HttpAccess } from './http/auth/access.ts';
-import { openLogFolder } from './log-folder/folders.ts';
+import { openLogDirectory } from './log-folder/folders.ts';
 import { listenHttp, type HttpListener } from './http/server/listen.ts';
 import { loadClusterKey, type ClusterKey } from './key/cluster-key.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
 import { compileTextWith } from './submissions/compile-text.ts';
-import { submissionPlace } from './submissions/place.ts';
+import { submissionStore } from './submissions/place.ts';
 import { SubmissionThreads } from './submissions/threads.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
@@ -92,7 +92,7 @@ interface Basis {
   readonly access: HttpAccess | undefined;
   readonly name: string;
   readonly clock: Clock;
-  readonly troubles: Troubles;
+  readonly troubles: NodeConditions;
   readonly slots: number;
   readonly capabilities: Capabilities;
   /** The cleanup functions for everything opened so far, in opening order. */
@@ -102,7 +102,7 @@ interface Basis {
 /** The parts of a node that access the network, the disk and other processes. */
 interface Ports {
   readonly transport: Libp2pTransport;
-  readonly blobStore: FolderBlobStore;
+  readonly blobStore: DirectoryBlobStore;
   readonly executor: ProcessExecutor;
 }
 
@@ -129,7 +129,7 @@ async function assemble(
     port: options.httpPort,
     socket: { server: dataDir.server },
   };
-  const place = submissionPlace(api, blobs);
+  const place = submissionStore(api, blobs);
   const submissions = new SubmissionThreads({ place });
   opened.push(() => submissions.close());
   const http =
@@ -194,7 +194,7 @@ function watchLoad(
   folder: string,
 ): NodeJS.Timeout {
   const observe = (): void => {
-    roomOfMachine(folder, (room) => runtime.setLoad(loadAverage(), room));
+    measureHostUsage(folder, (room) => runtime.setLoad(loadAverage(), room));
     transport.setSeeking(runtime.cell === '');
   };
   transport.setSeeking(true);
@@ -225,7 +225,7 @@ async function settle(
   const name =
     options.name !== '' ? options.name : `${hostname()}-${identity.nodeId.slice(-NAME_ID_LENGTH)}`;
   const clock = realClock();
-  const troubles = new Troubles(clock, observer);
+  const troubles = new NodeConditions(clock, observer);
   const { slots, why } = slotsAllowed(options.slots);
   if (why !== '') troubles.report('slots-limited', why);
   const probed =
@@ -287,7 +287,7 @@ async function openPorts(
     clock,
   });
   opened.push(() => transport.stop());
-  const blobStore = new FolderBlobStore(join(dataDir.path, 'blobs'));
+  const blobStore = new DirectoryBlobStore(join(dataDir.path, 'blobs'));
   blobStore.onStray = (file) =>
     observer.notify({
       level: 'warn',
@@ -304,7 +304,7 @@ async function openPorts(
     registered,
     evaluate: evaluateEnv,
     remarkOn: emptyReads,
-    files: shelfOf(blobStore),
+    files: executorFileStore(blobStore),
     maxPooled: pooledMax(slots),
     maxLaunchers: launchersAllowed(slots),
   });
@@ -319,14 +319,14 @@ function createRuntime(
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
-  const logDir = openLogFolder(dataDir.path);
+  const logDir = openLogDirectory(dataDir.path);
   // After a disk failure the node must not acknowledge anything, so the runtime stops at once and
   // cleanup follows.
   const fatal = (error: Error): void => {
     runtime.stop();
     exited({ code: 1, error });
   };
-  const disk = new FolderDisk(logDir);
+  const disk = new DirectoryDisk(logDir);
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {
       evaluateCondition,
@@ -393,7 +393,7 @@ interface Parts {
   readonly runtime: NodeRuntime;
   readonly transport: Libp2pTransport;
   readonly executor: ProcessExecutor;
-  readonly blobStore: FolderBlobStore;
+  readonly blobStore: DirectoryBlobStore;
   readonly http: HttpListener | undefined;
   readonly submissions: SubmissionThreads;
   readonly dataDir: DataDir;

@@ -76,7 +76,7 @@ const secrets: ReadonlySet<string> = new Set(['key', 'httpToken']);
  * Validates the options and returns them without the undefined ones.
  * @throws SkeinError OPTION_INVALID
  */
-export function checkGiven<T extends object>(options: T): T {
+export function checkLibraryOptions<T extends object>(options: T): T {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   for (const [name, value] of given) {
     if (!Object.hasOwn(kinds, name)) {

@@ -19,13 +19,13 @@ const variables = new Set([...definitions.map(({ env }) => env), 'SKEIN_API']);
  * expanded in paths.
  * @throws SkeinError OPTION_INVALID
  */
-export function typedEnvironment(env: Environment): Environment {
+export function normaliseEnvironment(env: Environment): Environment {
   const typed = { ...env };
   for (const name of variables) {
     const value = env[name];
     if (value === undefined) continue;
     const text = value.replace(/\r+$/, '').replace(/^(["'])(.*)\1$/s, '$2');
-    typed[name] = pathVariables.has(name) && text !== '' ? typedPath(text, name, env) : text;
+    typed[name] = pathVariables.has(name) && text !== '' ? expandPath(text, name, env) : text;
   }
   return typed;
 }
@@ -35,7 +35,7 @@ export function typedEnvironment(env: Environment): Environment {
  * @param origin The flag or variable to name in an error.
  * @throws SkeinError OPTION_INVALID for `~user/` and `$VAR`, which only a shell expands
  */
-export function typedPath(text: string, origin: string, env: Environment): string {
+export function expandPath(text: string, origin: string, env: Environment): string {
   if (/^~[^/]+\/|^\$/.test(text))
     throw invalid(
       origin,

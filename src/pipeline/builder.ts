@@ -3,7 +3,7 @@
  * loops, functions and types are what TypeScript adds.
  */
 import type { Json } from '../records/json.ts';
-import type { KeyedCache, ModuleWords } from '../records/module.ts';
+import type { KeyedCache, PassthroughFields } from '../records/module.ts';
 
 /** `500ms`, `10s`, `5m`, `2h`, `7d`. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
@@ -157,7 +157,7 @@ export interface ServiceDefinition {
 }
 
 /** One module. Exactly one of `run`, `uses` and `call`. */
-export interface ModuleDefinition extends ModuleWords {
+export interface ModuleDefinition extends PassthroughFields {
   /** Needed in a list of modules; in a map the key is the name. */
   readonly name?: string;
   /** Shell command. `${{ … }}` in it becomes a variable, never shell code. */

@@ -5,7 +5,7 @@
  * readers must check digests.
  */
 import type { Cid } from '../core/lib/ids.ts';
-import type { DiskRoom } from './disk.ts';
+import type { DiskSpace } from './disk.ts';
 
 export interface StoredBlob {
   readonly cid: Cid;
@@ -60,7 +60,7 @@ export interface BlobStore {
   /** Pins or unpins a blob. The change is durable when `done` is called. */
   pin(cid: Cid, on: boolean, done: BlobDone): void;
   /** Reports the free and total space of the disk that stores the blobs. */
-  room(done: BlobDone<DiskRoom>): void;
+  diskSpace(done: BlobDone<DiskSpace>): void;
   /**
    * Marks the blob as recently used, which delays its eviction.
    * @param usedAt The time of use in wall-clock ms, if it is not now.
@@ -107,7 +107,7 @@ export type BlobDone<T = void> = (error?: Error, value?: T) => void;
  * Whether an error is a transient resource shortage, such as too many open files or too little
  * memory. Such an error does not mean that the file is damaged.
  */
-export function isPassing(error: Error): boolean {
+export function isTransientError(error: Error): boolean {
   const { code } = error as Error & { readonly code?: unknown };
   return (
     code === 'EMFILE' ||

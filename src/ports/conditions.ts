@@ -13,7 +13,7 @@ export interface ConditionContext {
   readonly run: { readonly id: string; readonly name: string };
 }
 
-export interface ConditionAnswer {
+export interface ConditionResult {
   /**
    * A bit mask of the dependency statuses under which the condition holds
    * (`core/cell/state/conditions.ts`).
@@ -33,4 +33,4 @@ export type EvaluateCondition = (
   context: ConditionContext,
   items: () => readonly ItemSource[],
   slice: Slice,
-) => Generator<undefined, ConditionAnswer>;
+) => Generator<undefined, ConditionResult>;

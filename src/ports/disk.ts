@@ -32,7 +32,7 @@ export interface Disk {
   /** Syncs the directory, which makes created, renamed and removed file names durable. */
   syncFolder(done: DiskDone): void;
   /** Reports the free and total space of the file system. */
-  room(done: (error?: Error, room?: DiskRoom) => void): void;
+  space(done: (error?: Error, room?: DiskSpace) => void): void;
 }
 
 export type DiskDone = (error?: Error) => void;
@@ -51,7 +51,7 @@ export function storeInSteps(
 }
 
 /** Free and total space of a file system, in bytes. */
-export interface DiskRoom {
+export interface DiskSpace {
   readonly free: number;
   readonly total: number;
   /** Free and total inodes. Absent if the file system has no inode limit. */
@@ -68,33 +68,33 @@ export function isDiskFull(error: Error): boolean {
 }
 
 /** The minimum free space, in bytes, that a node needs to accept modules. */
-export const DISK_SHORT_BYTES = 64 * 1024 * 1024;
+export const DISK_LOW_BYTES = 64 * 1024 * 1024;
 /** The minimum number of free inodes that a node needs to accept modules. */
 const DISK_SHORT_INODES = 1000;
 /**
  * The minimum free space and inodes as a fraction of the total. It applies to small disks, where it
  * is lower than the absolute minimum.
  */
-export const DISK_SHORT_SHARE = 0.05;
+export const DISK_LOW_FRACTION = 0.05;
 
 /**
  * Whether a disk is nearly full, so that the next file may not fit even after a failed write has
  * been cleaned up.
  * @param margin A multiplier for the minimum free space.
  */
-export function isDiskShort(room: DiskRoom, margin = 1): boolean {
-  const bytesMin = Math.min(DISK_SHORT_BYTES, room.total * DISK_SHORT_SHARE);
+export function isDiskLow(room: DiskSpace, margin = 1): boolean {
+  const bytesMin = Math.min(DISK_LOW_BYTES, room.total * DISK_LOW_FRACTION);
   return room.free < margin * bytesMin || lacksInodes(room, margin);
 }
 
 /** Describes the space left on a full disk, such as "3 MiB free" or "out of inodes: 4 free". */
-export function shortageText(room: DiskRoom): string {
+export function shortageText(room: DiskSpace): string {
   return lacksInodes(room, 2)
     ? `out of inodes: ${room.inodes?.free} free`
     : `${sizeText(Math.max(0, room.free))} free`;
 }
 
-function lacksInodes({ inodes }: DiskRoom, margin: number): boolean {
+function lacksInodes({ inodes }: DiskSpace, margin: number): boolean {
   if (inodes === undefined) return false;
-  return inodes.free < margin * Math.min(DISK_SHORT_INODES, inodes.total * DISK_SHORT_SHARE);
+  return inodes.free < margin * Math.min(DISK_SHORT_INODES, inodes.total * DISK_LOW_FRACTION);
 }

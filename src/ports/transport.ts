@@ -30,7 +30,7 @@ export interface TransportEvents {
    * Called when a peer has the cluster key but an incompatible version. It is repeated periodically
    * while the peer is present. `why` explains which node to upgrade.
    */
-  foreign(peer: NodeId, why: string): void;
+  incompatiblePeer(peer: NodeId, why: string): void;
   /** Called when a gossiped beacon arrives, possibly from a node that is not directly connected. */
   gossip(from: NodeId, bytes: Uint8Array): void;
 }

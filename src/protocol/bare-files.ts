@@ -12,7 +12,7 @@ import type { AssignItem, WorkMessage } from './messages.ts';
 export function commandAtLevel(command: Command, level: number): Command {
   const recent = level >= 5 ? command : withoutWriteId(command);
   const known = level >= 3 ? recent : beforeLevel3(recent);
-  if (level < 1) return bareCommand(known);
+  if (level < 1) return commandAtLevel0(known);
   if (level >= 2 || known.type !== 'results') return known;
   return { ...known, items: changed(known.items, withoutTimes) };
 }
@@ -56,7 +56,7 @@ function withoutTimes(item: ResultItem): ResultItem {
   return beginning === undefined ? item : { ...item, outcome };
 }
 
-export function bareCommand(command: Command): Command {
+export function commandAtLevel0(command: Command): Command {
   switch (command.type) {
     case 'results':
       return { ...command, items: command.items.map(bareResult) };
@@ -67,7 +67,7 @@ export function bareCommand(command: Command): Command {
   }
 }
 
-export function bareMessage(message: WorkMessage): WorkMessage {
+export function messageAtLevel0(message: WorkMessage): WorkMessage {
   switch (message.type) {
     case 'results':
       return { ...message, items: message.items.map(bareResult) };

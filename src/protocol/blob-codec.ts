@@ -4,7 +4,7 @@
  */
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
-import { wholeOf } from '../records/positional.ts';
+import { readEntireList } from '../records/positional.ts';
 import {
   added,
   choice,
@@ -19,24 +19,24 @@ import {
 } from '../records/shape.ts';
 import { readCid } from './cid.ts';
 import {
-  ABOUT_LENGTH_MAX,
+  CACHE_DESCRIPTION_LENGTH_MAX,
   BLOB_BYTES_MAX,
   BLOB_CHUNK_BYTES,
   BLOB_PIECE_BYTES,
   CACHES_MAX,
   INVENTORY_BLOBS_MAX,
-  KEYS_ASKED_MAX,
+  CACHE_KEYS_PER_MESSAGE_MAX,
   NAME_LENGTH_MAX,
-  PACK_ASKED_MAX,
+  PACK_BLOBS_MAX,
   REMOVED_MAX,
 } from './limits.ts';
 import { decodePiece, encodePiece, isPiece, type Piece } from './piece-codec.ts';
 import { decodeMessage, encodeWire, invalid } from './reader.ts';
-import { byHand, messageCodecOf } from './record-codec.ts';
+import { customCodec, messageCodecOf } from './record-codec.ts';
 
 const count = whole(0, Number.MAX_SAFE_INTEGER);
 
-const cid = byHand<Cid>(
+const cid = customCodec<Cid>(
   (name) => name,
   (reader) => {
     const name = reader.string();
@@ -47,24 +47,24 @@ const cid = byHand<Cid>(
 );
 
 /** A bitmap of the chunks that the node has, lowest bit first. Null means all chunks. */
-const chunks = byHand<Uint8Array | null>(
+const chunks = customCodec<Uint8Array | null>(
   (bits) => bits,
   (reader) => reader.bytesOrNull(BLOB_BYTES_MAX / BLOB_CHUNK_BYTES / 8),
 );
 
-const piece = byHand<Uint8Array>(
+const piece = customCodec<Uint8Array>(
   (bytes) => bytes,
   (reader) => reader.bytes(BLOB_PIECE_BYTES),
 );
 
 const cacheKey = text(CACHE_KEY_LENGTH_MAX);
-const cacheKeys = values(cacheKey, KEYS_ASKED_MAX);
+const cacheKeys = values(cacheKey, CACHE_KEYS_PER_MESSAGE_MAX);
 const cacheScope = text(32);
 /** The wire form of `CacheEntry` in `runtime/caches`. */
 const cache = struct({
   key: cacheKey,
   scope: cacheScope,
-  about: text(ABOUT_LENGTH_MAX),
+  about: text(CACHE_DESCRIPTION_LENGTH_MAX),
   cid,
   size: whole(0, BLOB_BYTES_MAX),
   ageMs: count,
@@ -147,7 +147,7 @@ const listed = union({
    * Requests several small single-chunk blobs at once. The reply is a pack (pack-codec.ts) with as
    * many of them as fit, in order, sent in pieces as for `want`.
    */
-  wantPack: struct({ id: count, cids: values(cid, PACK_ASKED_MAX), zstd: flag, repair }),
+  wantPack: struct({ id: count, cids: values(cid, PACK_BLOBS_MAX), zstd: flag, repair }),
   /**
    * Requests the caches whose keys start with one of `keys`. An empty `scope` matches any scope.
    * This message and the following ones need at least level 3.
@@ -203,7 +203,7 @@ export function encodeBlob(message: BlobMessage): Uint8Array {
 /** @throws SkeinError FRAME_INVALID */
 export function decodeBlob(bytes: Uint8Array): BlobMessage {
   if (isPiece(bytes)) return decodePiece(bytes);
-  const message = wholeOf(codec, decodeMessage(bytes));
+  const message = readEntireList(codec, decodeMessage(bytes));
   if (message.type === 'wantPack' && message.cids.length === 0)
     throw invalid('the pack request lists no blobs');
   return message;

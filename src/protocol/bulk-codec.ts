@@ -1,5 +1,5 @@
 /** Codecs for snapshot transfer messages and beacons. */
-import { wholeOf } from '../records/positional.ts';
+import { readEntireList } from '../records/positional.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { BEACON_BYTES_MAX } from './limits.ts';
 import { beaconShape, bulkMessage, type Beacon, type BulkMessage } from './messages.ts';
@@ -15,7 +15,7 @@ export function encodeBulk(message: BulkMessage): Uint8Array {
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeBulk(frame: Uint8Array): BulkMessage {
-  return wholeOf(bulkCodec, decodeMessage(frame));
+  return readEntireList(bulkCodec, decodeMessage(frame));
 }
 
 export function encodeBeacon(beacon: Beacon): Uint8Array {
@@ -36,7 +36,7 @@ export function encodeBeacon(beacon: Beacon): Uint8Array {
 export function decodeBeacon(bytes: Uint8Array): Beacon {
   if (bytes.length > BEACON_BYTES_MAX)
     throw invalid(`beacon of ${bytes.length} bytes exceeds the limit of ${BEACON_BYTES_MAX}`);
-  const beacon = wholeOf(beaconCodec, decodeMessage(bytes));
+  const beacon = readEntireList(beaconCodec, decodeMessage(bytes));
   const { troubles, room, merges, ...capabilities } = beacon.capabilities;
   return { ...beacon, capabilities, troubles, ...(room && { room }), ...(merges && { merges }) };
 }

@@ -10,10 +10,10 @@ import {
 } from '../core/cell/spec/commands.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { NodeId } from '../core/lib/ids.ts';
-import { wholeOf } from '../records/positional.ts';
+import { readEntireList } from '../records/positional.ts';
 import { ENTRY_DATA_BYTES_MAX, LIST_LENGTH_MAX } from './limits.ts';
 import { decodeWire, encodeWire, invalid, type Reader } from './reader.ts';
-import { byHand, codecOf } from './record-codec.ts';
+import { customCodec, codecOf } from './record-codec.ts';
 import {
   capabilitiesCodec,
   decodeSpec,
@@ -25,28 +25,30 @@ import {
 } from './spec-codec.ts';
 
 const shape = commandShape({
-  bytes: byHand(
+  bytes: customCodec(
     (bytes) => bytes,
     (reader) => reader.bytes(ENTRY_DATA_BYTES_MAX),
   ),
   // Do not check for trailing fields, because a later version may have appended some.
-  capabilities: byHand(capabilitiesCodec.fields, (reader) => capabilitiesCodec.read(reader.sub())),
-  claim: byHand((claim) => runningFields([claim]), readOne),
-  claims: byHand(
+  capabilities: customCodec(capabilitiesCodec.fields, (reader) =>
+    capabilitiesCodec.read(reader.sub()),
+  ),
+  claim: customCodec((claim) => runningFields([claim]), readOne),
+  claims: customCodec(
     (claims) => claims.flatMap(({ run, module, session }) => [run, module, session]),
     (reader) => triples(reader, (run, module, session) => ({ run, module, session })),
   ),
-  files: byHand(filesRefFields, (reader) => readFilesRef(reader.sub())),
-  lost: byHand(
+  files: customCodec(filesRefFields, (reader) => readFilesRef(reader.sub())),
+  lost: customCodec(
     (items) => items.flatMap(({ run, module, generation }) => [run, module, generation]),
     (reader) => triples(reader, (run, module, generation) => ({ run, module, generation })),
   ),
-  results: byHand(
+  results: customCodec(
     (items) => items.map(resultFields),
     (reader) => reader.list(readResult),
   ),
-  running: byHand(runningFields, readRunning),
-  spec: byHand(encodeSpec, (reader) => decodeSpec(reader.bytes(ENTRY_DATA_BYTES_MAX))),
+  running: customCodec(runningFields, readRunning),
+  spec: customCodec(encodeSpec, (reader) => decodeSpec(reader.bytes(ENTRY_DATA_BYTES_MAX))),
 });
 const codec = codecOf(shape);
 const types = Object.keys(shape.variants) as Command['type'][];
@@ -57,7 +59,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeCommand(bytes: Uint8Array): Command {
-  return wholeOf(codec, decodeWire(bytes));
+  return readEntireList(codec, decodeWire(bytes));
 }
 
 /**

@@ -26,11 +26,11 @@ export const SNAPSHOT_BYTES_MAX = 1024 * 1024 * 1024;
  * Maximum number of node conditions in one beacon, including those that a leader reports about
  * other nodes.
  */
-export const TROUBLES_TOLD_MAX = 8;
+export const BEACON_CONDITIONS_MAX = 8;
 /** Maximum number of merges reported in one beacon. */
-export const MERGES_TOLD_MAX = 2;
+export const BEACON_MERGES_MAX = 2;
 /** Maximum number of a cell's former IDs in a beacon. The newest are included. */
-export const FORMER_TOLD_MAX = 4;
+export const BEACON_FORMER_CELLS_MAX = 4;
 /** Maximum size of a gossiped beacon. */
 export const BEACON_BYTES_MAX = 8 * 1024;
 /** Maximum length of IDs, names, keys and labels. */
@@ -54,9 +54,9 @@ export const BLOB_BYTES_MAX = 102_400 * BLOB_CHUNK_BYTES;
 /** Maximum part of a chunk sent in one message, so that other blobs and peers are not starved. */
 export const BLOB_PIECE_BYTES = 256 * 1024;
 /** Maximum number of small blobs requested in one pack. */
-export const PACK_ASKED_MAX = 256;
+export const PACK_BLOBS_MAX = 256;
 /** Number of IDs and names whose encodings are cached, because they recur in every message. */
-export const NAMES_REMEMBERED_MAX = 1024;
+export const NAME_CACHE_SIZE = 1024;
 /** Size of the buffer that small outgoing messages share until they are sent. */
 export const SLAB_BYTES = 32 * 1024;
 /** Length of a file path in an output. @limit files */
@@ -76,8 +76,8 @@ export const CACHES_MAX = 1_000;
  */
 export const REMOVED_MAX = 1_000;
 /** Maximum length of a cache's description, in characters. */
-export const ABOUT_LENGTH_MAX = 200;
+export const CACHE_DESCRIPTION_LENGTH_MAX = 200;
 /** Maximum number of cache keys in one message. */
-export const KEYS_ASKED_MAX = 100;
+export const CACHE_KEYS_PER_MESSAGE_MAX = 100;
 /** Maximum number of blobs in one inventory request. */
 export const INVENTORY_BLOBS_MAX = 256;

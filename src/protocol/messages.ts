@@ -27,24 +27,24 @@ import {
   union,
   values,
   whole,
-  type ByHandShape,
+  type CustomCodecShape,
   type Infer,
 } from '../records/shape.ts';
 import { assignFields, readAssign, type AssignItem } from './assign-codec.ts';
 import { readOne, readResult, readRunning, resultFields, runningFields } from './command-codec.ts';
 import {
   BEACON_BYTES_MAX,
-  FORMER_TOLD_MAX,
+  BEACON_FORMER_CELLS_MAX,
   LIST_LENGTH_MAX,
-  MERGES_TOLD_MAX,
+  BEACON_MERGES_MAX,
   MESSAGE_BYTES_MAX,
   NAME_LENGTH_MAX,
   SNAPSHOT_CHUNK_BYTES,
   TEXT_LENGTH_MAX,
-  TROUBLES_TOLD_MAX,
+  BEACON_CONDITIONS_MAX,
   WANTED_TOOLS_MAX,
 } from './limits.ts';
-import { byHand, unchecked } from './record-codec.ts';
+import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 
 export type { AssignItem } from './assign-codec.ts';
@@ -61,16 +61,16 @@ const member = text<MemberId>(NAME_LENGTH_MAX);
 const addresses = values(name, ADDRESSES_MAX);
 const fences = values(count, LIST_LENGTH_MAX);
 
-const json = byHand<Json>(
+const json = customCodec<Json>(
   (value) => value,
   (reader) => reader.json(),
 );
-const running = byHand<readonly RunningClaim[]>(runningFields, readRunning);
-const claim = byHand<RunningClaim>((one) => runningFields([one]), readOne);
-const files = byHand<FilesRef>(filesRefFields, (reader) => readFilesRef(reader.sub()));
+const running = customCodec<readonly RunningClaim[]>(runningFields, readRunning);
+const claim = customCodec<RunningClaim>((one) => runningFields([one]), readOne);
+const files = customCodec<FilesRef>(filesRefFields, (reader) => readFilesRef(reader.sub()));
 
-function bytes(lengthMax: number): ByHandShape<Uint8Array> {
-  return byHand(
+function bytes(lengthMax: number): CustomCodecShape<Uint8Array> {
+  return customCodec(
     (value) => value,
     (reader) => reader.bytes(lengthMax),
   );
@@ -92,7 +92,7 @@ const leaderHint = struct({
 const progressItem = struct({
   fence: count,
   /** The completed fraction from 0 to 1, or null if unknown. */
-  fraction: byHand<number | null>(
+  fraction: customCodec<number | null>(
     (fraction) => fraction ?? -1,
     (reader) => {
       const fraction = reader.number();
@@ -246,7 +246,7 @@ export const workMessage = union({
   assign: struct({
     cell,
     session: count,
-    items: byHand<readonly AssignItem[]>(
+    items: customCodec<readonly AssignItem[]>(
       (items) => items.map(assignFields),
       (reader) => reader.list(readAssign),
     ),
@@ -265,7 +265,7 @@ export const workMessage = union({
   results: struct({
     cell,
     id: count,
-    items: byHand<readonly ResultItem[]>(
+    items: customCodec<readonly ResultItem[]>(
       (items) => items.map(resultFields),
       (reader) => reader.list(readResult),
     ),
@@ -339,7 +339,7 @@ export const workMessage = union({
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */
-const snapshotMeta = byHand<SnapshotMeta>(
+const snapshotMeta = customCodec<SnapshotMeta>(
   ({ index, term, config }) => [
     index,
     term,
@@ -408,13 +408,13 @@ const cellSighting = struct({
    * The cell's former identities, newest last.
    * @default none
    */
-  former: added(3, list(formerCell, FORMER_TOLD_MAX)),
+  former: added(3, list(formerCell, BEACON_FORMER_CELLS_MAX)),
   /** The protocol level of the cell. Absent below level 5. */
   level: added(5, count),
 });
 
 /** A node condition (`core/lib/trouble.ts`) and the node that it applies to. */
-const toldTrouble = struct({ node, code: name, text: longText, forMs: count });
+const reportedCondition = struct({ node, code: name, text: longText, forMs: count });
 
 /** The status of a merge as seen by one of its two leaders (`runtime/cluster/merge-reports.ts`). */
 const mergeReport = struct({
@@ -429,7 +429,7 @@ const mergeReport = struct({
 });
 
 /** Memory usage and disk space of a node's host, in bytes. */
-const machineRoom = struct({ memoryUsed: count, diskFree: count, diskTotal: count });
+const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: count });
 
 /**
  * The wire form of a beacon. New fields go at the end of `capabilities`, because the first release
@@ -447,11 +447,11 @@ export const beaconShape = struct({
   capabilities: unchecked(
     struct({
       ...nodeCapabilities.fields,
-      troubles: added(0, list(toldTrouble, TROUBLES_TOLD_MAX), []),
+      troubles: added(0, list(reportedCondition, BEACON_CONDITIONS_MAX), []),
       /** Absent if the host's resource usage is unknown. */
-      room: added(0, machineRoom),
+      room: added(0, hostResources),
       /** Absent if no merge is in progress. */
-      merges: added(5, list(mergeReport, MERGES_TOLD_MAX)),
+      merges: added(5, list(mergeReport, BEACON_MERGES_MAX)),
     }),
   ),
   load: real,
@@ -472,17 +472,17 @@ export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;
 export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];
 export type CellSighting = Infer<typeof cellSighting>;
-export type MachineRoom = Infer<typeof machineRoom>;
+export type HostResources = Infer<typeof hostResources>;
 export type MergeReport = Infer<typeof mergeReport>;
-export type ToldTrouble = Infer<typeof toldTrouble>;
+export type ReportedCondition = Infer<typeof reportedCondition>;
 
-type ToldBeacon = Infer<typeof beaconShape>;
+type WireBeacon = Infer<typeof beaconShape>;
 
 /** The heartbeat that every node gossips. Its contents are only hints and may be stale. */
-export interface Beacon extends Omit<ToldBeacon, 'capabilities'> {
+export interface Beacon extends Omit<WireBeacon, 'capabilities'> {
   readonly capabilities: Capabilities;
   /** The node's own conditions and, from a leader, those that it observes on other nodes. */
-  readonly troubles: readonly ToldTrouble[];
-  readonly room?: MachineRoom;
+  readonly troubles: readonly ReportedCondition[];
+  readonly room?: HostResources;
   readonly merges?: readonly MergeReport[];
 }

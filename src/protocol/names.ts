@@ -4,7 +4,7 @@
  * are the same string object.
  */
 import { Token, Tokenizer, Type, type DecodeOptions } from 'cborg';
-import { NAMES_REMEMBERED_MAX } from './limits.ts';
+import { NAME_CACHE_SIZE } from './limits.ts';
 
 const NAME_BYTES_MIN = 8;
 const NAME_BYTES_MAX = 96;
@@ -18,7 +18,7 @@ const written = new Map<string, Token>();
 export function nameToken(name: string): Token {
   const known = written.get(name);
   if (known !== undefined) return known;
-  if (written.size >= NAMES_REMEMBERED_MAX) written.clear();
+  if (written.size >= NAME_CACHE_SIZE) written.clear();
   const token = new Token(Type.string, name);
   written.set(name, token);
   return token;
@@ -28,7 +28,7 @@ export function nameToken(name: string): Token {
  * Decoded tokens, indexed by a hash of a few of their bytes. A hit is confirmed by comparing all
  * bytes.
  */
-const read: (Token | undefined)[] = Array.from({ length: NAMES_REMEMBERED_MAX }, () => undefined);
+const read: (Token | undefined)[] = Array.from({ length: NAME_CACHE_SIZE }, () => undefined);
 
 /** A cborg tokenizer that reuses the tokens of short strings that it has decoded before. */
 export class NameTokenizer extends Tokenizer {
@@ -75,7 +75,7 @@ function slotOf(data: Uint8Array, from: number, length: number): number {
     127 * (data[from + length - 1] as number) +
     517 * (data[from + (length >> 1)] as number) +
     67 * (data[from + (length >> 2)] as number);
-  return sum % NAMES_REMEMBERED_MAX;
+  return sum % NAME_CACHE_SIZE;
 }
 
 /**

@@ -1,11 +1,11 @@
 /** Converts the encoded form of snapshot sections (src/core/lib/plain.ts) to and from CBOR. */
 import { decode, encode } from 'cborg';
-import type { Plain } from '../core/lib/plain.ts';
+import type { EncodedValue } from '../core/lib/plain.ts';
 import type { Slice } from '../core/lib/slice.ts';
 import { invalid } from './reader.ts';
 import { SlicedWriter } from './sliced-writer.ts';
 
-export function encodePlain(plain: Plain): Uint8Array {
+export function encodeSnapshotValue(plain: EncodedValue): Uint8Array {
   return encode(plain);
 }
 
@@ -17,12 +17,12 @@ const ITEMS_AT_ONCE = 100;
 const LEVELS = 2;
 
 /**
- * Produces the same bytes as `encodePlain`, in slices.
+ * Produces the same bytes as `encodeSnapshotValue`, in slices.
  * @param wrappers The number of lists that enclose the snapshot section, if it is nested in another
  * value.
  */
-export function* encodePlainInSlices(
-  plain: Plain,
+export function* encodeSnapshotValueInSlices(
+  plain: EncodedValue,
   slice: Slice,
   wrappers = 0,
 ): Generator<undefined, Uint8Array> {
@@ -33,7 +33,7 @@ export function* encodePlainInSlices(
 
 function* write(
   writer: SlicedWriter,
-  plain: Plain,
+  plain: EncodedValue,
   levels: number,
   slice: Slice,
 ): Generator<undefined, void> {
@@ -51,7 +51,7 @@ function* write(
  * Decodes a snapshot section. CBOR maps and tags never occur in one and are rejected.
  * @throws SkeinError FRAME_INVALID
  */
-export function decodePlain(bytes: Uint8Array): Plain {
+export function decodeSnapshotValue(bytes: Uint8Array): EncodedValue {
   let value: unknown;
   try {
     value = decode(bytes, { useMaps: true, allowUndefined: false, allowIndefinite: false });
@@ -63,7 +63,7 @@ export function decodePlain(bytes: Uint8Array): Plain {
   return value;
 }
 
-function isPlain(value: unknown): value is Plain {
+function isPlain(value: unknown): value is EncodedValue {
   switch (typeof value) {
     case 'string':
     case 'number':

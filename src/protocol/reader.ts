@@ -31,11 +31,11 @@ export interface Surplus {
  * @throws SkeinError FRAME_INVALID
  */
 export function decodeMessage(bytes: Uint8Array): Reader {
-  return decodeWire(bytes, nobodyAsks);
+  return decodeWire(bytes, ignoredSurplus);
 }
 
 /** A shared flag that is never read, because messages ignore extra fields. */
-const nobodyAsks: Surplus = { found: false };
+const ignoredSurplus: Surplus = { found: false };
 
 /**
  * Decodes a CBOR array.

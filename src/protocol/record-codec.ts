@@ -4,12 +4,12 @@
  */
 import {
   positional,
-  wholeOf,
+  readEntireList,
   type Form,
   type Item,
   type Positional,
 } from '../records/positional.ts';
-import type { ByHandShape, FieldsShape, Infer, NumberShape } from '../records/shape.ts';
+import type { CustomCodecShape, FieldsShape, Infer, NumberShape } from '../records/shape.ts';
 import { LIST_LENGTH_MAX, NAME_LENGTH_MAX, TEXT_LENGTH_MAX, VALUE_BYTES_MAX } from './limits.ts';
 import { flat, invalid, type Reader } from './reader.ts';
 
@@ -31,10 +31,10 @@ export function messageCodecOf<S extends FieldsShape>(shape: S): RecordCodec<Inf
 }
 
 /** Declares a field with a hand-written codec, for irregular formats and hot paths. */
-export function byHand<T>(
+export function customCodec<T>(
   write: (value: T) => unknown,
   read: (reader: Reader) => T,
-): ByHandShape<T> {
+): CustomCodecShape<T> {
   return { kind: 'byHand', write, read };
 }
 
@@ -42,9 +42,9 @@ export function byHand<T>(
  * Wraps a record whose declared limits are validated elsewhere, where a violation can be reported
  * by field name.
  */
-export function unchecked<S extends FieldsShape>(record: S): ByHandShape<Infer<S>> {
+export function unchecked<S extends FieldsShape>(record: S): CustomCodecShape<Infer<S>> {
   const codec = codecOf(record);
-  return { ...byHand(codec.fields, (reader) => wholeOf(codec, reader.sub())), record };
+  return { ...customCodec(codec.fields, (reader) => readEntireList(codec, reader.sub())), record };
 }
 
 interface Bounds {
@@ -69,7 +69,7 @@ const messageForm = formWithin({ value: same, length: same, count: same });
 
 function formWithin(bounds: Bounds): Form<Reader> {
   return {
-    saysWhich: false,
+    tagsVariants: false,
     list: (reader, _what, countMax) =>
       reader.sub(countMax === undefined ? undefined : bounds.count(countMax)),
     lists: (reader, _what, countMax) => reader.list((one) => one, bounds.count(countMax)),

@@ -14,7 +14,7 @@ import type {
 } from '../core/cell/spec/types.ts';
 import { nodeCapabilities } from '../records/capabilities.ts';
 import { moduleTemplate, type ModuleTemplate } from '../records/module.ts';
-import { wholeOf } from '../records/positional.ts';
+import { readEntireList } from '../records/positional.ts';
 import { runRest } from '../records/run.ts';
 import {
   DIGEST_BYTES,
@@ -23,7 +23,7 @@ import {
 } from '../core/cell/spec/limits.ts';
 import { bundleBlobs, knownFields, submittedFiles } from '../core/cell/spec/files.ts';
 import { jsonText } from '../core/lib/json-text.ts';
-import { drained, type Slice } from '../core/lib/slice.ts';
+import { runToCompletion, type Slice } from '../core/lib/slice.ts';
 import type { Cid } from '../core/lib/ids.ts';
 import { readCid } from './cid.ts';
 import { MODULES_MAX, TEXT_LENGTH_MAX, VALUE_BYTES_MAX } from './limits.ts';
@@ -48,7 +48,7 @@ const MODULE_STEPS = 40;
  * restoring from a snapshot changes the key order.
  */
 export function encodeSpec(spec: RunSpec): Uint8Array {
-  return encodedSpecs.get(spec) ?? drained((slice) => encodeSpecInSlices(spec, slice));
+  return encodedSpecs.get(spec) ?? runToCompletion((slice) => encodeSpecInSlices(spec, slice));
 }
 
 /**
@@ -126,7 +126,7 @@ function textsOf(bundles: RunSpec['bundles']): Record<string, string> {
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeSpec(bytes: Uint8Array): RunSpec {
-  return drained((slice) => decodeSpecInSlices(bytes, slice));
+  return runToCompletion((slice) => decodeSpecInSlices(bytes, slice));
 }
 
 /** @throws SkeinError FRAME_INVALID, in any slice. */
@@ -142,7 +142,11 @@ export function* decodeSpecInSlices(
   const env = head.record((field) => field.string(VALUE_BYTES_MAX));
   const texts = head.record((field) => field.string(4 * VALUE_BYTES_MAX), 1024);
   const blobs = head.record((field) => readFilesRef(field.sub()), 1024);
-  const templates = yield* reader.list((fields) => wholeOf(template, fields), MODULES_MAX, slice);
+  const templates = yield* reader.list(
+    (fields) => readEntireList(template, fields),
+    MODULES_MAX,
+    slice,
+  );
   const modules = yield* reader.list((fields) => readModule(fields, templates), MODULES_MAX, slice);
   const rest = restCodec.read(reader.upTo(REST_FIELDS_MAX));
   reader.end();

@@ -3,7 +3,7 @@
  * several files.
  */
 import type { BlobFile } from '../core/cell/spec/types.ts';
-import { drained, type Slice } from '../core/lib/slice.ts';
+import { runToCompletion, type Slice } from '../core/lib/slice.ts';
 import { SkeinError } from '../errors.ts';
 import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';
 import { readCid } from './cid.ts';
@@ -27,7 +27,7 @@ export function byPath(a: { readonly path: string }, b: { readonly path: string 
  * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID for an unsafe path.
  */
 export function encodeTree(files: readonly BlobFile[]): Uint8Array {
-  return drained((slice) => encodeTreeInSlices(files, slice));
+  return runToCompletion((slice) => encodeTreeInSlices(files, slice));
 }
 
 /** @throws The same errors as `encodeTree`, in any slice. */
@@ -64,7 +64,7 @@ export function* encodeTreeInSlices(
 
 /** @throws SkeinError BLOB_INVALID */
 export function decodeTree(bytes: Uint8Array): BlobFile[] {
-  return drained((slice) => decodeTreeInSlices(bytes, slice));
+  return runToCompletion((slice) => decodeTreeInSlices(bytes, slice));
 }
 
 /** @throws SkeinError BLOB_INVALID, in any slice. */

@@ -2,7 +2,7 @@
 import { LEVEL } from '../core/cell/spec/level.ts';
 import { atLevel } from '../records/level.ts';
 import {
-  bareMessage,
+  messageAtLevel0,
   beforeLevel3,
   withoutIdempotencyKeys,
   withoutNeedEnds,
@@ -11,7 +11,7 @@ import { encodeMessage } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeMessage } from './reader.ts';
 import { messageCodecOf } from './record-codec.ts';
-import { wholeOf } from '../records/positional.ts';
+import { readEntireList } from '../records/positional.ts';
 
 const codec = messageCodecOf(workMessage);
 /** One downgrade function for each earlier protocol level. */
@@ -25,11 +25,11 @@ export function encodeWork(message: WorkMessage, level: number): Uint8Array {
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(message);
   const latest = level >= 3 ? keyed : beforeLevel3(keyed);
   const recent = level >= 2 ? latest : withoutNeedEnds(latest);
-  const said = level >= 1 ? recent : bareMessage(recent);
+  const said = level >= 1 ? recent : messageAtLevel0(recent);
   return encodeMessage(codec.fields(known[level]?.(said) ?? said));
 }
 
 /** @throws SkeinError FRAME_INVALID */
 export function decodeWork(bytes: Uint8Array): WorkMessage {
-  return wholeOf(codec, decodeMessage(bytes));
+  return readEntireList(codec, decodeMessage(bytes));
 }

@@ -3,7 +3,7 @@
  * HTTP requests and describe them in the API document.
  */
 import * as z from 'zod';
-import { moduleWords, type ModuleWords } from './module.ts';
+import { passthroughFields, type PassthroughFields } from './module.ts';
 import type { AnyShape, FieldsShape, StructShape, TextShape } from './shape.ts';
 
 const wellFormed = (value: string): boolean => value.isWellFormed();
@@ -86,13 +86,13 @@ export function fieldSchemas(shape: StructShape, json: z.ZodType): Record<string
 /**
  * Schemas of the module fields declared with `passthrough(…)`, for use in request and response schemas.
  */
-export const wordSchemas = Object.fromEntries(
-  moduleWords.map(([name, { shape, help }]) => [
+export const passthroughSchemas = Object.fromEntries(
+  passthroughFields.map(([name, { shape, help }]) => [
     name,
     schemaOf(shape, z.json()).exactOptional().meta({ description: help }),
   ]),
 ) as {
-  readonly [K in keyof Required<ModuleWords>]: z.ZodExactOptional<
-    z.ZodType<Required<ModuleWords>[K]>
+  readonly [K in keyof Required<PassthroughFields>]: z.ZodExactOptional<
+    z.ZodType<Required<PassthroughFields>[K]>
   >;
 };

@@ -62,7 +62,7 @@ export const CONDITION_LENGTH_MAX = 4_096;
  * The bit mask of all dependency statuses that a condition can refer to
  * (`core/cell/state/conditions.ts`).
  */
-export const UNDER_ALL = 15;
+export const ALL_STATUSES_MASK = 15;
 /** Maximum length of the display name of a `foreach` item. Longer names are truncated. */
 export const ITEM_NAME_LENGTH_MAX = 80;
 /** A shorter limit on item names, used when the names of a long list would take too much space. */

@@ -20,11 +20,11 @@ import {
   values,
   union,
   whole,
-  word,
+  passthrough,
   type Infer,
   type StructShape,
-  type WordShape,
-  type WordsOf,
+  type PassthroughShape,
+  type PassthroughOf,
 } from './shape.ts';
 
 const name = text(limits.NAME_LENGTH_MAX, 1);
@@ -250,7 +250,7 @@ const condition = struct({
   /** The expression, for display and for evaluation. */
   text: text(limits.CONDITION_LENGTH_MAX, 1),
   /** A bit mask of the dependency statuses under which the module may run. */
-  under: whole(0, limits.UNDER_ALL),
+  under: whole(0, limits.ALL_STATUSES_MASK),
   /**
    * Whether the expression also reads dependency outputs or the current item. The leader then
    * evaluates it once those are known.
@@ -318,7 +318,7 @@ export const moduleTemplate = struct({
    * succeeded.
    */
   foreach: optional(foreach),
-  description: word(
+  description: passthrough(
     1,
     text(limits.DESCRIPTION_LENGTH_MAX, 1),
     'A description of the module, shown in the plan and in `runs view`',
@@ -377,13 +377,13 @@ export type ModuleSpec = ModuleTemplate & {
 };
 
 /** The module fields declared with `passthrough(…)`, which are copied unchanged from the pipeline file. */
-export type ModuleWords = WordsOf<typeof moduleTemplate.fields>;
+export type PassthroughFields = PassthroughOf<typeof moduleTemplate.fields>;
 
-export const moduleWords = Object.entries(moduleTemplate.fields).filter(
-  (entry): entry is [keyof ModuleWords, WordShape] => 'help' in entry[1],
+export const passthroughFields = Object.entries(moduleTemplate.fields).filter(
+  (entry): entry is [keyof PassthroughFields, PassthroughShape] => 'help' in entry[1],
 );
 
-export type ModuleSummary = ModuleWords &
+export type ModuleSummary = PassthroughFields &
   Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems'>;
 
 /**
@@ -393,7 +393,7 @@ export type ModuleSummary = ModuleWords &
 export const moduleSummary: StructShape<ModuleSummary> = {
   kind: 'struct',
   fields: {
-    ...Object.fromEntries(moduleWords),
+    ...Object.fromEntries(passthroughFields),
     itemNames,
     condition: added(3, condition),
     continueOnError: added(3, flag),
@@ -402,7 +402,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
 };
 
 /** Returns only the fields declared with `passthrough(…)` from an object that may have others. */
-export function wordsOf(module: ModuleWords): ModuleWords {
-  const given = moduleWords.filter(([name]) => module[name] !== undefined);
+export function passthroughFieldsOf(module: PassthroughFields): PassthroughFields {
+  const given = passthroughFields.filter(([name]) => module[name] !== undefined);
   return Object.fromEntries(given.map(([name]) => [name, module[name]]));
 }

@@ -49,7 +49,7 @@ export interface Form<R extends ListReader> {
    * Whether an `either` is preceded by a tag. Otherwise its variants are distinguished by their
    * number of fields.
    */
-  readonly saysWhich: boolean;
+  readonly tagsVariants: boolean;
   /**
    * Reads a nested list.
    * @param countMax The maximum length, for a list that is not a record.
@@ -68,7 +68,7 @@ export function positional<S extends FieldsShape, R extends ListReader>(
 }
 
 /** Reads a record and checks that it takes up the whole list. */
-export function wholeOf<T, R extends ListReader>(
+export function readEntireList<T, R extends ListReader>(
   record: { readonly read: (reader: R) => T },
   reader: R,
 ): T {
@@ -107,7 +107,7 @@ function laterItem<R extends ListReader>(
       write: (value) => (value === undefined ? null : [write(value)]),
       read: (reader) => {
         const one = form.listOrNull(reader, what);
-        return one === null ? undefined : wholeOf({ read }, one);
+        return one === null ? undefined : readEntireList({ read }, one);
       },
     };
   const isMissing = (value: unknown): boolean =>
@@ -159,7 +159,7 @@ class Compiler<R extends ListReader> {
         return {
           write: (value: readonly unknown[]) => value.map(item.fields),
           read: (reader) =>
-            form.lists(reader, what, shape.countMax).map((one) => wholeOf(item, one)),
+            form.lists(reader, what, shape.countMax).map((one) => readEntireList(item, one)),
         };
       }
       case 'values': {
@@ -180,7 +180,7 @@ class Compiler<R extends ListReader> {
           write: (value) => (value === shape.absent ? null : record.fields(value)),
           read: (reader) => {
             const fields = form.listOrNull(reader, what);
-            return fields === null ? shape.absent : wholeOf(record, fields);
+            return fields === null ? shape.absent : readEntireList(record, fields);
           },
         };
       }
@@ -192,7 +192,7 @@ class Compiler<R extends ListReader> {
         const record = this.record(shape, what);
         return {
           write: record.fields,
-          read: (reader) => wholeOf(record, form.list(reader, what)),
+          read: (reader) => readEntireList(record, form.list(reader, what)),
         };
       }
       default:
@@ -291,7 +291,7 @@ class Compiler<R extends ListReader> {
 
   #either({ key, words, shapes }: EitherShape, what: string): Positional<any, R> {
     const [first, second] = [this.record(shapes[0], what), this.record(shapes[1], what)];
-    if (!this.#form.saysWhich) {
+    if (!this.#form.tagsVariants) {
       const firstLength = Object.keys(shapes[0].fields).length;
       return {
         fields: (value) => (key in value ? first : second).fields(value),

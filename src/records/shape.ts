@@ -96,7 +96,7 @@ export interface OptionalShape<T = unknown> extends Typed<T> {
  * A value with a hand-written wire codec (`protocol/record-codec.ts`). It has no snapshot encoding
  * or schema.
  */
-export interface ByHandShape<T = unknown> extends Typed<T> {
+export interface CustomCodecShape<T = unknown> extends Typed<T> {
   readonly kind: 'byHand';
   readonly write: (value: any) => unknown;
   readonly read: (reader: any) => T;
@@ -118,7 +118,7 @@ export interface AddedShape<T = unknown> extends Typed<T> {
 }
 
 /** A field that has the same name in pipeline files and is passed through unchanged. */
-export interface WordShape<T = unknown> extends AddedShape<T | undefined> {
+export interface PassthroughShape<T = unknown> extends AddedShape<T | undefined> {
   /** The description shown to pipeline authors. */
   readonly help: string;
 }
@@ -158,7 +158,7 @@ export type ValueShape =
   | ChoiceShape
   | JsonListShape
   | TextMapShape
-  | ByHandShape;
+  | CustomCodecShape;
 
 export type AnyShape =
   | ValueShape
@@ -267,12 +267,16 @@ export function added<T>(since: number, shape: AnyShape & Typed<T>, missing?: T)
 }
 
 /** Like `added`, for a field that users write in pipeline files under the same name. */
-export function word<T>(since: number, shape: AnyShape & Typed<T>, help: string): WordShape<T> {
+export function passthrough<T>(
+  since: number,
+  shape: AnyShape & Typed<T>,
+  help: string,
+): PassthroughShape<T> {
   return { ...added<T>(since, shape), help };
 }
 
 /** The fields of a record that are declared with `passthrough`. */
-export type WordsOf<F> = {
+export type PassthroughOf<F> = {
   readonly [K in keyof F as F[K] extends { readonly help: string } ? K : never]?: Exclude<
     Infer<F[K]>,
     undefined

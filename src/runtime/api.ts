@@ -3,10 +3,10 @@
  * programs. Any node can serve any call: from its own state if it stores the log, otherwise by
  * forwarding the call to a node that does.
  */
-import type { Terms } from '../core/cell/state/conditions.ts';
-import type { ModuleWords } from '../records/module.ts';
+import type { ConditionFields } from '../core/cell/state/conditions.ts';
+import type { PassthroughFields } from '../records/module.ts';
 import type { CellId, Fence, NodeId, RunId } from '../core/lib/ids.ts';
-import type { Trouble } from '../core/lib/trouble.ts';
+import type { NodeCondition } from '../core/lib/trouble.ts';
 import type { Pause } from '../core/cell/state/state.ts';
 import type {
   Capabilities,
@@ -139,7 +139,7 @@ export interface RunGroup {
 }
 
 /** A module of a run, or an item of a module with `foreach`. */
-export interface ModuleView extends ModuleWords, Terms {
+export interface ModuleView extends PassthroughFields, ConditionFields {
   /** The module's name in the pipeline. An item is named after its module, such as `encode[3]`. */
   readonly name: string;
   /**
@@ -522,7 +522,7 @@ export interface NodeView {
    * The node's current problems, oldest first.
    * @default none
    */
-  readonly troubles?: readonly Trouble[];
+  readonly troubles?: readonly NodeCondition[];
 }
 
 /**
@@ -694,7 +694,7 @@ export interface MergeView {
 }
 
 /** A problem of a node, together with the node's ID and name. */
-export interface NodeTrouble extends Trouble {
+export interface NodeTrouble extends NodeCondition {
   readonly nodeId: NodeId;
   readonly name: string;
 }
@@ -851,7 +851,7 @@ export interface RunTable {
    * The conditions of modules that have an `if` or are allowed to fail, by module index. Items
    * inherit their parent's entry unless they are listed.
    */
-  readonly terms?: readonly (Terms & { readonly module: number })[];
+  readonly terms?: readonly (ConditionFields & { readonly module: number })[];
   /**
    * Whether the run was cancelled and is still running its `if: always()` modules. A second cancel
    * stops those too.

@@ -37,7 +37,7 @@ export class CellDisk {
    */
   #identityLost = false;
   /** Set if the log is corrupt. `trouble` is the description shown to the operator. */
-  #damaged: { readonly damage: Damage; readonly trouble: string } | undefined;
+  #damaged: { readonly damage: Damage; readonly damageText: string } | undefined;
   #keepsRuns = false;
   #previous: PreviousLog | undefined;
 
@@ -71,8 +71,8 @@ export class CellDisk {
   }
 
   /** Describes what is corrupt, what is still readable and what to do; '' if nothing is corrupt. */
-  get trouble(): string {
-    return this.#damaged?.trouble ?? '';
+  get damageText(): string {
+    return this.#damaged?.damageText ?? '';
   }
 
   /** Whether the disk has an unopened log in which runs were accepted. */
@@ -86,7 +86,7 @@ export class CellDisk {
   }
 
   /** Whether a write is waiting for disk space. */
-  get waitsForRoom(): boolean {
+  get waitsForSpace(): boolean {
     return this.#guard.waits;
   }
 
@@ -115,7 +115,7 @@ export class CellDisk {
     }
     if (found.type === 'damaged') {
       this.#identity = { storageId: '', cellId: found.cellId };
-      this.condemn(found.damage, !found.empty);
+      this.markDamaged(found.damage, !found.empty);
       return undefined;
     }
     const { identity, recovered } = found;
@@ -155,10 +155,10 @@ export class CellDisk {
    * Marks the log as unusable.
    * @param keepsRuns Whether runs may have been accepted in it.
    */
-  condemn(damage: Damage, keepsRuns: boolean): void {
+  markDamaged(damage: Damage, keepsRuns: boolean): void {
     this.#keepsRuns = keepsRuns;
     const trouble = describeDamage(damage, this.#context, this.#identity.cellId);
-    this.#damaged = { damage, trouble };
+    this.#damaged = { damage, damageText: trouble };
     this.#context.note('error', 'log-damaged', trouble, { ...damage });
   }
 
@@ -209,7 +209,7 @@ export class CellDisk {
    * Completes any interrupted operation on the previous log, and rewrites the identity file if it
    * was lost.
    */
-  *mend(): Flow {
+  *completePending(): Flow {
     const { disk } = this.#context.ports;
     if (isLeaving(disk)) yield* finishSettingAside(disk, this.#guard);
     else if (this.#previous === undefined) yield* removePrevious(disk, this.#guard);

@@ -20,7 +20,7 @@ import { Autopilot, type AutopilotHooks } from './leader/autopilot.ts';
 import { DiskWatch } from './member/disk-watch.ts';
 import { Leader, type LeaderHooks } from './leader/leader.ts';
 import { Links } from './member/links.ts';
-import { RaftMail } from './member/raft-mail.ts';
+import { RaftBatcher } from './member/raft-mail.ts';
 import { Replica } from './member/replica.ts';
 import { makeSuccessor } from './member/succession.ts';
 import { restoreImage } from './member/snapshot-image.ts';
@@ -44,12 +44,12 @@ export interface CellHostHooks extends Pick<LeaderHooks, 'requests' | 'inventory
   replaced(state: CellState): void;
   role(): void;
   /** Called when this node has created the cell. */
-  adopted(cell: CellId): void;
+  founded(cell: CellId): void;
   /**
    * Called when this node has taken over as the new cell `cell`, continuing from the log of
    * `before`.
    */
-  succeeded(cell: CellId, before: CellId): void;
+  tookOver(cell: CellId, before: CellId): void;
   /** Whether the node works for this cell. Only that cell's log may be created locally. */
   worksFor(cell: CellId): boolean;
 }
@@ -100,8 +100,8 @@ export class CellHost {
   }
 
   /** Describes what is corrupt, what is still readable and what to do; '' if nothing is corrupt. */
-  get trouble(): string {
-    return this.#disk.trouble;
+  get damageText(): string {
+    return this.#disk.damageText;
   }
 
   /**
@@ -140,8 +140,8 @@ export class CellHost {
   }
 
   /** Whether a required write is blocked because the disk is full. */
-  get waitsForRoom(): boolean {
-    return this.#disk.waitsForRoom || this.#replica?.waitsForRoom === true;
+  get waitsForSpace(): boolean {
+    return this.#disk.waitsForSpace || this.#replica?.waitsForSpace === true;
   }
 
   /** Whether this node is a voter or standby in the latest configuration. */
@@ -173,8 +173,8 @@ export class CellHost {
     return this.#context.init.vote && !isDamaged ? this.previous : undefined;
   }
 
-  hearsLeader(): boolean {
-    return this.#replica?.raft.hearsLeader(this.#context.now()) ?? false;
+  hasLiveLeader(): boolean {
+    return this.#replica?.raft.hasLiveLeader(this.#context.now()) ?? false;
   }
 
   /** The time since this member was last in contact with a leader, or was the leader itself. */
@@ -199,7 +199,7 @@ export class CellHost {
 
   *#start(): Flow {
     this.#task = 'mending';
-    yield* this.#disk.mend();
+    yield* this.#disk.completePending();
     this.#task = undefined;
     this.#replica?.start();
     // The last process exited while restoring the previous log, or while switching to another merge
@@ -217,7 +217,7 @@ export class CellHost {
   #open(recovered: Recovered): void {
     const { cell, member } = this.#disk;
     if (cell === '' || member === '') return;
-    const mail = new RaftMail(this.#context, cell, member, () => replica.raft);
+    const mail = new RaftBatcher(this.#context, cell, member, () => replica.raft);
     const log = this.#disk.openLog(recovered);
     let replica: Replica;
     try {
@@ -242,7 +242,7 @@ export class CellHost {
       });
     } catch (error) {
       if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
-      this.#disk.condemn({ file: 'snapshot', offset: 0, reason: error.message }, true);
+      this.#disk.markDamaged({ file: 'snapshot', offset: 0, reason: error.message }, true);
       return;
     }
     this.#replica = replica;
@@ -285,7 +285,7 @@ export class CellHost {
       cell,
     });
     this.#open(this.#disk.readLog());
-    this.#hooks.adopted(cell);
+    this.#hooks.founded(cell);
     this.#replica?.start();
   }
 
@@ -314,7 +314,7 @@ export class CellHost {
    * @param yields Whether to leave unfinished runs to the unreachable nodes, which may be
    * continuing them.
    */
-  succeed(yields: boolean): void {
+  takeOver(yields: boolean): void {
     const replica = this.#replica;
     if (!this.busy && replica !== undefined && !replica.leads) run(this.#succeed(replica, yields));
   }
@@ -406,7 +406,7 @@ export class CellHost {
     this.#task = undefined;
     this.#context.note('warn', 'cell-succeeded', message, { cell, before });
     this.#open(this.#disk.readLog());
-    this.#hooks.succeeded(cell, before);
+    this.#hooks.tookOver(cell, before);
     this.#replica?.start();
   }
 
@@ -627,7 +627,7 @@ export class CellHost {
   tick(): void {
     const replica = this.#replica;
     if (replica === undefined) return;
-    if (this.hearsLeader()) this.#leaderHeardAt = this.#context.now();
+    if (this.hasLiveLeader()) this.#leaderHeardAt = this.#context.now();
     this.#watch.look(replica);
     this.#disk.keepReserve();
     this.#releaseWhenSynced(replica);

@@ -12,7 +12,7 @@ import { MergeReports } from './cluster/merge-reports.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
 import { PacedSender } from './paced-sender.ts';
 import { Routine } from './routine.ts';
-import { Troubles } from './troubles.ts';
+import { NodeConditions } from './troubles.ts';
 
 /**
  * The range of initial request IDs. It is far larger than any process's request count, and far
@@ -34,7 +34,7 @@ export class NodeContext {
   /** When this process started, in monotonic ms. */
   readonly startedAt: number;
   /** The node's current conditions, as shown to operators. */
-  readonly troubles: Troubles;
+  readonly troubles: NodeConditions;
   /** Sends potentially large payloads on the work channel. */
   readonly paced: PacedSender = new PacedSender(this);
   /** The merges in which this node is the leader of either side, for `status`. */
@@ -57,7 +57,7 @@ export class NodeContext {
     this.capabilities = init.capabilities;
     this.level = init.level ?? LEVEL;
     this.startedAt = init.ports.clock.now();
-    this.troubles = init.troubles ?? new Troubles(init.ports.clock, init.ports.observer);
+    this.troubles = init.troubles ?? new NodeConditions(init.ports.clock, init.ports.observer);
   }
 
   get stopped(): boolean {

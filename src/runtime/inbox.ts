@@ -13,7 +13,7 @@ import type { CellHost } from './cell-host.ts';
 import type { Gateway } from './client/gateway.ts';
 import type { WatchClient, WatchServer } from './client/events/watch.ts';
 import type { Discovery } from './cluster/discovery.ts';
-import type { Envoy } from './cluster/envoy.ts';
+import type { MergeClient } from './cluster/envoy.ts';
 import type { Leaver } from './cluster/leaver.ts';
 import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';
@@ -24,7 +24,7 @@ export interface InboxParts {
   readonly blobs: Blobs;
   readonly caches: Caches;
   readonly discovery: Discovery;
-  readonly envoy: Envoy;
+  readonly mergeClient: MergeClient;
   readonly gateway: Gateway;
   readonly host: CellHost;
   readonly leaver: Leaver;
@@ -121,7 +121,7 @@ export class Inbox {
         this.#ofClient(from, message);
         return;
       case 'forwardReply':
-        if (!parts.envoy.answered(from, message)) parts.gateway.answered(from, message);
+        if (!parts.mergeClient.answered(from, message)) parts.gateway.answered(from, message);
         return;
       case 'readReply':
         parts.gateway.answered(from, message);

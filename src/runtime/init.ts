@@ -33,7 +33,7 @@ import type { RaftEnvelope } from '../protocol/raft-codec.ts';
 import type { Beacon } from '../protocol/messages.ts';
 import type { Proposals } from './member/proposals.ts';
 import type { RuntimeMutant } from './mutants.ts';
-import type { Troubles } from './troubles.ts';
+import type { NodeConditions } from './troubles.ts';
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -116,7 +116,7 @@ export interface NodeRuntimeInit {
    * The registry of node conditions, if it is shared with the ports.
    * @default a new one, used only by the runtime
    */
-  readonly troubles?: Troubles;
+  readonly troubles?: NodeConditions;
   /**
    * The upload rate limit for files across all peers; 0 means unlimited.
    * @default 0

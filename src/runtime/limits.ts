@@ -32,4 +32,4 @@ export const NAMES_LISTED_MAX = 10;
 /** The maximum number of tools that a node advertises. Tools that runs require come first. */
 export const TOOLS_KEPT_MAX = 256;
 /** The maximum length of a node condition's text, in characters. */
-export const TROUBLE_TEXT_LENGTH_MAX = 300;
+export const CONDITION_TEXT_LENGTH_MAX = 300;

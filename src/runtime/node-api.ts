@@ -766,7 +766,7 @@ export class RuntimeNodeApi implements NodeApi {
       name: nameOf(id),
       alive: alive(id),
     });
-    const { cell, told, asOf, hearsMajority: quorum } = this.#runtime;
+    const { cell, leaderReport: told, asOf, hasQuorum: quorum } = this.#runtime;
     const config = replica?.config;
     const voters = (config?.voters.map(nodeOfMember) ?? told.voters(cell)).map(member);
     const standbys = (config?.standbys.map(nodeOfMember) ?? told.standbys(cell)).map(member);
@@ -816,7 +816,7 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   #replication(): Replication | undefined {
-    const { host, told, cell, current } = this.#runtime;
+    const { host, leaderReport: told, cell, current } = this.#runtime;
     if (host.leader !== undefined) return host.leader.replication;
     const reported = told.replication(cell);
     if (reported !== undefined || current === undefined) return reported;
@@ -828,12 +828,12 @@ export class RuntimeNodeApi implements NodeApi {
 
   #apart(): Pick<ClusterStatus, 'apart'> {
     const state = this.#runtime.current?.state;
-    if (state === undefined || state.kin.rivals.size === 0) return {};
+    if (state === undefined || state.lineage.divergedCells.size === 0) return {};
     const nodes = absentNodes(state).map((nodeId) => ({
       nodeId,
       name: state.nodeNames.get(nodeId) ?? nodeId.slice(-8),
     }));
-    const yields = [...state.kin.rivals.values()].some((rival) => rival.yields);
+    const yields = [...state.lineage.divergedCells.values()].some((rival) => rival.yields);
     return nodes.length === 0 ? {} : { apart: { nodes, yields } };
   }
 
@@ -843,9 +843,9 @@ export class RuntimeNodeApi implements NodeApi {
     machines: number,
     replication: Replication | undefined,
   ): Pick<ClusterStatus, 'advice' | 'safer'> {
-    const { phase, host, replica, hearsMajority: quorum } = this.#runtime;
+    const { phase, host, replica, hasQuorum: quorum } = this.#runtime;
     if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
-    if (phase === 'damaged') return { advice: host.trouble, safer: '' };
+    if (phase === 'damaged') return { advice: host.damageText, safer: '' };
     const alive = (seats: ClusterStatus['voters']): number =>
       seats.filter((seat) => seat.alive).length;
     const { losses, safer } = safetyOf({

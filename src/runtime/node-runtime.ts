@@ -7,7 +7,7 @@ import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids
 import type { CellEvent, Json, RunSpec } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import { SkeinError } from '../errors.ts';
-import type { LeaderHint, MachineRoom, WriteRequest } from '../protocol/messages.ts';
+import type { LeaderHint, HostResources, WriteRequest } from '../protocol/messages.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
@@ -20,8 +20,8 @@ import { BLOB_QUOTA, retentionMsOf } from './blobs/quota.ts';
 import { Caches } from './caches/caches.ts';
 import { CACHE_QUOTA_BYTES } from './caches/limits.ts';
 import { CellFinder } from './cluster/cell-finder.ts';
-import { Envoy } from './cluster/envoy.ts';
-import { Mover } from './cluster/mover.ts';
+import { MergeClient } from './cluster/envoy.ts';
+import { MergeSource } from './cluster/mover.ts';
 import { CellHost } from './cell-host.ts';
 import { NodeContext } from './context.ts';
 import { Discovery } from './cluster/discovery.ts';
@@ -34,20 +34,20 @@ import type { NodeRuntimeInit } from './init.ts';
 import { Leaver } from './cluster/leaver.ts';
 import { Logs } from './logs/logs.ts';
 import type { Replica } from './member/replica.ts';
-import { RoomWatch } from './worker/room-watch.ts';
+import { DiskSpaceWatch } from './worker/room-watch.ts';
 import { SuspendWatch } from './cluster/suspend-watch.ts';
 import { queryContext } from './client/views/outlook.ts';
 import { ProgressBoard } from './progress/board.ts';
-import { ProgressTeller } from './progress/teller.ts';
+import { ProgressReporter } from './progress/teller.ts';
 import { ReadFloor } from './client/read-floor.ts';
 import { Reads } from './client/reads.ts';
-import { ToldCell } from './client/told-cell.ts';
+import { LeaderReport } from './client/told-cell.ts';
 import { stepsPerTurn } from './turns.ts';
 import type { PlacedClaim } from '../core/cell/rules/carried-claims.ts';
 import { RunFollowers } from './client/events/run-followers.ts';
 import { WatchClient, WatchServer } from './client/events/watch.ts';
-import { UseHistory } from './cluster/use-history.ts';
-import { toldTroubles } from './cluster/told-troubles.ts';
+import { UsageHistory } from './cluster/use-history.ts';
+import { reportedConditions } from './cluster/told-troubles.ts';
 import { Worker } from './worker/worker.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
@@ -83,13 +83,13 @@ export class NodeRuntime {
   readonly #inbox: Inbox;
   readonly #leaver: Leaver;
   readonly #suspend: SuspendWatch;
-  readonly #room: RoomWatch;
+  readonly #room: DiskSpaceWatch;
   readonly #finder: CellFinder;
-  readonly mover: Mover;
-  readonly history = new UseHistory();
-  readonly told = new ToldCell();
+  readonly mergeSource: MergeSource;
+  readonly history = new UsageHistory();
+  readonly leaderReport = new LeaderReport();
   #load = 0;
-  #machineRoom: MachineRoom | undefined;
+  #machineRoom: HostResources | undefined;
 
   constructor(init: NodeRuntimeInit) {
     this.context = new NodeContext(init);
@@ -118,8 +118,8 @@ export class NodeRuntime {
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
     this.worker = this.#newWorker();
-    this.#room = new RoomWatch(this.context, {
-      logWaits: () => this.host.waitsForRoom,
+    this.#room = new DiskSpaceWatch(this.context, {
+      logWaits: () => this.host.waitsForSpace,
       changed: () => this.worker.offer(),
       free: () => this.housekeeper.tidy(),
       endLargest: () => this.worker.endLargest(),
@@ -128,9 +128,12 @@ export class NodeRuntime {
     this.#reads = this.#newReads(floor);
     this.#gateway = this.#newGateway(floor);
     const leaderOf = (cell: CellId) => this.discovery.leaderOf(cell);
-    const envoy = new Envoy(this.context, { leaderOf, newId: () => this.#gateway.newId() });
-    this.mover = new Mover(this.context, {
-      envoy,
+    const mergeClient = new MergeClient(this.context, {
+      leaderOf,
+      newId: () => this.#gateway.newId(),
+    });
+    this.mergeSource = new MergeSource(this.context, {
+      mergeClient,
       leader: () => this.host.leader,
       leaderOf,
       votersOf: (cell) => this.discovery.votersOf(cell),
@@ -162,7 +165,7 @@ export class NodeRuntime {
       blobs: this.blobs,
       caches: this.caches,
       discovery: this.discovery,
-      envoy,
+      mergeClient,
       gateway: this.#gateway,
       host: this.host,
       leaver: this.#leaver,
@@ -189,11 +192,11 @@ export class NodeRuntime {
         receiveBytesPerSecond: this.blobs.receiveBytesPerSecond,
         slotsUsed: this.worker.slotsUsed,
         room: this.#machineRoom,
-        troubles: toldTroubles(this.context, this.host.leader),
+        troubles: reportedConditions(this.context, this.host.leader),
       }),
-      heard: (beacon) => {
+      beaconReceived: (beacon) => {
         this.history.note(beacon.node, this.context.now(), beacon);
-        finder.heard(beacon);
+        finder.beaconReceived(beacon);
       },
     });
   }
@@ -206,8 +209,8 @@ export class NodeRuntime {
       applied: (index, events) => this.#applied(index, events),
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),
-      adopted: (cell) => finder.adopt(cell),
-      succeeded: (cell, before) => finder.succeeded(cell, before),
+      founded: (cell) => finder.setCell(cell),
+      tookOver: (cell, before) => finder.tookOver(cell, before),
       knownNode: (node) => this.discovery.node(node),
       checkSuspended: () => this.#suspend.check(),
       worksFor: (cell) => cell === finder.cell,
@@ -229,7 +232,7 @@ export class NodeRuntime {
 
   #newWorker(): Worker {
     const finder = this.#finder;
-    const teller = new ProgressTeller(this.context, {
+    const teller = new ProgressReporter(this.context, {
       leader: () => ({
         cell: finder.cell,
         node: finder.target().node,
@@ -251,7 +254,7 @@ export class NodeRuntime {
       },
       hinted: (hint) => finder.hinted(hint),
       answered: (answer) => {
-        this.told.hear(answer, this.context.now());
+        this.leaderReport.update(answer, this.context.now());
         finder.contacts(answer.contacts);
       },
       member: () => this.host.memberToOffer,
@@ -313,12 +316,12 @@ export class NodeRuntime {
     this.caches.start();
     this.housekeeper.start();
     const cell = this.host.restorable?.target ?? this.host.cell;
-    if (cell !== '') this.#finder.adopt(cell);
+    if (cell !== '') this.#finder.setCell(cell);
     transport.start({
       message: (from, channel, bytes) => this.#inbox.receive(from, channel, bytes),
       peerUp: (peer, bootId) => this.#peerUp(peer, bootId),
       peerDown: (peer) => this.#peerDown(peer),
-      foreign: (peer, why) => this.#finder.foreign(peer, why),
+      incompatiblePeer: (peer, why) => this.#finder.incompatiblePeer(peer, why),
       gossip: (from, bytes) => this.discovery.receive(from, bytes),
     });
     this.host.start();
@@ -368,7 +371,7 @@ export class NodeRuntime {
     if (replica === undefined || replica.state.cellId === '') return undefined;
     const { node } = this.#finder.target();
     const { transport } = this.context.ports;
-    const answeredFor = this.host.leaderSilentMs - this.told.silentMs(this.context.now());
+    const answeredFor = this.host.leaderSilentMs - this.leaderReport.silentMs(this.context.now());
     const leftOut =
       answeredFor > 3 * this.context.timing.electionMs &&
       node !== '' &&
@@ -381,8 +384,8 @@ export class NodeRuntime {
    * Whether this node is in contact with a leader that has a quorum, through Raft or, without a
    * log, through keepalive replies.
    */
-  get hearsMajority(): boolean {
-    if (this.current !== undefined) return this.host.hearsLeader();
+  get hasQuorum(): boolean {
+    if (this.current !== undefined) return this.host.hasLiveLeader();
     return (
       this.leaderHint().node !== '' &&
       this.#finder.leaderSilentMs <= this.context.timing.sessionTtlMs
@@ -394,9 +397,9 @@ export class NodeRuntime {
    * with a quorum or has no state.
    */
   get asOf(): number | undefined {
-    if (this.cell === '' || this.hearsMajority) return undefined;
+    if (this.cell === '' || this.hasQuorum) return undefined;
     const { clock } = this.context.ports;
-    const silentMs = Math.min(this.host.leaderSilentMs, this.told.silentMs(clock.now()));
+    const silentMs = Math.min(this.host.leaderSilentMs, this.leaderReport.silentMs(clock.now()));
     if (Number.isFinite(silentMs)) return Math.round((clock.wall() - silentMs) / 1000) * 1000;
     // The node has had no contact since it started, so use the last timestamp in its log.
     return this.replica?.state.now;
@@ -420,11 +423,11 @@ export class NodeRuntime {
   }
 
   /** The host's memory and disk usage; undefined if it is not measured. */
-  get machineRoom(): MachineRoom | undefined {
+  get hostResources(): HostResources | undefined {
     return this.#machineRoom;
   }
 
-  setLoad(load: number, room?: MachineRoom): void {
+  setLoad(load: number, room?: HostResources): void {
     this.#load = load;
     this.#machineRoom = room;
     this.worker.setLoad(load);
@@ -460,7 +463,7 @@ export class NodeRuntime {
   recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
     // The phase lags behind a newly elected leader, whose cell must not lose this voter to a
     // takeover.
-    const isStalled = this.phase === 'stalled' && !this.host.hearsLeader();
+    const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
     if (!isStalled) return this.write({ type: 'insist', write }, done);
     if (this.host.restorable !== undefined) {
       this.#finder.restore(false);
@@ -470,7 +473,7 @@ export class NodeRuntime {
       return done(
         new SkeinError('NO_QUORUM', 'this node has no copy of the log; run the command on a voter'),
       );
-    this.host.succeed(false);
+    this.host.takeOver(false);
     done(undefined);
   }
 
@@ -531,7 +534,7 @@ export class NodeRuntime {
     this.#finder.tick();
     this.discovery.forgetOld();
     this.host.tick();
-    this.mover.tick();
+    this.mergeSource.tick();
   }
 
   #suspended(sleptMs: number): void {

@@ -11,14 +11,14 @@
  * start, `report(code, text, lastsMs)` expires it that long after the last report.
  *
  * In `src/io`, the same object is `troubles` in `start.ts`. To add a condition, extend
- * `TroubleCode` and document it in the manual.
+ * `ConditionCode` and document it in the manual.
  */
-import type { Trouble } from '../core/lib/trouble.ts';
+import type { NodeCondition } from '../core/lib/trouble.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Observer } from '../ports/observer.ts';
-import { TROUBLE_TEXT_LENGTH_MAX } from './limits.ts';
+import { CONDITION_TEXT_LENGTH_MAX } from './limits.ts';
 
-export type TroubleCode =
+export type ConditionCode =
   /** A write has not been synced for a long time, so the node cannot be the leader. */
   | 'disk-stalled'
   | 'disk-full'
@@ -47,11 +47,11 @@ interface Entry {
   until: number;
 }
 
-export class Troubles {
+export class NodeConditions {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #observer: Observer;
   /** The active conditions, at most one per code. */
-  readonly #entries = new Map<TroubleCode, Entry>();
+  readonly #entries = new Map<ConditionCode, Entry>();
 
   constructor(clock: Pick<Clock, 'now'>, observer: Observer) {
     this.#clock = clock;
@@ -64,9 +64,9 @@ export class Troubles {
    * @param lastsMs How long after this call the condition expires. By default it lasts until
    * `clear`.
    */
-  report(code: TroubleCode, text: string, lastsMs = Infinity): void {
+  report(code: ConditionCode, text: string, lastsMs = Infinity): void {
     const now = this.#clock.now();
-    const shown = text.slice(0, TROUBLE_TEXT_LENGTH_MAX).toWellFormed();
+    const shown = text.slice(0, CONDITION_TEXT_LENGTH_MAX).toWellFormed();
     const known = this.#entries.get(code);
     const until = now + lastsMs;
     if (known !== undefined && known.until > now) {
@@ -79,14 +79,14 @@ export class Troubles {
   }
 
   /** Ends a condition, if it is active. */
-  clear(code: TroubleCode): void {
+  clear(code: ConditionCode): void {
     this.#entries.delete(code);
   }
 
   /** Returns the active conditions, oldest first. */
-  list(): Trouble[] {
+  list(): NodeCondition[] {
     const now = this.#clock.now();
-    const troubles: Trouble[] = [];
+    const troubles: NodeCondition[] = [];
     for (const [code, { text, since, until }] of this.#entries) {
       if (until <= now) this.#entries.delete(code);
       else troubles.push({ code, text, forMs: Math.round(now - since) });

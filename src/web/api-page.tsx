@@ -4,12 +4,12 @@
  */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import { ask } from './api/api.ts';
+import { apiFetch } from './api/api.ts';
 import { runs, status } from './api/cluster.ts';
 import { copyText } from './ui/copy.ts';
 import {
   curlOf,
-  fits,
+  matchesSearch,
   operationsOf,
   pathOf,
   Schemas,
@@ -17,7 +17,7 @@ import {
   type ApiOperation,
   type Field,
 } from './operations.ts';
-import { Worded } from './ui/components.tsx';
+import { InlineCodeText } from './ui/components.tsx';
 import { query, setQuery } from './route.ts';
 
 /** Longer responses are truncated to this many characters. */
@@ -26,7 +26,7 @@ const SHOWN_MAX = 20_000;
 export function ApiPage() {
   const document = useSignal<ApiDocument | string | undefined>(undefined);
   useEffect(() => {
-    void ask('openapi.json')
+    void apiFetch('openapi.json')
       .then((response) => response.json() as Promise<ApiDocument>)
       .then(
         (found) => (document.value = found),
@@ -49,7 +49,7 @@ function Operations({ document }: { document: ApiDocument }) {
   const schemas = useMemo(() => new Schemas(document), [document]);
   const wanted = query('find');
   const groups = Map.groupBy(
-    all.filter((operation) => fits(operation, wanted)),
+    all.filter((operation) => matchesSearch(operation, wanted)),
     ({ group }) => group,
   );
   return (
@@ -96,7 +96,7 @@ function Operation({ operation, schemas }: { operation: ApiOperation; schemas: S
       <summary>
         <b class={`method ${method.toLowerCase()}`}>{method}</b> <code>{path}</code>{' '}
         <span class="soft">
-          <Worded text={summary} />
+          <InlineCodeText text={summary} />
         </span>
       </summary>
       {isOpen ? <Details operation={operation} schemas={schemas} /> : null}
@@ -198,7 +198,7 @@ function Fields({ title, fields }: { title: string; fields: readonly Field[] }) 
       <ul class="fields">
         {fields.map(({ name, depth, type, text }, at) => (
           <li key={at} style={{ marginLeft: `${depth}rem` }}>
-            <code>{name}</code> <span class="soft">{type}</span> <Worded text={text} />
+            <code>{name}</code> <span class="soft">{type}</span> <InlineCodeText text={text} />
           </li>
         ))}
       </ul>

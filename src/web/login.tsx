@@ -1,20 +1,20 @@
 /** The login form, shown to everyone except the node's own user on the node's host. */
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
-import { tell } from './api/api.ts';
+import { apiPost } from './api/api.ts';
 
 /** The error message of the last login attempt. */
-export const refused = signal('');
+export const loginError = signal('');
 
 export function Login() {
   const submit = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
     const field = event.currentTarget.elements.namedItem('token') as HTMLInputElement;
     try {
-      await tell('session', { token: field.value.trim() });
+      await apiPost('session', { token: field.value.trim() });
       location.reload();
     } catch (error) {
-      refused.value = error instanceof Error ? error.message : String(error);
+      loginError.value = error instanceof Error ? error.message : String(error);
     }
   };
   return (
@@ -29,9 +29,9 @@ export function Login() {
           Token <input name="token" type="password" autocomplete="current-password" required />
         </label>
         <button type="submit">Log in</button>
-        {refused.value === '' ? null : (
+        {loginError.value === '' ? null : (
           <p role="alert" class="reason">
-            {refused.value}
+            {loginError.value}
           </p>
         )}
       </form>

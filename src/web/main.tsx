@@ -1,32 +1,32 @@
 /** The entry point of the web UI. */
 import { render } from 'preact';
-import { isLockedOut, isSilent, watchCluster } from './api/cluster.ts';
+import { isLockedOut, isUnresponsive, watchCluster } from './api/cluster.ts';
 import { overlay } from './ui/keys.ts';
-import { late } from './ui/lazy.tsx';
+import { lazy } from './ui/lazy.tsx';
 import { logInByLink } from './api/login-link.ts';
-import { Login, refused } from './login.tsx';
-import { Now } from './overview/overview.tsx';
+import { Login, loginError } from './login.tsx';
+import { Overview } from './overview/overview.tsx';
 import { path } from './route.ts';
 import { Run } from './run/run.tsx';
-import { Top } from './ui/header.tsx';
+import { Header } from './ui/header.tsx';
 import { PartitionWarning } from './api/writes.tsx';
 // Lazily loaded chunks share these files. Importing them here loads them up front, instead of after
 // the chunk that needs them.
 import './ui/canvas.ts';
 import './machines/machine-head.tsx';
 
-const NewRunPart = late(() => import('./new-run/new-run.tsx'));
-const MachinesPart = late(() => import('./machines/machines.tsx'));
-const ApiPart = late(() => import('./api-page.tsx'));
-const OverlayPart = late(() => import('./ui/finder.tsx'));
-const QueuePart = late(() => import('./overview/queue.tsx'));
-const RunsPart = late(() => import('./overview/runs.tsx'));
-const SimulatorPart = late(() => import('./simulator/on-node.tsx'));
+const NewRunPart = lazy(() => import('./new-run/new-run.tsx'));
+const MachinesPart = lazy(() => import('./machines/machines.tsx'));
+const ApiPart = lazy(() => import('./api-page.tsx'));
+const OverlayPart = lazy(() => import('./ui/finder.tsx'));
+const QueuePart = lazy(() => import('./overview/queue.tsx'));
+const RunsPart = lazy(() => import('./overview/runs.tsx'));
+const SimulatorPart = lazy(() => import('./simulator/on-node.tsx'));
 
 function Page() {
   return (
-    <div class={isSilent.value ? 'old' : ''}>
-      <Top />
+    <div class={isUnresponsive.value ? 'old' : ''}>
+      <Header />
       <PartitionWarning />
       {isLockedOut.value ? <Login /> : <View />}
       {overlay.value === '' ? null : <OverlayPart>{({ Overlay }) => <Overlay />}</OverlayPart>}
@@ -41,12 +41,13 @@ function View() {
   if (room === 'queue') return <QueuePart>{({ Queue }) => <Queue />}</QueuePart>;
   if (room === 'api') return <ApiPart>{({ ApiPage }) => <ApiPage />}</ApiPart>;
   if (room === 'new') return <NewRunPart>{({ NewRun }) => <NewRun />}</NewRunPart>;
-  if (room === 'machines') return <MachinesPart>{({ Machines }) => <Machines />}</MachinesPart>;
+  if (room === 'machines')
+    return <MachinesPart>{({ NodesPage: Machines }) => <Machines />}</MachinesPart>;
   if (room === 'simulator')
     return <SimulatorPart>{({ SimulatorPage }) => <SimulatorPage />}</SimulatorPart>;
-  return <Now />;
+  return <Overview />;
 }
 
-refused.value = await logInByLink();
+loginError.value = await logInByLink();
 watchCluster();
 render(<Page />, document.body);

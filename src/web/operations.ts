@@ -99,17 +99,17 @@ export class Schemas {
   }
 
   /** Resolves references and unwraps nullable types. */
-  plain(schema: Schema): Schema {
+  resolve(schema: Schema): Schema {
     const name = schema.$ref?.split('/').at(-1);
-    if (name !== undefined) return this.plain(this.#named[name] ?? {});
+    if (name !== undefined) return this.resolve(this.#named[name] ?? {});
     const choices = (schema.anyOf ?? schema.oneOf ?? []).filter(({ type }) => type !== 'null');
-    return choices.length === 1 ? this.plain(choices[0]!) : schema;
+    return choices.length === 1 ? this.resolve(choices[0]!) : schema;
   }
 
   /** Returns an example value for a schema. */
   example(schema: Schema, depth = 0): unknown {
     if (schema.examples !== undefined) return schema.examples[0];
-    const plain = this.plain(schema);
+    const plain = this.resolve(schema);
     if (plain.examples !== undefined) return plain.examples[0];
     if (plain.const !== undefined) return plain.const;
     if (plain.enum !== undefined) return plain.enum[0];
@@ -133,8 +133,8 @@ export class Schemas {
   }
 
   fields(schema: Schema, depth = 0): Field[] {
-    const plain = this.plain(schema);
-    const inner = plain.type === 'array' && plain.items ? this.plain(plain.items) : plain;
+    const plain = this.resolve(schema);
+    const inner = plain.type === 'array' && plain.items ? this.resolve(plain.items) : plain;
     if (inner.properties === undefined && inner.anyOf !== undefined && depth < DEPTH_MAX)
       return inner.anyOf.flatMap((choice) => this.fields(choice, depth));
     return Object.entries(inner.properties ?? {}).flatMap(([name, field]) => [
@@ -142,7 +142,7 @@ export class Schemas {
         name,
         depth,
         type: this.typeText(field),
-        text: field.description ?? this.plain(field).description ?? '',
+        text: field.description ?? this.resolve(field).description ?? '',
       },
       ...(depth < DEPTH_MAX ? this.fields(field, depth + 1) : []),
     ]);
@@ -151,7 +151,7 @@ export class Schemas {
   typeText(schema: Schema): string {
     const choices = schema.anyOf ?? schema.oneOf ?? [];
     const orNull = choices.some(({ type }) => type === 'null') ? ' or null' : '';
-    const plain = this.plain(schema);
+    const plain = this.resolve(schema);
     return `${this.#plainType(plain)}${orNull}`;
   }
 
@@ -211,7 +211,7 @@ function quoted(text: string): string {
 }
 
 /** Whether the operation's method, path and summary contain every word of the search text. */
-export function fits({ method, path, summary }: ApiOperation, wanted: string): boolean {
+export function matchesSearch({ method, path, summary }: ApiOperation, wanted: string): boolean {
   const text = `${method} ${path} ${summary}`.toLowerCase();
   return wanted
     .toLowerCase()

@@ -49,14 +49,20 @@ function show(url: URL, parts: Readonly<Record<string, string>>, isStep: boolean
  * Whether this is a left click without modifier keys. Other clicks on links are left to the
  * browser.
  */
-export function isPlain({ button, ctrlKey, metaKey, shiftKey, altKey }: MouseEvent): boolean {
+export function isUnmodifiedClick({
+  button,
+  ctrlKey,
+  metaKey,
+  shiftKey,
+  altKey,
+}: MouseEvent): boolean {
   return button === 0 && !ctrlKey && !metaKey && !shiftKey && !altKey;
 }
 
 /** The click handler for internal links, which navigates without reloading the page. */
 export function follow(event: MouseEvent): void {
   const link = event.currentTarget as HTMLAnchorElement;
-  if (!isPlain(event)) return;
+  if (!isUnmodifiedClick(event)) return;
   event.preventDefault();
   go(link.href);
   scrollTo(0, 0);

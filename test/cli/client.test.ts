@@ -39,7 +39,7 @@ test('the next endpoint is asked when one is dead, and the one that answered is 
     request.socket.destroy();
   });
   const fine = await serve(t, ok);
-  const client = new Client({ endpoints: () => [dead, broken, fine], patienceMs: 0 });
+  const client = new Client({ endpoints: () => [dead, broken, fine], retryForMs: 0 });
   assert.deepEqual(await client.get('/x'), { fine: true });
   assert.deepEqual(await client.post('/x', { body: { a: 1 } }), { fine: true });
   assert.equal(asked, 1);
@@ -53,7 +53,7 @@ test('a node that takes the connection and drops it is starting: it is asked aga
   assert.deepEqual(await new Client({ endpoints: () => [starting] }).get('/x'), { fine: true });
   left = Infinity;
   await assert.rejects(
-    new Client({ endpoints: () => [starting], patienceMs: 10 }).get('/x'),
+    new Client({ endpoints: () => [starting], retryForMs: 10 }).get('/x'),
     /connection closed, the node may be starting or stopping/,
   );
 });
@@ -66,7 +66,7 @@ test('"no leader now" is asked again until there is one, or patience ends', asyn
   assert.deepEqual(await new Client({ endpoints: () => [electing] }).get('/x'), { fine: true });
   const never = await serve(t, problem('NO_QUORUM', 503));
   await assert.rejects(
-    new Client({ endpoints: () => [never], patienceMs: 10 }).get('/x'),
+    new Client({ endpoints: () => [never], retryForMs: 10 }).get('/x'),
     (error) => isSkeinError(error, 'NO_QUORUM') && error.message === 'NO_QUORUM here',
   );
 });
@@ -76,7 +76,7 @@ test('a write waits for the word of a node that looks for a leader, longer than 
     t,
     (request, response) => void setTimeout(() => problem('NO_QUORUM', 503)(request, response), 100),
   );
-  const client = new Client({ endpoints: () => [slow], requestMs: 20, patienceMs: 0 });
+  const client = new Client({ endpoints: () => [slow], requestMs: 20, retryForMs: 0 });
   await assert.rejects(client.get('/x'), (error) => isSkeinError(error, 'API_UNREACHABLE'));
   await assert.rejects(client.post('/x'), (error) => isSkeinError(error, 'NO_QUORUM'));
 });
@@ -263,7 +263,7 @@ test('a request is repeated after a 429 only if the node marks it as retryable',
       .writeHead(429)
       .end(JSON.stringify({ code: 'LIMIT_EXCEEDED', detail, ...refusals.shift() }));
   });
-  await assert.rejects(new Client({ endpoints: () => [busy], patienceMs: 0 }).post('/x'), /1 left/);
+  await assert.rejects(new Client({ endpoints: () => [busy], retryForMs: 0 }).post('/x'), /1 left/);
 });
 
 test('a blob is not removed from a second node when the answer of the first is lost', async (t) => {

@@ -4,7 +4,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import {
   age,
-  asWrittenLast,
+  afterLastReturn,
   clock,
   estimate,
   nodeLabel,
@@ -41,7 +41,7 @@ test('node labels carry the end of the peer id', () => {
 });
 
 test('of a line that was written over the last text counts', () => {
-  assert.deepEqual(['a\r', '\r 10%\r100%', '10%\r100%\r', 'plain', ''].map(asWrittenLast), [
+  assert.deepEqual(['a\r', '\r 10%\r100%', '10%\r100%\r', 'plain', ''].map(afterLastReturn), [
     'a',
     '100%',
     '100%',

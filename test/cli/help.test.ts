@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { helpPageOf } from '../../src/cli/help/help-page.ts';
 import { helpText } from '../../src/cli/help/help-text.ts';
-import { withVerb } from '../../src/cli/main.ts';
+import { withDefaultCommand } from '../../src/cli/main.ts';
 import { commandTree, TestBed } from './harness.ts';
 
 const pages = commandTree().map(helpPageOf);
@@ -52,7 +52,7 @@ test('every command has an example, and each example parses as that command', ()
       for (const command of tree.filter(({ commands }) => commands.length === 0))
         command.action(() => void (found = helpPageOf(command).name));
       assert.doesNotThrow(
-        () => tree[0]!.parse([...withVerb(argumentsOf(commandLine))], { from: 'user' }),
+        () => tree[0]!.parse([...withDefaultCommand(argumentsOf(commandLine))], { from: 'user' }),
         commandLine,
       );
       assert.notEqual(found, '', commandLine);

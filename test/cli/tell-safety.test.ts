@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { tellSafety } from '../../src/cli/output/safety-notice.ts';
+import { logFaultTolerance } from '../../src/cli/output/safety-notice.ts';
 import { FakeNode } from '../support/fake-node.ts';
 
 test('whoever starts a node is told once what may be lost, when that has settled', (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const api = new FakeNode(['one', 'two']);
   const told: string[] = [];
-  const end = tellSafety(api, { notify: ({ message }) => told.push(message) });
+  const end = logFaultTolerance(api, { notify: ({ message }) => told.push(message) });
   const settled = api.cluster;
   api.cluster = { ...settled, quorum: false, advice: 'looking for other nodes', safer: '' };
   t.mock.timers.tick(20_000);

@@ -187,7 +187,7 @@ test('items are counted in place of their module, from the event that brings the
     ['a succeeded', 'b failed', 'b[0] failed', 'b[1] cancelled'],
   );
   assert.deepEqual(late.counts, { total: 3, running: 0, done: 3, ready: 0, waiting: 0 });
-  tracker.heard({
+  tracker.setProgress({
     runId,
     etaMs: null,
     modules: [

@@ -52,7 +52,7 @@ class Witness {
         message: (from, channel, bytes) => (heard(), this.messages.push({ from, channel, bytes })),
         peerUp: (peer, bootId) => (heard(), this.links.push(`up ${peer} ${bootId}`)),
         peerDown: (peer) => (heard(), this.links.push(`down ${peer}`)),
-        foreign: (peer) => (heard(), this.links.push(`foreign ${peer}`)),
+        incompatiblePeer: (peer) => (heard(), this.links.push(`foreign ${peer}`)),
         gossip: (from, bytes) => (heard(), this.beacons.push({ from, bytes })),
       }),
     );

@@ -7,7 +7,7 @@ import { bundleBlobs } from '../../src/core/cell/spec/files.ts';
 import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../src/errors.ts';
-import { NoUploads } from '../../src/io/blobs/uploads.ts';
+import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import { bundleModuleFile, bundleWithin } from '../../src/pipeline/files/bundle.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
@@ -153,7 +153,7 @@ test('a bundle that is too large for the log is put as a blob, once, and goes by
   assert.deepEqual(runSpecSchema.safeParse(spec).error, undefined);
   assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
   assert.deepEqual(
-    (await compileRun(await loadPipeline(folder), {}, { place: new NoUploads() })).bundles,
+    (await compileRun(await loadPipeline(folder), {}, { place: new DryRunUploads() })).bundles,
     spec.bundles,
     'planned, nothing is sent, and its name is the same',
   );
@@ -169,7 +169,7 @@ test('a large bundle without a place to put it, and one that the place refuses: 
     nowhere.message,
     /^the bundle of `\.\/large\.ts` is 29\d(\.\d)? KiB: over 32 KiB it travels as a blob, and nothing here puts it on a node$/,
   );
-  const full: BlobPlace = Object.assign(new NoUploads(), {
+  const full: BlobPlace = Object.assign(new DryRunUploads(), {
     putBytes: () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'no room')),
   });
   const refused = await failure(
@@ -254,7 +254,7 @@ modules:
   });
   const pipeline = await loadPipeline(folder);
   const seen = (given: Record<string, string>): Promise<RunSpec> =>
-    compileRun(pipeline, given, { place: new NoUploads(), isOnlySeen: true });
+    compileRun(pipeline, given, { place: new DryRunUploads(), isOnlySeen: true });
   const spec = await seen({});
   assert.equal(specProblem(spec), undefined);
   assert.equal(spec.modules.length, 4);

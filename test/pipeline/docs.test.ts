@@ -9,7 +9,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
-import { NoUploads } from '../../src/io/blobs/uploads.ts';
+import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { moduleKeys } from '../../src/pipeline/fields/module/registry.ts';
 import { requiresKeys } from '../../src/pipeline/fields/module/requirements.ts';
@@ -82,7 +82,10 @@ test('each pipeline loads and compiles, or is invalid on purpose', async (t) => 
       const outcome = await loadPipeline(path.join(folder, name))
         .then(
           (pipeline) =>
-            compileRun(pipeline, givenTo(pipeline), { place: new NoUploads(), directory: folder }),
+            compileRun(pipeline, givenTo(pipeline), {
+              place: new DryRunUploads(),
+              directory: folder,
+            }),
           (error: unknown) => error,
         )
         .catch((error: unknown) => error);

@@ -6,7 +6,7 @@ import { compileTextWith } from '../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../src/io/submissions/read.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
-import { NoUploads } from '../../src/io/blobs/uploads.ts';
+import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import { load, problemsOf } from './helpers.ts';
 
 /** The first variable of the first module, for each item. */
@@ -106,7 +106,7 @@ test('over HTTP', async () => {
   const body = `{"pipeline": ${JSON.stringify(pipeline)}, "params": {"version": 3.10, "ratio": 0.50, "n": 7}}`;
   const spec = await specOfSubmission(
     parseSubmission(Buffer.from(body)),
-    compileTextWith(new NoUploads()),
+    compileTextWith(new DryRunUploads()),
   );
   assert.equal(shown(spec), '3.10 0.50');
   assert.deepEqual(spec.params, { version: '3.10', ratio: 0.5, n: 7 });

@@ -6,7 +6,7 @@ import test from 'node:test';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { moduleTitle } from '../../src/core/cell/state/item-names.ts';
-import { drained } from '../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { keptPipeline } from '../../src/pipeline/compile/only.ts';
 import { evaluateCondition } from '../../src/pipeline/expressions/condition.ts';
@@ -80,7 +80,7 @@ test('several keep their order and their index in the whole list', async () => {
     }),
   );
   assert.deepEqual(printed, ['linux 1 1 0\n', 'darwin 2 2 0\n']);
-  const { items } = drained((slice) =>
+  const { items } = runToCompletion((slice) =>
     evaluateCondition(
       condition!.text,
       { params: {}, needs: {}, run: { id: '', name: '' } },

@@ -10,7 +10,7 @@ import { loadPipeline } from '../../src/pipeline/load.ts';
 import { withoutOrigin } from '../../src/core/cell/spec/source.ts';
 import { paramsAgain, textOf, withOrigin } from '../../src/pipeline/compile/origin.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
-import { submissionPlace } from '../../src/io/submissions/place.ts';
+import { submissionStore } from '../../src/io/submissions/place.ts';
 import type { NodeApi } from '../../src/runtime/api.ts';
 import { testBlobs } from '../support/node-blobs.ts';
 import { failure, folderWith } from './helpers.ts';
@@ -64,7 +64,7 @@ test('the text, as it was written, and numbers as they were given', async (t) =>
 
 test('without its folder the same text makes the same run, with other parameters another one', async (t) => {
   const { blobs, spec } = await submitted(t, { version: '3.10' });
-  const again = compileTextWith(submissionPlace(earlier(spec), blobs));
+  const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const text = files['pipeline.yaml'];
   assert.deepEqual(await again(text, 'pipeline.yaml', paramsAgain(spec), 'earlier'), spec);
   const other = await again(
@@ -85,7 +85,7 @@ test('without its folder the same text makes the same run, with other parameters
 
 test('files of the node are no defaults of what comes as text', async (t) => {
   const { blobs, spec } = await submitted(t, {});
-  const again = compileTextWith(submissionPlace(earlier(spec), blobs));
+  const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const error = await failure(
     async () =>
       again(

@@ -22,7 +22,7 @@ import type {
   Json,
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
-import { drained } from '../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import type { NodeBlobs } from '../../src/io/blobs/node-blobs.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
@@ -82,7 +82,7 @@ async function bed(t: TestContext): Promise<Bed> {
       const { cid, details } = filesOfParam(spec.params, 'all')!;
       const files = await place.files(cid);
       const bytes = await buffer((await place.open(details!.cid)).content);
-      return withoutLinked(drained((slice) => decodeDetailsInSlices(bytes, files, slice)));
+      return withoutLinked(runToCompletion((slice) => decodeDetailsInSlices(bytes, files, slice)));
     },
   };
 }

@@ -52,7 +52,7 @@ function replay(files: Recorded['files']): { state: unknown; commands: Set<strin
     }
   }
   const { header, runs } = toSections(state);
-  return { state: JSON.parse(JSON.stringify([header, runs.map((run) => run.plain())])), commands };
+  return { state: JSON.parse(JSON.stringify([header, runs.map((run) => run.encode())])), commands };
 }
 
 function record(story: string): Recorded {

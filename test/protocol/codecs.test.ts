@@ -14,7 +14,7 @@ import {
 } from '../../src/protocol/bulk-codec.ts';
 import { decodeCommand, encodeCommand } from '../../src/protocol/command-codec.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
-import { decodePlain, encodePlain } from '../../src/protocol/plain-codec.ts';
+import { decodeSnapshotValue, encodeSnapshotValue } from '../../src/protocol/plain-codec.ts';
 import { decodeRaft, encodeRaft } from '../../src/protocol/raft-codec.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
@@ -50,8 +50,8 @@ const codecs: Codec[] = [
   {
     name: 'plain',
     samples: [[1, 'a', null, true, new Uint8Array([1]), [[]]]],
-    encode: encodePlain,
-    decode: decodePlain,
+    encode: encodeSnapshotValue,
+    decode: decodeSnapshotValue,
   },
 ];
 

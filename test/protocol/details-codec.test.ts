@@ -4,7 +4,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import { FILES_COUNT_MAX } from '../../src/core/cell/spec/limits.ts';
 import type { BlobFile, FileTree } from '../../src/core/cell/spec/types.ts';
-import { drained } from '../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import {
@@ -28,9 +28,9 @@ const marks = (mode: number, changedUs = 5): { mode: number; changedUs: number }
   changedUs,
 });
 const encode = (tree: FileTree): EncodedDetails | undefined =>
-  drained((slice) => encodeDetailsInSlices(tree, slice));
+  runToCompletion((slice) => encodeDetailsInSlices(tree, slice));
 const decode = (bytes: Uint8Array, files: readonly BlobFile[]): FileTree =>
-  drained((slice) => decodeDetailsInSlices(bytes, files, slice));
+  runToCompletion((slice) => decodeDetailsInSlices(bytes, files, slice));
 const bare = (files: readonly BlobFile[]): BlobFile[] => files.map(({ path }) => file(path));
 
 const tree: FileTree = {

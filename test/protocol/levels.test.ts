@@ -12,7 +12,7 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { memberId, nodeId } from '../../src/core/lib/ids.ts';
 import { decodeHello } from '../../src/io/libp2p/channels/hello.ts';
-import { bareCommand, commandAtLevel } from '../../src/protocol/bare-files.ts';
+import { commandAtLevel0, commandAtLevel } from '../../src/protocol/bare-files.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import {
   decodeBeacon,
@@ -98,7 +98,7 @@ test('a node of level 0 hears of files what it knows of them, and so does a log 
   ]);
   for (const command of kept) {
     assert.deepEqual(decodeCommand(encodeCommand(command)), command);
-    assert.doesNotMatch(JSON.stringify(bareCommand(command)), known);
+    assert.doesNotMatch(JSON.stringify(commandAtLevel0(command)), known);
   }
 });
 

@@ -59,7 +59,7 @@ test('a replica that was restored while a run was live keeps the same of it when
     const { header, runs } = toSections(cell.state);
     other.state = fromSections(
       header,
-      runs.map(({ plain }) => plain()),
+      runs.map(({ encode: plain }) => plain()),
       cellHooks,
     );
     other.index = cell.index;

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
-import { plainOf } from '../../src/core/cell/spec/record-encoding.ts';
-import { readSpec, specPlain } from '../../src/core/cell/spec/spec-encoding.ts';
+import { recordCodecOf } from '../../src/core/cell/spec/record-encoding.ts';
+import { readSpec, encodeSpecInSlices } from '../../src/core/cell/spec/spec-encoding.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { summarySpec } from '../../src/core/cell/spec/summary-spec.ts';
-import { PlainReader, type Plain } from '../../src/core/lib/plain.ts';
-import { drained } from '../../src/core/lib/slice.ts';
+import { EncodedReader, type EncodedValue } from '../../src/core/lib/plain.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { codecOf } from '../../src/protocol/record-codec.ts';
 import { decodeWire, encodeWire } from '../../src/protocol/reader.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { atLevel } from '../../src/records/level.ts';
 import { specAtLevel } from '../../src/records/run.ts';
-import { wholeOf } from '../../src/records/positional.ts';
+import { readEntireList } from '../../src/records/positional.ts';
 import {
   added,
   flag,
@@ -28,7 +28,7 @@ import { specs } from './released-specs.ts';
 
 interface Recorded {
   readonly wire: string;
-  readonly plain: Plain;
+  readonly plain: EncodedValue;
 }
 
 const recorded = JSON.parse(
@@ -43,7 +43,7 @@ test('specifications have the bytes and the plain form of 64ead81, both ways', (
     assert.equal(Buffer.from(encodeSpec(spec)).toString('base64'), wire, name);
     assert.deepEqual(decodeSpec(bytes), spec, name);
     assert.deepEqual(
-      drained((slice) => specPlain(spec, false, slice)),
+      runToCompletion((slice) => encodeSpecInSlices(spec, false, slice)),
       plain,
       name,
     );
@@ -61,7 +61,7 @@ const after = struct({
 
 test('an added field is not in the bytes of who lacks it, and comes back where it is', () => {
   const [old, present] = [codecOf(before), codecOf(after)];
-  const [oldPlain, presentPlain] = [plainOf(before, 'it'), plainOf(after, 'it')];
+  const [oldPlain, presentPlain] = [recordCodecOf(before, 'it'), recordCodecOf(after, 'it')];
   const bare = { name: 'a', count: 1 };
   assert.deepEqual(present.fields(bare), old.fields(bare));
   assert.deepEqual(presentPlain.fields(bare), oldPlain.fields(bare));
@@ -72,8 +72,8 @@ test('an added field is not in the bytes of who lacks it, and comes back where i
     { ...bare, note: 'x', loud: true },
   ]) {
     const bytes = encodeWire(present.fields(value));
-    assert.deepEqual(wholeOf(present, decodeWire(bytes)), value);
-    assert.deepEqual(presentPlain.read(new PlainReader(presentPlain.fields(value), 'it')), value);
+    assert.deepEqual(readEntireList(present, decodeWire(bytes)), value);
+    assert.deepEqual(presentPlain.read(new EncodedReader(presentPlain.fields(value), 'it')), value);
   }
 });
 
@@ -82,7 +82,7 @@ test('a field with a value for when it is missing is always there', () => {
   const codec = codecOf(told);
   assert.deepEqual(codec.fields({ name: 'a', wall: 0 }), ['a', 0]);
   assert.deepEqual(codec.fields(atLevel(told, 0)({ name: 'a', wall: 7 })), ['a']);
-  assert.deepEqual(wholeOf(codec, decodeWire(encodeWire(['a']))), { name: 'a', wall: 0 });
+  assert.deepEqual(readEntireList(codec, decodeWire(encodeWire(['a']))), { name: 'a', wall: 0 });
 });
 
 test('a record that takes over the fields of another keeps its place when that one grows', () => {
@@ -95,7 +95,7 @@ test('a record that takes over the fields of another keeps its place when that o
   assert.deepEqual(grown.fields(value), small.fields(value));
   const more = encodeWire(grown.fields({ ...value, gpus: 3 }));
   assert.deepEqual(small.read(decodeWire(more)), value);
-  assert.deepEqual(wholeOf(grown, decodeWire(more)), { ...value, gpus: 3 });
+  assert.deepEqual(readEntireList(grown, decodeWire(more)), { ...value, gpus: 3 });
 });
 
 test('a version is given the fields that it knows, also of records within others', () => {
@@ -130,7 +130,7 @@ test('a description travels, is kept in summaries, and is left out where it is n
   ] as const)
     assert.deepEqual(
       readSpec(
-        drained((slice) => specPlain(form, short, slice)),
+        runToCompletion((slice) => encodeSpecInSlices(form, short, slice)),
         short,
       ).modules,
       form.modules,
@@ -144,7 +144,7 @@ test('after which failures a module is tried again travels and is stored, and is
   const retry = { ...module!.retry, only: ['75', 'MODULE_TIMEOUT'], never: ['2'] };
   const spec = { ...specs['plain']!, modules: [{ ...module!, retry }] };
   assert.deepEqual(decodeSpec(encodeSpec(spec)).modules, spec.modules);
-  const plain = drained((slice) => specPlain(spec, false, slice));
+  const plain = runToCompletion((slice) => encodeSpecInSlices(spec, false, slice));
   assert.deepEqual(readSpec(plain, false).modules, spec.modules);
   assert.deepEqual(specAtLevel(spec, 1).modules, [module]);
 });

@@ -54,7 +54,7 @@ class Fixture {
         this.log.push(`${entry.index} ${command?.type ?? 'noop'} ${applied?.reply.type ?? '-'}`);
         this.onApplied(entry.index);
       },
-      wentOn: () => void this.log.push('…'),
+      continued: () => void this.log.push('…'),
     });
   }
 }

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
-import { Asks } from '../../src/runtime/blobs/transfer/chunk-requests.ts';
-import { ANSWER_STALL_MS, ANSWER_TURN_MS } from '../../src/runtime/blobs/limits.ts';
+import { ChunkRequests } from '../../src/runtime/blobs/transfer/chunk-requests.ts';
+import { RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX } from '../../src/runtime/blobs/limits.ts';
 import { FakeContext } from './fake-context.ts';
 
 const holder = nodeId('holder');
@@ -17,7 +17,7 @@ class Fixture {
   readonly fake = new FakeContext();
   readonly ids: number[] = [];
   readonly ends: string[] = [];
-  readonly asks = new Asks(
+  readonly asks = new ChunkRequests(
     this.fake.context,
     { hasher: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }) },
     (_to, message) => {
@@ -59,7 +59,7 @@ test('over a slow line answers wait for each other', () => {
   one.ask('second');
   for (let at = 0; at < 4; at++) {
     one.piece(0, at, 1);
-    one.pass(ANSWER_STALL_MS - 1);
+    one.pass(RESPONSE_STALL_MS - 1);
   }
   assert.deepEqual(one.ends, []);
   one.pass(1);
@@ -70,7 +70,7 @@ test('a question that was lost is asked again, however busy its holder is', () =
   const one = new Fixture();
   one.ask('first');
   one.ask('lost');
-  for (let at = 0; at * 1000 <= ANSWER_TURN_MS; at++) {
+  for (let at = 0; at * 1000 <= RESPONSE_WAIT_MS_MAX; at++) {
     one.piece(0, at, 1);
     one.pass(1000);
   }

@@ -8,8 +8,8 @@ import type { ResultItem } from '../../src/core/cell/spec/types.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { AwaitingCopies } from '../../src/runtime/worker/awaiting-copies.ts';
-import type { CopyEnd, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
-import { COMMIT_AGAIN_MS, COPY_TOLD_MS, COPY_WAIT_MS } from '../../src/runtime/blobs/limits.ts';
+import type { CopyOutcome, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
+import { COMMIT_AGAIN_MS, COPY_REPORT_MS, COPY_WAIT_MS } from '../../src/runtime/blobs/limits.ts';
 import { cellName, succeeded } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -35,7 +35,7 @@ class Bench {
   waits = 0;
   readonly awaitingCopies: AwaitingCopies;
 
-  constructor(nodes: number, end: (request: CopyRequest) => CopyEnd) {
+  constructor(nodes: number, end: (request: CopyRequest) => CopyOutcome) {
     const others = Array.from({ length: nodes }, (_, at) => nodeId(`n${at}`));
     this.awaitingCopies = new AwaitingCopies(this.fake.context, {
       others: () => others,
@@ -118,14 +118,14 @@ test('who is there for the leader and does not answer here counts as one that ca
 test('the leader hears of copies that take long, once for all of them, and not of those that are made at once', () => {
   const quick = new Bench(1, () => 'whole');
   quick.awaitingCopies.add(item, 2);
-  quick.fake.pass(2 * COPY_TOLD_MS);
+  quick.fake.pass(2 * COPY_REPORT_MS);
   assert.deepEqual([quick.sent.length, quick.waits], [1, 0]);
   const slow = new Bench(1, () => 'whole');
   // No node responds.
   slow.fake.context.defer = () => undefined;
   for (const fence of [7, 8]) slow.awaitingCopies.add({ ...item, fence }, 2);
-  slow.fake.pass(COPY_TOLD_MS - 1);
+  slow.fake.pass(COPY_REPORT_MS - 1);
   assert.equal(slow.waits, 0);
-  slow.fake.pass(2 * COPY_TOLD_MS);
+  slow.fake.pass(2 * COPY_REPORT_MS);
   assert.equal(slow.waits, 1);
 });

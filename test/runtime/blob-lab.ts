@@ -7,7 +7,7 @@ import type { BlobMessage } from '../../src/protocol/blob-codec.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { Stage, type Scenery } from '../../sim/runner/stage.ts';
+import { Stage, type StageSetup } from '../../sim/runner/stage.ts';
 
 export const MIB = 1024 * 1024;
 
@@ -41,7 +41,7 @@ export function fileOf(bytes: Uint8Array): File {
 }
 
 export class Lab extends Stage {
-  constructor(seed: string, nodes: number, more: Partial<Scenery> = {}) {
+  constructor(seed: string, nodes: number, more: Partial<StageSetup> = {}) {
     super({ seed, mutants: new Set() }, { nodes, ...more });
     this.form();
   }

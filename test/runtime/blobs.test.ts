@@ -7,7 +7,7 @@ import test from 'node:test';
 import { isSkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
-import { ANSWER_STALL_MS, FIND_TIMEOUT_MS } from '../../src/runtime/blobs/limits.ts';
+import { RESPONSE_STALL_MS, FIND_TIMEOUT_MS } from '../../src/runtime/blobs/limits.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { file, Lab, MIB, sha256 } from './blob-lab.ts';
 
@@ -81,7 +81,7 @@ test('after a cut and a heal the fetch goes on by itself', () => {
   const fetch = lab.fetch(b, one.cid);
   lab.until('some of it', () => lab.arrived(b, one.cid) >= 8 * MIB, 20_000, 1);
   lab.cut(b, a);
-  lab.run(ANSWER_STALL_MS / 2);
+  lab.run(RESPONSE_STALL_MS / 2);
   lab.heal(b, a);
   lab.until('the rest', () => fetch.ended, 40_000, 5);
   assert.equal(fetch.error, undefined);

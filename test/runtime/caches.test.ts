@@ -7,9 +7,9 @@ import test from 'node:test';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import { Caches } from '../../src/runtime/caches/caches.ts';
-import { takeCaches, type TakenCaches } from '../../src/runtime/caches/module-caches.ts';
+import { restoreCaches, type RestoredCaches } from '../../src/runtime/caches/module-caches.ts';
 import { run, wait, type Flow } from '../../src/runtime/flow.ts';
-import { chooseCache, livingOf, type SeenCache } from '../../src/runtime/caches/choose.ts';
+import { chooseCache, withoutDeleted, type SeenCache } from '../../src/runtime/caches/choose.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { file, Lab, MIB, type File } from './blob-lab.ts';
 
@@ -51,7 +51,7 @@ test('a key that was removed is gone until it is kept again', () => {
   const all = [seen('old', 9), seen('new', 2), seen('other', 9)];
   const removed = ['old', 'new'].map((key) => ({ key, ageMs: 5 }));
   assert.deepEqual(
-    livingOf(all, removed).map(({ key }) => key),
+    withoutDeleted(all, removed).map(({ key }) => key),
     ['new', 'other'],
   );
 });
@@ -189,9 +189,9 @@ test('one that is larger than all may be together is used and not kept, and no o
   const fetch = function* (): Flow<boolean> {
     return yield* wait<boolean>((done) => done(true));
   };
-  let taken: TakenCaches | undefined;
+  let taken: RestoredCaches | undefined;
   on(() =>
-    run(takeCaches(context, caches, execution, fetch), {
+    run(restoreCaches(context, caches, execution, fetch), {
       done: (all) => {
         taken = all;
       },
@@ -204,7 +204,7 @@ test('one that is larger than all may be together is used and not kept, and no o
   on(() => one!.kept(sizeOf(packed)));
   assert.equal(blobs.get(packed.cid), undefined);
   const why = "exceeds this node's cache quota of 3 MiB (--cache-quota)";
-  assert.deepEqual(taken!.told(), [
+  assert.deepEqual(taken!.statusLines(), [
     `cache k-2 not found, but k-1 found on b, 4 MiB; not kept: 5 MiB ${why}`,
     'cache k-1 found on b, 4 MiB',
   ]);

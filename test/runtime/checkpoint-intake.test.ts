@@ -8,8 +8,8 @@ import type { Command, FilesRef } from '../../src/core/cell/spec/types.ts';
 import { nodeId, type Fence, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { CheckpointIntake } from '../../src/runtime/leader/checkpoint-intake.ts';
-import type { CopyEnd, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
-import { LOOSE_ASKED_MAX } from '../../src/runtime/blobs/limits.ts';
+import type { CopyOutcome, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
+import { UNTRACKED_REQUESTS_MAX } from '../../src/runtime/blobs/limits.ts';
 import { cellName, module, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -69,7 +69,7 @@ class Bench {
     });
   }
 
-  answer(end: CopyEnd): void {
+  answer(end: CopyOutcome): void {
     const request = this.asked.shift()!;
     request.done(end);
   }
@@ -125,10 +125,10 @@ test('an execution ends: the newest that it had is recorded before that, and not
 
 test('a few at a time; of claims that are none nothing is taken', () => {
   const bench = new Bench();
-  const claims = bench.begin(LOOSE_ASKED_MAX + 10);
+  const claims = bench.begin(UNTRACKED_REQUESTS_MAX + 10);
   for (const claim of claims) bench.came(claim, 1);
   bench.came({ ...claims[0]!, fence: 99_999 }, 1);
-  assert.equal(bench.asked.length, LOOSE_ASKED_MAX);
+  assert.equal(bench.asked.length, UNTRACKED_REQUESTS_MAX);
   for (let left = claims.length; left > 0; left--) bench.answer('whole');
   assert.deepEqual([bench.asked.length, bench.recorded.length], [0, claims.length]);
 });
@@ -149,7 +149,7 @@ test('an execution ends on a node that leaves: what others have stays, and what 
 
 test('a node is lost with all that it executed: others do not wait until copies of that were looked for', () => {
   const bench = new Bench();
-  for (const claim of bench.begin(LOOSE_ASKED_MAX + 1)) bench.came(claim, 1);
+  for (const claim of bench.begin(UNTRACKED_REQUESTS_MAX + 1)) bench.came(claim, 1);
   const other = bench.cell.open('b');
   const run = bench.cell.submit([module('m')]);
   bench.came({ run, module: 0, fence: bench.cell.claim(run, 0, other) }, 2);

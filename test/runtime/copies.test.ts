@@ -11,9 +11,9 @@ import type { Cid, NodeId } from '../../src/core/lib/ids.ts';
 import { explain } from '../../src/core/plan/explain/explain.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
-import type { CopyEnd } from '../../src/runtime/blobs/copy-requests.ts';
+import type { CopyOutcome } from '../../src/runtime/blobs/copy-requests.ts';
 import {
-  COPY_ANSWER_MS,
+  COPY_RESPONSE_MS,
   FIND_TIMEOUT_MS,
   HAND_OVER_NOW_MS,
 } from '../../src/runtime/blobs/limits.ts';
@@ -71,10 +71,10 @@ class Lab extends Stage {
       readonly check?: boolean;
       readonly holders?: readonly NodeId[];
     } = {},
-  ): { end: CopyEnd | undefined } {
-    const asked: { end: CopyEnd | undefined } = { end: undefined };
+  ): { end: CopyOutcome | undefined } {
+    const asked: { end: CopyOutcome | undefined } = { end: undefined };
     const { kind = 'file', check = false, holders = [] } = more;
-    const done = (end: CopyEnd): void => {
+    const done = (end: CopyOutcome): void => {
       asked.end = end;
     };
     from.incarnation?.process.run(() =>
@@ -90,7 +90,7 @@ class Lab extends Stage {
     return asked;
   }
 
-  end(asked: { end: CopyEnd | undefined }, withinMs = 30_000): CopyEnd | undefined {
+  end(asked: { end: CopyOutcome | undefined }, withinMs = 30_000): CopyOutcome | undefined {
     this.until('an answer', () => asked.end !== undefined, withinMs);
     return asked.end;
   }
@@ -151,7 +151,7 @@ test('no room, nobody who has it, nobody who answers', () => {
   lab.cluster.pauseNode(c);
   const begun = lab.cluster.kernel.now;
   assert.equal(lab.end(lab.ask(a, c, one)), 'silent');
-  assert.ok(lab.cluster.kernel.now - begun < 2 * COPY_ANSWER_MS);
+  assert.ok(lab.cluster.kernel.now - begun < 2 * COPY_RESPONSE_MS);
   lab.crash(b);
   lab.run(1000);
   assert.equal(lab.end(lab.ask(a, b, one), 1000), 'silent', 'not connected');

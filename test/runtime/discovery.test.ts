@@ -31,7 +31,7 @@ class Fixture {
       room: undefined,
       troubles: [],
     }),
-    heard: () => undefined,
+    beaconReceived: () => undefined,
   });
 
   /** @param others The number of nodes that are already known. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { EXHAUSTED_MAX, judged } from '../../src/runtime/leader/exhausted.ts';
+import { EXHAUSTED_MAX, attributeExhaustion } from '../../src/runtime/leader/exhausted.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { ResultItem } from '../../src/core/cell/spec/types.ts';
 
@@ -36,15 +36,18 @@ function after(times: number): CellState {
 test('a module that finds one node after the other without room has failed by itself', () => {
   const result = item('NODE_EXHAUSTED', 1, 'head: no space left\n');
   for (let times = 0; times < EXHAUSTED_MAX - 1; times++)
-    assert.equal(judged(after(times), result), result);
-  const { code, message } = judged(after(EXHAUSTED_MAX - 1), result).outcome.error!;
+    assert.equal(attributeExhaustion(after(times), result), result);
+  const { code, message } = attributeExhaustion(after(EXHAUSTED_MAX - 1), result).outcome.error!;
   assert.equal(code, 'MODULE_EXIT');
   assert.match(message, /the disk is full: exit code 1 \(the module was already requeued 3 times/);
   const unkept = item('NODE_EXHAUSTED', 0, 'no room\n');
-  assert.equal(judged(after(EXHAUSTED_MAX), unkept).outcome.error?.code, 'MODULE_OUTPUT');
+  assert.equal(
+    attributeExhaustion(after(EXHAUSTED_MAX), unkept).outcome.error?.code,
+    'MODULE_OUTPUT',
+  );
 });
 
 test('other failures, and what was never begun, are recorded as they are', () => {
   for (const result of [item('MODULE_EXIT', 1, 'x'), item('NODE_EXHAUSTED', null, '')])
-    assert.equal(judged(after(EXHAUSTED_MAX), result), result);
+    assert.equal(attributeExhaustion(after(EXHAUSTED_MAX), result), result);
 });

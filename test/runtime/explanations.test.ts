@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { drained } from '../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import type { Cluster } from '../../sim/cluster.ts';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
@@ -208,7 +208,7 @@ test('a run of which all is cached says what it waits for', () => {
   cell.done(cell.submit(cached), 0, 'a', left('o'));
   const run = cell.submit(cached);
   cell.apply({ type: 'reuse', claims: [{ run, module: 0, session: cell.sessions['a']! }] });
-  const { phase, summary } = drained((slice) =>
+  const { phase, summary } = runToCompletion((slice) =>
     runExplanation(cell.state, cell.state.runs.get(run)!, new Explainer(cell.state), 0, slice),
   );
   assert.deepEqual(

@@ -7,7 +7,7 @@ import test from 'node:test';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type { Blobs } from '../../src/runtime/blobs/blobs.ts';
 import { fetchAll } from '../../src/runtime/blobs/transfer/fetch-all.ts';
-import { WISHED_AT_ONCE } from '../../src/runtime/blobs/limits.ts';
+import { FETCHES_QUEUED_AT_ONCE } from '../../src/runtime/blobs/limits.ts';
 
 const names = (count: number): Cid[] => Array.from({ length: count }, (_, at) => `c${at}` as Cid);
 
@@ -51,16 +51,16 @@ test('all of them, each once, never more than so many at a time', () => {
   let bytes = 0;
   fetchAll(
     wanted,
-    [...names(2 * WISHED_AT_ONCE), ...names(2 * WISHED_AT_ONCE)],
+    [...names(2 * FETCHES_QUEUED_AT_ONCE), ...names(2 * FETCHES_QUEUED_AT_ONCE)],
     {},
     (error) => ended.push(error),
     (_cid, size) => (bytes += size),
   );
-  assert.equal(wanted.open.size, WISHED_AT_ONCE);
+  assert.equal(wanted.open.size, FETCHES_QUEUED_AT_ONCE);
   wanted.endAll();
   assert.deepEqual(
     [ended, wanted.asked, wanted.most, bytes],
-    [[undefined], 2 * WISHED_AT_ONCE, WISHED_AT_ONCE, 2 * WISHED_AT_ONCE],
+    [[undefined], 2 * FETCHES_QUEUED_AT_ONCE, FETCHES_QUEUED_AT_ONCE, 2 * FETCHES_QUEUED_AT_ONCE],
   );
 });
 
@@ -81,7 +81,7 @@ test('none at all', () => {
 test('the first that cannot be had ends it: its name is told, the others are given up, newest first', () => {
   const wanted = new Wanted();
   const ended: unknown[] = [];
-  fetchAll(wanted, names(2 * WISHED_AT_ONCE), {}, (error, cid) =>
+  fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, (error, cid) =>
     ended.push([error?.message, cid]),
   );
   wanted.end('c1' as Cid, new Error('nobody'));
@@ -89,16 +89,16 @@ test('the first that cannot be had ends it: its name is told, the others are giv
   assert.equal(wanted.open.size, 0);
   assert.deepEqual(
     wanted.taken,
-    names(WISHED_AT_ONCE)
+    names(FETCHES_QUEUED_AT_ONCE)
       .filter((cid) => cid !== 'c1')
       .toReversed(),
   );
-  assert.equal(wanted.asked, WISHED_AT_ONCE, 'nothing is wished for after it');
+  assert.equal(wanted.asked, FETCHES_QUEUED_AT_ONCE, 'nothing is wished for after it');
 });
 
 test('given up: nobody is told, nothing is wished for', () => {
   const wanted = new Wanted();
-  const giveUp = fetchAll(wanted, names(2 * WISHED_AT_ONCE), {}, () =>
+  const giveUp = fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, () =>
     assert.fail('nobody wants to hear'),
   );
   wanted.end('c0' as Cid);
@@ -106,5 +106,5 @@ test('given up: nobody is told, nothing is wished for', () => {
   giveUp();
   assert.equal(wanted.open.size, 0);
   late(undefined, 1);
-  assert.equal(wanted.asked, WISHED_AT_ONCE + 1);
+  assert.equal(wanted.asked, FETCHES_QUEUED_AT_ONCE + 1);
 });

@@ -39,7 +39,7 @@ test('a blob that is beyond the room is refused before any of it is sent, and no
   lab.put(a, one);
   lab.put(b, old);
   lab.run(RECENT_MS + 1000);
-  b.blobs.bytesTold = 32 * MIB;
+  b.blobs.bytesReported = 32 * MIB;
   const fetch = lab.fetch(b, one.cid);
   lab.until('the end', () => fetch.ended, 20_000, 1);
   assert.ok(isSkeinError(fetch.error, 'BLOB_DISK_FULL'), String(fetch.error));
@@ -66,7 +66,7 @@ test('a node that cannot ask which blobs are needed removes none', () => {
   lab.put(a, one);
   lab.put(b, old);
   lab.run(RECENT_MS + 1000);
-  b.blobs.bytesTold = 32 * MIB;
+  b.blobs.bytesReported = 32 * MIB;
   for (const other of lab.cluster.nodes) if (other !== a && other !== b) lab.crash(other, 'power');
   lab.cut(a, b);
   lab.run(20_000);
@@ -156,7 +156,7 @@ test('an hour of work on full disks: what a live run needs stays, though nobody 
     lab.until('another run', () => runOf(other)?.phase === 'succeeded', 20_000, 10);
     // From here on, every new blob requires an eviction.
     for (const { blobs } of lab.cluster.nodes)
-      if (round === 14) blobs.bytesTold = Math.round(1.4 * blobs.bytes);
+      if (round === 14) blobs.bytesReported = Math.round(1.4 * blobs.bytes);
     most = Math.max(most, ...lab.cluster.nodes.map(({ blobs }) => blobs.bytes));
     if (runOf(key)?.phase === 'running') {
       lived += 1;

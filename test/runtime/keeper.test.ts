@@ -11,8 +11,8 @@ import { decodeBlob } from '../../src/protocol/blob-codec.ts';
 import type { FetchDone } from '../../src/runtime/blobs/blobs.ts';
 import type { FetchOptions } from '../../src/runtime/blobs/local-blobs.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
-import { Keeper } from '../../src/runtime/blobs/keeper.ts';
-import { RECENT_MS, WISHED_AT_ONCE } from '../../src/runtime/blobs/limits.ts';
+import { CopyReceiver } from '../../src/runtime/blobs/keeper.ts';
+import { RECENT_MS, FETCHES_QUEUED_AT_ONCE } from '../../src/runtime/blobs/limits.ts';
 import { FakeContext } from './fake-context.ts';
 
 const cid = cidOf('raw', new Uint8Array(32));
@@ -30,11 +30,11 @@ class Bench {
   list: Cid[] = [];
   /** The number of cancelled fetches. */
   taken = 0;
-  readonly keeper: Keeper;
+  readonly keeper: CopyReceiver;
 
   constructor() {
     for (const node of [leader, worker]) this.fake.connected.add(node);
-    this.keeper = new Keeper(this.fake.context, {
+    this.keeper = new CopyReceiver(this.fake.context, {
       fetch: (of, done, options) => (
         this.fetched.push({ cid: of, done, options: options! }),
         () => void this.taken++
@@ -116,7 +116,7 @@ test('a list without its files is no answer to who wants those, too', () => {
 
 test('of a long list that is hurried no more is wished for at a time than of any other', () => {
   const bench = new Bench();
-  bench.list = Array.from({ length: 3 * WISHED_AT_ONCE }, (_, i) =>
+  bench.list = Array.from({ length: 3 * FETCHES_QUEUED_AT_ONCE }, (_, i) =>
     cidOf('raw', createHash('sha256').update(String(i)).digest()),
   );
   bench.keeper.receive(leader, { ...keep, tree: true });
@@ -128,7 +128,7 @@ test('of a long list that is hurried no more is wished for at a time than of any
   assert.equal(bench.taken, slow.length);
   let hurried = 0;
   for (let some = bench.fetched.splice(0); some.length > 0; some = bench.fetched.splice(0)) {
-    assert.ok(some.length <= WISHED_AT_ONCE);
+    assert.ok(some.length <= FETCHES_QUEUED_AT_ONCE);
     for (const { done, options } of some) {
       assert.deepEqual([options.urgency, options.holders], ['waited', [worker]]);
       done(undefined, 1);

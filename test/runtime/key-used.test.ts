@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
-import { drained } from '../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { withOrigin } from '../../src/pipeline/compile/origin.ts';
 import { encodeSpec } from '../../src/protocol/spec-codec.ts';
-import { asksFor } from '../../src/runtime/client/key-used.ts';
+import { matchesRequest } from '../../src/runtime/client/key-used.ts';
 
 async function specOf(text: string, isKept = true): Promise<RunSpec> {
   const pipeline = await loadPipeline({ text });
@@ -22,7 +22,7 @@ async function specOf(text: string, isKept = true): Promise<RunSpec> {
 function isSame(asked: RunSpec, made: RunSpec): boolean {
   const run = { source: null, summary: false, rerunOf: 0, spec: made } as unknown as RunRecord;
   const request = { type: 'submit', requestKey: 'k' } as const;
-  return drained((slice) => asksFor(request, encodeSpec(asked), run, slice));
+  return runToCompletion((slice) => matchesRequest(request, encodeSpec(asked), run, slice));
 }
 
 test('the pipeline file of a run, which first versions do not keep, makes no difference', async () => {

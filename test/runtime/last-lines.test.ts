@@ -4,9 +4,9 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import type { LogRef } from '../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
-import { cutMark } from '../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../src/core/lib/log-mark.ts';
 import type { LogEvent, LogOptions } from '../../src/runtime/api.ts';
-import type { LogAnswer, LogAsks } from '../../src/runtime/logs/asks.ts';
+import type { LogResponse, LogRequests } from '../../src/runtime/logs/asks.ts';
 import { LogFollower } from '../../src/runtime/logs/follower.ts';
 import { LOG_PIECE_BYTES } from '../../src/runtime/logs/limits.ts';
 import type { ExecutionLog } from '../../src/runtime/logs/view.ts';
@@ -34,7 +34,7 @@ class Lab {
       const bytes = this.#bytes[at]!;
       if (cut === 0) return bytes;
       const cutAt = this.#cutAt(at);
-      const mark = Buffer.from(cutMark(cut));
+      const mark = Buffer.from(truncationMarker(cut));
       return Buffer.concat([bytes.subarray(0, cutAt), mark, bytes.subarray(cutAt + cut)]);
     });
   }
@@ -43,7 +43,7 @@ class Lab {
     const fake = new FakeContext();
     const follower = new LogFollower({
       context: fake.context,
-      asks: { ask: this.#ask } as unknown as LogAsks,
+      asks: { ask: this.#ask } as unknown as LogRequests,
       look: (done) =>
         done(undefined, {
           runId: 'run' as RunId,
@@ -107,7 +107,7 @@ class Lab {
     fence: number,
     offset: number,
     _wait: boolean,
-    done: (answer: LogAnswer) => void,
+    done: (answer: LogResponse) => void,
   ): (() => void) => {
     const { cut } = this.#printed[fence - 1]!;
     const cutAt = this.#cutAt(fence - 1);
@@ -201,7 +201,7 @@ for (const state of ['ended', 'running'] as const)
         LogEvent,
         { type: 'output' }
       >[];
-      assert.equal(Buffer.from(mark!.bytes).toString(), cutMark(cut));
+      assert.equal(Buffer.from(mark!.bytes).toString(), truncationMarker(cut));
       assert.equal(mark!.offset, end);
       const above = lab.read({ tail: 2, before: { fence: 1, offset: mark!.offset } });
       assert.equal(textOf(above), text.slice(end - 200, end));

@@ -9,10 +9,10 @@ import type { Command, ModuleFiles, Outcome } from '../../src/core/cell/spec/typ
 import { Copies } from '../../src/runtime/leader/copies.ts';
 import type { CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
 import {
-  CONFIRMATIONS_ASKED_MAX,
-  COPY_REST_MS,
+  CONFIRMATION_REQUESTS_MAX,
+  COPY_BACKOFF_MS,
   COPY_WAIT_MS,
-  LEAVING_KNOWN_MS,
+  LEAVE_REQUEST_TTL_MS,
 } from '../../src/runtime/blobs/limits.ts';
 import { failed, module, succeeded, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
@@ -100,9 +100,9 @@ test('what goes with a node that has left is not asked for for ever, and nothing
   // learns that.
   bench.goes('a');
   bench.copies.handOver(nodeId('a'));
-  bench.fake.pass(LEAVING_KNOWN_MS + 1000);
+  bench.fake.pass(LEAVE_REQUEST_TTL_MS + 1000);
   for (const { done } of bench.asked) done('missing');
-  assert.deepEqual(bench.askedNodes(10 * COPY_REST_MS), []);
+  assert.deepEqual(bench.askedNodes(10 * COPY_BACKOFF_MS), []);
   const live = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(live, 'y', 'b');
   const [background] = bench.during(1000);
@@ -169,7 +169,7 @@ test('who has said that it has them is on its way into the log: nobody else is a
   bench.made(run, 'x', 'a');
   const [first] = bench.during(1000);
   first!.done('whole');
-  assert.deepEqual(bench.askedNodes(COPY_REST_MS - 1000), []);
+  assert.deepEqual(bench.askedNodes(COPY_BACKOFF_MS - 1000), []);
   assert.deepEqual(
     bench.proposed.map(({ type }) => type),
     ['holders'],
@@ -180,7 +180,7 @@ test('who has said that it has them is on its way into the log: nobody else is a
   bench.fake.pass(1000);
   for (const command of bench.proposed.splice(0).slice(-1)) bench.cell.apply(command);
   assert.equal(bench.cell.state.runs.get(run)!.modules[0]!.holders.length, 2);
-  assert.deepEqual(bench.askedNodes(10 * COPY_REST_MS), []);
+  assert.deepEqual(bench.askedNodes(10 * COPY_BACKOFF_MS), []);
 });
 
 const cached = [module('m', [], { ...leaves, cache: true })];
@@ -208,12 +208,12 @@ function told(bench: Bench): string[] {
 test('whoever has what is taken over is asked at once whether that is so, some at a time, and not to read it; then the runs end', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
-  const runs = Array.from({ length: CONFIRMATIONS_ASKED_MAX + 10 }, () => reuse(bench));
+  const runs = Array.from({ length: CONFIRMATION_REQUESTS_MAX + 10 }, () => reuse(bench));
   for (const run of runs) bench.copies.made(run, 0);
   const first = bench.during(0);
   assert.deepEqual(
     [first.length, new Set(first.map(({ node, check, urgent }) => `${node} ${check} ${urgent}`))],
-    [CONFIRMATIONS_ASKED_MAX, new Set(['a false true'])],
+    [CONFIRMATION_REQUESTS_MAX, new Set(['a false true'])],
   );
   for (const { done } of first) done('whole');
   const rest = bench.during(0);
@@ -226,7 +226,7 @@ test('whoever has what is taken over is asked at once whether that is so, some a
   );
   for (const command of bench.proposed.splice(0)) bench.cell.apply(command);
   assert.deepEqual(new Set(runs.map((run) => bench.cell.phase(run))), new Set(['succeeded']));
-  assert.deepEqual(bench.askedNodes(10 * COPY_REST_MS), []);
+  assert.deepEqual(bench.askedNodes(10 * COPY_BACKOFF_MS), []);
 });
 
 test('a new leader asks again, and so does one whose word did not get into the log', () => {
@@ -237,10 +237,10 @@ test('a new leader asks again, and so does one whose word did not get into the l
   const of = (asked: readonly CopyRequest[]): CopyRequest | undefined =>
     asked.find(({ node }) => node === 'a');
   of(bench.during(0))!.done('whole');
-  assert.equal(of(bench.during(COPY_REST_MS / 2)), undefined);
+  assert.equal(of(bench.during(COPY_BACKOFF_MS / 2)), undefined);
   assert.deepEqual(told(bench), ['a true']);
   bench.proposed.length = 0;
-  of(bench.during(COPY_REST_MS))!.done('whole');
+  of(bench.during(COPY_BACKOFF_MS))!.done('whole');
   bench.fake.pass();
   for (const command of bench.proposed.splice(0)) bench.cell.apply(command);
   assert.equal(bench.cell.phase(run), 'succeeded');
@@ -298,7 +298,7 @@ test('a holder that is connected and does not say that it has them is none any m
   };
   assert.deepEqual(silent(0), []);
   bench.fake.connected.add(nodeId('a'));
-  assert.deepEqual(silent(COPY_REST_MS + 1000), ['a false']);
+  assert.deepEqual(silent(COPY_BACKOFF_MS + 1000), ['a false']);
   for (const command of bench.proposed.splice(0)) bench.cell.apply(command);
   // A node that fetches the files from that holder becomes a holder too.
   for (const { done } of others) done('whole');

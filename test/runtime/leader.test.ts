@@ -428,7 +428,7 @@ test('a claim with a limit is told to stop until its node answers, and only then
     fixture.commands('release').map(({ claims, reason }) => [claims, reason]),
     [[[claim], 'declined']],
   );
-  assert.deepEqual([fixture.cell.state.ending.size, fixture.cell.state.seats.size], [0, 0]);
+  assert.deepEqual([fixture.cell.state.ending.size, fixture.cell.state.permits.size], [0, 0]);
   fixture.keepalive(fixture.sessions[0]);
   assert.deepEqual(
     fixture.take('keepaliveReply').map(({ message }) => message.stop),

@@ -1,16 +1,16 @@
 /** Goal: a link's speed is measured only while it has a backlog. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LINE_KNOWN_MS } from '../../src/runtime/blobs/limits.ts';
-import { LineRate } from '../../src/runtime/blobs/transfer/line-rate.ts';
+import { LINK_RATE_TTL_MS } from '../../src/runtime/blobs/limits.ts';
+import { LinkRate } from '../../src/runtime/blobs/transfer/line-rate.ts';
 
 const KIB = 1024;
 
 /**
  * Simulates a link of `kibPerMs` whose queue is refilled whenever it holds less than `aheadKib`.
  */
-function carried(kibPerMs: number, aheadKib: number, lookEveryMs: number): LineRate {
-  const line = new LineRate();
+function carried(kibPerMs: number, aheadKib: number, lookEveryMs: number): LinkRate {
+  const line = new LinkRate();
   let queued = 0;
   for (let now = 0; now < 1000; now += lookEveryMs) {
     line.look(queued, now);
@@ -39,7 +39,7 @@ test('a line that runs empty before anybody looks is not taken for a slow one', 
 });
 
 test('what is asked for now and then says nothing, though it stands there when the next one comes', () => {
-  const line = new LineRate();
+  const line = new LinkRate();
   for (let now = 0; now < 10_000; now += 200) {
     line.look(0, now);
     line.sent(256 * KIB);
@@ -50,7 +50,7 @@ test('what is asked for now and then says nothing, though it stands there when t
 
 test('what is known is forgotten when nothing has confirmed it for a while', () => {
   const line = carried(1, 1024, 5);
-  assert.ok(line.bytesPerMs(1000 + LINE_KNOWN_MS / 2) < Infinity);
-  assert.equal(line.bytesPerMs(1000 + LINE_KNOWN_MS), Infinity);
+  assert.ok(line.bytesPerMs(1000 + LINK_RATE_TTL_MS / 2) < Infinity);
+  assert.equal(line.bytesPerMs(1000 + LINK_RATE_TTL_MS), Infinity);
   assert.equal(line.bytesPerMs(1000), Infinity, 'for good');
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { cutMark } from '../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../src/core/lib/log-mark.ts';
 import { nodeId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
 import type { LogRef } from '../../src/core/cell/spec/types.ts';
 import type { ModuleRecord } from '../../src/core/cell/state/state.ts';
@@ -35,7 +35,7 @@ test('a stored log is read from any place of what was printed: what was cut out 
         const printed = Buffer.from(
           Array.from({ length: cutAt + cut + end }, (_, i) => bytes[i % 64]! ^ (i >>> 6)),
         );
-        const mark = cut === 0 ? Buffer.alloc(0) : Buffer.from(cutMark(cut));
+        const mark = cut === 0 ? Buffer.alloc(0) : Buffer.from(truncationMarker(cut));
         const stored = Buffer.concat([
           printed.subarray(0, cutAt),
           mark,
@@ -97,7 +97,7 @@ test('a piece of text ends with a whole character', () => {
 
 test('a stored log whose beginning was cut in the middle of a character is read to its end', () => {
   const [head, end] = [Buffer.from('€€').subarray(0, 5), Buffer.from('the end\n')];
-  const stored = Buffer.concat([head, Buffer.from(cutMark(1000)), end]);
+  const stored = Buffer.concat([head, Buffer.from(truncationMarker(1000)), end]);
   const log: LogRef = { cid: 'b' as Cid, size: stored.length, cut: 1000, cutAt: head.length };
   const execution: ExecutionLog = {
     fence: 1,

@@ -7,14 +7,14 @@ import test from 'node:test';
 import { inputsHashOf } from '../../src/core/cell/state/inputs.ts';
 import { nodeId, type Cid, type NodeId, type RunNumber } from '../../src/core/lib/ids.ts';
 import type { FilesRef, LogRef } from '../../src/core/cell/spec/types.ts';
-import type { CopyEnd, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
+import type { CopyOutcome, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
 import {
   LOGS_SETTLE_MS,
-  LOOSE_AGAIN_MS,
-  LOOSE_ASKED_MAX,
-  LOOSE_TRIES_MAX,
+  UNTRACKED_RETRY_MS,
+  UNTRACKED_REQUESTS_MAX,
+  UNTRACKED_ATTEMPTS_MAX,
 } from '../../src/runtime/blobs/limits.ts';
-import { LooseCopies } from '../../src/runtime/leader/loose-copies.ts';
+import { UntrackedCopies } from '../../src/runtime/leader/loose-copies.ts';
 import { failed, module, succeeded, TestCell } from '../core/cell/cells.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { FakeContext } from './fake-context.ts';
@@ -30,11 +30,11 @@ class Bench {
   open = 0;
   mostOpen = 0;
   /** Decides the outcome of a request. */
-  end: (request: CopyRequest) => CopyEnd = () => 'whole';
-  readonly loose: LooseCopies;
+  end: (request: CopyRequest) => CopyOutcome = () => 'whole';
+  readonly loose: UntrackedCopies;
 
   constructor() {
-    this.loose = new LooseCopies({
+    this.loose = new UntrackedCopies({
       context: this.fake.context,
       state: () => this.cell.state,
       requests: {
@@ -120,7 +120,7 @@ test('many logs: a few at a time, and all of them', () => {
     cell.result(run, at, cell.claim(run, at, session), { ...succeeded(), log: log(at % 250) });
   bench.loose.rebuild();
   bench.fake.pass(20_000);
-  assert.ok(bench.mostOpen <= LOOSE_ASKED_MAX + 1 && bench.mostOpen > 10);
+  assert.ok(bench.mostOpen <= UNTRACKED_REQUESTS_MAX + 1 && bench.mostOpen > 10);
   assert.equal(new Set(bench.asked.map(({ node, refs }) => `${node} ${refs[0]!.cid}`)).size, 500);
   assert.equal(bench.asked.length, 600);
   bench.loose.rebuild();
@@ -194,12 +194,18 @@ test('asked in vain it is asked for again after a while, by then for the newest 
   bench.end = ({ node }) => (node === nodeId('a') ? 'whole' : 'full');
   keep(1);
   assert.equal(bench.told().length, 2);
-  assert.deepEqual(bench.told(LOOSE_AGAIN_MS - 5000), []);
+  assert.deepEqual(bench.told(UNTRACKED_RETRY_MS - 5000), []);
   keep(2);
   bench.end = () => 'whole';
   bench.told();
-  assert.deepEqual(new Set(bench.told(LOOSE_AGAIN_MS).map((one) => one.cid)), new Set([cid(2)]));
+  assert.deepEqual(
+    new Set(bench.told(UNTRACKED_RETRY_MS).map((one) => one.cid)),
+    new Set([cid(2)]),
+  );
   bench.end = () => 'missing';
   keep(3);
-  assert.equal(bench.told(3 * LOOSE_TRIES_MAX * LOOSE_AGAIN_MS).length, 2 * LOOSE_TRIES_MAX);
+  assert.equal(
+    bench.told(3 * UNTRACKED_ATTEMPTS_MAX * UNTRACKED_RETRY_MS).length,
+    2 * UNTRACKED_ATTEMPTS_MAX,
+  );
 });

@@ -1,8 +1,8 @@
 /** A leader that inherits a merge from its predecessor must not leave the cell unable to start work. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { AGAIN_MS } from '../../src/runtime/cluster/merge-attempts.ts';
-import { Mover } from '../../src/runtime/cluster/mover.ts';
+import { MERGE_RETRY_MS } from '../../src/runtime/cluster/merge-attempts.ts';
+import { MergeSource } from '../../src/runtime/cluster/mover.ts';
 import { TestCell } from '../core/cell/cells.ts';
 
 const nothing = () => undefined;
@@ -15,7 +15,7 @@ for (const [obstacle, isConnected] of [
     let now = 0;
     const queue: (() => void)[] = [];
     const { state } = new TestCell();
-    Object.assign(state.kin, { movingTo: 'target' });
+    Object.assign(state.lineage, { movingTo: 'target' });
     const merge = { report: () => ({ forMs: now }), blocked: nothing, advanced: nothing };
     const context = {
       now: () => now,
@@ -32,7 +32,7 @@ for (const [obstacle, isConnected] of [
     const leader = {
       stamp: () => now,
       command([{ senior }]: [{ senior: string }], done: (reply: object) => void) {
-        Object.assign(state.kin, { movingTo: senior });
+        Object.assign(state.lineage, { movingTo: senior });
         queue.push(() => done({ type: 'ok' }));
       },
     };
@@ -50,10 +50,10 @@ for (const [obstacle, isConnected] of [
           ),
       },
     };
-    const mover = new Mover(context as never, hooks as never);
-    for (; now < 4 * AGAIN_MS; now += 500) {
+    const mover = new MergeSource(context as never, hooks as never);
+    for (; now < 4 * MERGE_RETRY_MS; now += 500) {
       mover.tick();
       while (queue.length > 0) queue.shift()!();
     }
-    assert.equal(state.kin.movingTo, '');
+    assert.equal(state.lineage.mergingInto, '');
   });

@@ -10,13 +10,13 @@ import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import {
   answerNeeds,
-  joined,
+  mergeNeeds,
   noteRemoved,
   readNeeds,
   type Need,
   type NeedsClock,
 } from '../../src/runtime/blobs/needs.ts';
-import { NEEDS_ASKED_MAX } from '../../src/runtime/blobs/limits.ts';
+import { NEEDS_PER_QUERY_MAX } from '../../src/runtime/blobs/limits.ts';
 import { cellName, module, start, succeeded, TestCell } from '../core/cell/cells.ts';
 import { RandomLog, steps } from '../core/cell/random-log.ts';
 
@@ -124,7 +124,7 @@ function slowNeeds(state: CellState): Map<Cid, Need> {
     for (const { cid, tree } of blobRefs(run))
       needs.set(
         cid,
-        joined(needs.get(cid), {
+        mergeNeeds(needs.get(cid), {
           live: !state.finished.has(run.number),
           finishedAt: run.finishedAt,
           tree,
@@ -145,7 +145,7 @@ test('after every command of random logs the answer is what looking through ever
         apply(state, at + 2, log.next(state, step));
         const slow = slowNeeds(state);
         for (const cid of slow.keys()) seen.add(cid);
-        const asked = [...seen].slice(0, NEEDS_ASKED_MAX);
+        const asked = [...seen].slice(0, NEEDS_PER_QUERY_MAX);
         const answer = answerNeeds(state, asked, clockOf(state));
         assert.ok(!(answer instanceof Error));
         assert.deepEqual(
@@ -207,7 +207,7 @@ test('a question that is none', () => {
     'x',
     { 0: 'x' },
     [7],
-    Array.from({ length: NEEDS_ASKED_MAX + 1 }, () => 'x'),
+    Array.from({ length: NEEDS_PER_QUERY_MAX + 1 }, () => 'x'),
   ]) {
     assert.ok(isSkeinError(answerNeeds(state, argument, clockOf(state)), 'REQUEST_INVALID'));
   }

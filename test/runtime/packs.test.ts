@@ -7,9 +7,9 @@ import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
 import type { BlobMessage } from '../../src/protocol/blob-codec.ts';
 import { BLOB_BYTES_MAX } from '../../src/protocol/limits.ts';
 import {
-  ANSWER_STALL_MS,
+  RESPONSE_STALL_MS,
   PACK_FILE_BYTES_MAX,
-  PACK_REST_MS,
+  PACK_BACKOFF_MS,
   PACKS_MAX,
   PACKS_RESERVED,
 } from '../../src/runtime/blobs/limits.ts';
@@ -106,11 +106,11 @@ test('a node that gives no pack gives its files one by one, and is asked for pac
   let silent = true;
   blobs.receive = (from, message) =>
     void (!(silent && message.type === 'wantPack') && receive(from, message));
-  lab.assertAll(lab.fetchAll(), ANSWER_STALL_MS + 10_000);
+  lab.assertAll(lab.fetchAll(), RESPONSE_STALL_MS + 10_000);
   const asked = lab.said.get('wantPack') ?? 0;
   assert.ok(asked <= PACKS_MAX, 'asked once, not again');
   silent = false;
-  lab.run(PACK_REST_MS);
+  lab.run(PACK_BACKOFF_MS);
   const more = Array.from({ length: 200 }, (_, i) => file(5000 + i));
   for (const one of more) lab.put(lab.cluster.nodes[0]!, one);
   const fetches = more.map(({ cid }) => lab.fetch(lab.wanter, cid));
@@ -159,7 +159,7 @@ test('what somebody waits for does not wait for packs of what nobody waits for',
         holders: [b.id],
       });
   });
-  lab.until('what is waited for', () => came === waited.length, ANSWER_STALL_MS / 2);
+  lab.until('what is waited for', () => came === waited.length, RESPONSE_STALL_MS / 2);
 });
 
 test('whoever asks for many packs or manifests has one of them in memory', () => {

@@ -149,7 +149,7 @@ test('LogClock: a new leader goes on where the last one was, however wrong its o
   for (const wrongMs of [8 * DAY_MS, -50 * 365 * DAY_MS]) {
     const machine = clocks(1_800_000_000_000 + wrongMs);
     const clock = new LogClock(machine);
-    clock.heard(1_800_000_000_000);
+    clock.observe(1_800_000_000_000);
     machine.nowMs += 60_000;
     clock.elected(1_800_000_000_000);
     assert.equal(clock.stamp(1_800_000_000_000, true), 1_800_000_060_000);
@@ -190,7 +190,7 @@ test('LogClock: a wall clock that was set is followed while nothing waits, forwa
 test('LogClock: most clocks are believed against the log and the own one', () => {
   const machine = clocks(20_000 * DAY_MS);
   const clock = new LogClock(machine);
-  clock.heard(30_000 * DAY_MS);
+  clock.observe(30_000 * DAY_MS);
   clock.elected(0);
   clock.agreed(10_000 * DAY_MS);
   assert.equal(clock.stamp(0, true), 30_000 * DAY_MS, 'all is well: only the own clock is wrong');

@@ -11,7 +11,7 @@ import {
 } from '../../src/core/lib/ids.ts';
 import type { RaftMessage } from '../../src/core/raft/types.ts';
 import { decodeRaft, withNodes } from '../../src/protocol/raft-codec.ts';
-import { RaftMail, type Sender } from '../../src/runtime/member/raft-mail.ts';
+import { RaftBatcher, type Sender } from '../../src/runtime/member/raft-mail.ts';
 import { FakeContext } from './fake-context.ts';
 
 const cell = 'c'.repeat(32) as CellId;
@@ -34,10 +34,10 @@ const claimed: CellEvent = {
 const final: CellEvent = { type: 'runFinal', ...ofRun, phase: 'succeeded' };
 const timeoutNow: RaftMessage = { type: 'timeoutNow', term: 1, lastIndex: 1, lastTerm: 1 };
 
-/** A leader with the followers a and b, as `RaftMail` sees it. */
+/** A leader with the followers a and b, as `RaftBatcher` sees it. */
 class Leader {
   readonly fake = new FakeContext();
-  readonly mail: RaftMail;
+  readonly mail: RaftBatcher;
   /** The maximum delay of an append. */
   readonly waitMs = Math.min(20, this.fake.context.timing.heartbeatMs / 5);
   voters = [self, a, b];
@@ -58,7 +58,7 @@ class Leader {
           matchIndex: this.#answered.includes(member) ? this.#last : this.#last - 1,
         })),
     });
-    this.mail = new RaftMail(this.fake.context, cell, self, sender as unknown as () => Sender);
+    this.mail = new RaftBatcher(this.fake.context, cell, self, sender as unknown as () => Sender);
   }
 
   /** Commits the last entry with these members' acknowledgements, and notifies both followers. */

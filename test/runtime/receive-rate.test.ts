@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid } from '../../src/core/lib/ids.ts';
-import { Asks } from '../../src/runtime/blobs/transfer/chunk-requests.ts';
-import { RATE_ANSWER_BYTES_MIN, RATE_SAMPLE_BYTES } from '../../src/runtime/blobs/limits.ts';
+import { ChunkRequests } from '../../src/runtime/blobs/transfer/chunk-requests.ts';
+import { RATE_RESPONSE_BYTES_MIN, RATE_SAMPLE_BYTES } from '../../src/runtime/blobs/limits.ts';
 import { coarse } from '../../src/runtime/leader/plannable.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -16,7 +16,7 @@ const half = RATE_SAMPLE_BYTES / 2;
 class Fixture {
   readonly fake = new FakeContext();
   readonly ids: number[] = [];
-  readonly asks = new Asks(
+  readonly asks = new ChunkRequests(
     this.fake.context,
     { hasher: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }) },
     (_to, message) => {
@@ -75,7 +75,7 @@ test('later samples move it by a part', () => {
 test('short answers say nothing, and those that are given up end', () => {
   const one = new Fixture();
   for (let n = 0; n < 100; n++)
-    one.answer(one.ask(RATE_ANSWER_BYTES_MIN - 1), RATE_ANSWER_BYTES_MIN - 1, 1_000);
+    one.answer(one.ask(RATE_RESPONSE_BYTES_MIN - 1), RATE_RESPONSE_BYTES_MIN - 1, 1_000);
   assert.equal(one.rate, 0);
   one.ask(half, 'given up');
   one.asks.forget('given up' as Cid);

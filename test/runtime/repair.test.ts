@@ -12,13 +12,13 @@ import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { LARGE_BYTES, LARGE_OUTPUT } from '../../sim/workload/files.ts';
 import { Scene } from '../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { modulesOf, type Scenery } from '../../sim/runner/stage.ts';
+import { modulesOf, type StageSetup } from '../../sim/runner/stage.ts';
 
 class Lab extends Scene {
   readonly first: SimNode;
   readonly second: SimNode;
 
-  constructor(scenery: Scenery = { nodes: 2, absent: 1 }) {
+  constructor(scenery: StageSetup = { nodes: 2, absent: 1 }) {
     super({ seed: '1', mutants: new Set() }, scenery);
     this.form();
     this.first = this.cluster.nodes[0]!;
@@ -122,7 +122,7 @@ test('a repair evicts nothing from a full node, says so, and continues when ther
   const { cids } = lab;
   const other = 'other' as Cid;
   second.blobs.put(other, new Uint8Array(8000), undefined, Number.MAX_SAFE_INTEGER / 8);
-  second.blobs.bytesTold = 10_100;
+  second.blobs.bytesReported = 10_100;
   lab.boot(second);
   lab.run(20_000);
   assert.deepEqual([...second.blobs.whole.keys()], [other]);
@@ -131,7 +131,7 @@ test('a repair evicts nothing from a full node, says so, and continues when ther
   assert.match(advice, /^losing a node now could lose data: \d+ files \(.+\) have only one copy$/);
   assert.match(safer, /--blob-quota/);
   assert.equal(replication?.outOfSpace, true);
-  second.blobs.bytesTold = Infinity;
+  second.blobs.bytesReported = Infinity;
   lab.untilRepaired(cids);
 });
 
@@ -190,7 +190,7 @@ test('files on an offline node are counted, and a failed download names that nod
   const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first, second } = lab;
   lab.produce();
-  second.blobs.bytesTold = 1;
+  second.blobs.bytesReported = 1;
   lab.boot(second);
   lab.run(10_000);
   lab.crash(first, 'power');

@@ -6,20 +6,20 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { SimDisk } from '../../sim/ports/disk.ts';
 import { Prng } from '../../sim/kernel/prng.ts';
-import type { DiskRoom } from '../../src/ports/disk.ts';
-import { RoomWatch } from '../../src/runtime/worker/room-watch.ts';
+import type { DiskSpace } from '../../src/ports/disk.ts';
+import { DiskSpaceWatch } from '../../src/runtime/worker/room-watch.ts';
 import { FakeContext } from './fake-context.ts';
 
 const MIB = 1024 * 1024;
 
 class Fixture {
-  room: DiskRoom = { free: 1000 * MIB, total: 10_000 * MIB };
+  room: DiskSpace = { free: 1000 * MIB, total: 10_000 * MIB };
   logWaits = false;
   readonly told: string[] = [];
   readonly fake = new FakeContext({
     disk: (clock) => new SimDisk({ clock, random: new Prng('room'), room: () => this.room }),
   });
-  readonly watch = new RoomWatch(this.fake.context, {
+  readonly watch = new DiskSpaceWatch(this.fake.context, {
     logWaits: () => this.logWaits,
     changed: () => this.told.push(this.watch.short ? 'closed' : 'open'),
     free: () => this.told.push('free'),

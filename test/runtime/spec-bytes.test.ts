@@ -1,7 +1,7 @@
 /** Tests that older versions never receive a specification that they would run incorrectly. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { drained } from '../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { SkeinError } from '../../src/errors.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { specBytesAt } from '../../src/runtime/client/spec-bytes.ts';
@@ -10,7 +10,9 @@ import { module, spec } from '../core/cell/cells.ts';
 test('conditions, and retries after some failures only, are refused while a member does not know them', () => {
   const condition = { text: 'always()', under: 15, open: false };
   const bytesAt = (level: number, more: object): Uint8Array | SkeinError =>
-    drained((slice) => specBytesAt(level, encodeSpec(spec([module('a', [], more)])), false, slice));
+    runToCompletion((slice) =>
+      specBytesAt(level, encodeSpec(spec([module('a', [], more)])), false, slice),
+    );
   for (const more of [
     { condition },
     { continueOnError: true },
@@ -41,9 +43,11 @@ test('so are copies of a part, and inputs with files of several modules', () => 
   };
   for (const more of [{ after: [0] }, { together: ['ship'] }, { files }]) {
     const bytes = encodeSpec(spec([module('a'), module('b'), module('c', [0, 1], more)]));
-    const refused = drained((slice) => specBytesAt(2, bytes, false, slice));
+    const refused = runToCompletion((slice) => specBytesAt(2, bytes, false, slice));
     assert.ok(refused instanceof SkeinError && refused.code === 'VERSION_MISMATCH');
-    assert.ok(drained((slice) => specBytesAt(3, bytes, false, slice)) instanceof Uint8Array);
+    assert.ok(
+      runToCompletion((slice) => specBytesAt(3, bytes, false, slice)) instanceof Uint8Array,
+    );
   }
 });
 
@@ -51,7 +55,7 @@ test('`concurrency` is refused while a member would let two runs of a group begi
   const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
   const bytes = encodeSpec({ ...spec([module('a')]), concurrency });
   const [before, since] = [2, 3].map((level) =>
-    drained((slice) => specBytesAt(level, bytes, false, slice)),
+    runToCompletion((slice) => specBytesAt(level, bytes, false, slice)),
   );
   assert.ok(before instanceof SkeinError && before.code === 'VERSION_MISMATCH');
   assert.ok(since instanceof Uint8Array);

@@ -38,7 +38,7 @@ test('what a node says of itself is known to all, and gone when it is over', asy
 test('a machine that fails what others execute gets little, and all nodes say why', async () => {
   const cluster = steadyCluster({ seed: 'lacks', nodes: 4 });
   const broken = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
-  broken.lacksSomething = true;
+  broken.lacksPrerequisite = true;
   const work = Array.from({ length: 150 }, (_, i) =>
     module(`m${i}`, [], {
       action: { type: 'run', command: 'ok 1000' },

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Note } from '../../src/ports/observer.ts';
-import { Troubles } from '../../src/runtime/troubles.ts';
+import { NodeConditions } from '../../src/runtime/troubles.ts';
 
 function fixture() {
   const notes: Note[] = [];
   const clock = { at: 1_000, now: () => clock.at };
-  const troubles = new Troubles(clock, { notify: (note) => void notes.push(note) });
+  const troubles = new NodeConditions(clock, { notify: (note) => void notes.push(note) });
   return { notes, clock, troubles };
 }
 

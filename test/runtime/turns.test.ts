@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { Turns } from '../../src/runtime/blobs/transfer/send-queue.ts';
+import { ResponseQueue } from '../../src/runtime/blobs/transfer/send-queue.ts';
 
 interface Answer {
   readonly id: number;
@@ -15,14 +15,14 @@ interface Answer {
 
 function turnsOf(
   ...answers: readonly (readonly [id: number, turn: string, pieces: number])[]
-): Turns<Answer> {
-  const turns = new Turns<Answer>();
+): ResponseQueue<Answer> {
+  const turns = new ResponseQueue<Answer>();
   for (const [id, turn, left] of answers) turns.add({ id, turn, left });
   return turns;
 }
 
 /** Returns the response IDs in the order in which their pieces are sent. */
-function served(turns: Turns<Answer>): string {
+function served(turns: ResponseQueue<Answer>): string {
   const order: number[] = [];
   for (let answer = turns.take(); answer !== undefined; answer = turns.take()) {
     order.push(answer.id);

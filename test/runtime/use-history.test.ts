@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
-import { UseHistory } from '../../src/runtime/cluster/use-history.ts';
+import { UsageHistory } from '../../src/runtime/cluster/use-history.ts';
 
 const node = nodeId('a');
 const room = { memoryUsed: 7, diskFree: 8, diskTotal: 9 };
 
 test('samples stand where they were heard; silence and what a node does not tell are null', () => {
-  const history = new UseHistory();
+  const history = new UsageHistory();
   for (const [seconds, load] of [
     [0, 1],
     [2, 2],
@@ -25,7 +25,7 @@ test('samples stand where they were heard; silence and what a node does not tell
 });
 
 test('what is older than ten minutes is gone, however long a node was silent', () => {
-  const history = new UseHistory();
+  const history = new UsageHistory();
   for (let at = 0; at < 3_600_000; at += 2000) history.note(node, at, { load: at, slotsUsed: 0 });
   assert.ok(
     history

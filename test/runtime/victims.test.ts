@@ -7,7 +7,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { LEFTOVERS_KEPT_MS, RECENT_MS } from '../../src/runtime/blobs/limits.ts';
-import { victims, type Standing } from '../../src/runtime/blobs/victims.ts';
+import { selectEvictions, type BlobUsage } from '../../src/runtime/blobs/victims.ts';
 
 const NOW = 1_000_000_000_000;
 const RETENTION = 3 * RECENT_MS;
@@ -33,7 +33,7 @@ test('any blobs, any lack of room', () => {
       cellAge,
       (given, bytes, slack, age) => {
         const founded = NOW - age;
-        const standings = given.map(({ size, age, pinned, need }, i): Standing => ({
+        const standings = given.map(({ size, age, pinned, need }, i): BlobUsage => ({
           blob: { cid: String(i) as Cid, size, usedAt: NOW - age, pinned },
           need: need && {
             live: need.live,
@@ -43,7 +43,7 @@ test('any blobs, any lack of room', () => {
           founded,
           aheadMs: 0,
         }));
-        const chosen = victims(standings, {
+        const chosen = selectEvictions(standings, {
           now: NOW,
           retentionMs: RETENTION,
           recentMs: RECENT_MS,
@@ -52,7 +52,7 @@ test('any blobs, any lack of room', () => {
         });
         const why = new Map(chosen.map((victim) => [victim.blob.cid, victim.why]));
         assert.equal(why.size, chosen.length, 'each goes once');
-        const freed = (which: readonly Standing[]): number =>
+        const freed = (which: readonly BlobUsage[]): number =>
           which.reduce((sum, { blob }) => sum + blob.size, 0);
         const pinned = standings.filter(({ blob, need }) => blob.pinned || need?.live === true);
         const expired = standings.filter(
@@ -65,7 +65,7 @@ test('any blobs, any lack of room', () => {
         for (const { blob } of pinned) assert.equal(why.get(blob.cid), undefined, 'pinned or live');
         for (const one of standings)
           assert.equal(why.get(one.blob.cid) === 'expired', expired.includes(one));
-        const isLeftover = ({ blob, need }: Standing): boolean =>
+        const isLeftover = ({ blob, need }: BlobUsage): boolean =>
           need === undefined && blob.usedAt < founded && age < LEFTOVERS_KEPT_MS;
         const evictable = standings.filter(
           (one) =>
@@ -105,13 +105,13 @@ test('any blobs, any lack of room', () => {
 });
 
 test('what was used a moment ago stays, however short the time for which files are kept', () => {
-  const used = (agoMs: number): Standing => ({
+  const used = (agoMs: number): BlobUsage => ({
     blob: { cid: String(agoMs) as Cid, size: 1, usedAt: NOW - agoMs, pinned: false },
     need: undefined,
     founded: 0,
     aheadMs: 0,
   });
-  const chosen = victims([used(0), used(RECENT_MS - 1), used(RECENT_MS)], {
+  const chosen = selectEvictions([used(0), used(RECENT_MS - 1), used(RECENT_MS)], {
     now: NOW,
     retentionMs: 0,
     recentMs: RECENT_MS,
@@ -125,7 +125,7 @@ test('what was used a moment ago stays, however short the time for which files a
 });
 
 test('what the modules of a removed run left need not wait for its time', () => {
-  const left = (agoMs: number, removed: boolean): Standing => ({
+  const left = (agoMs: number, removed: boolean): BlobUsage => ({
     blob: { cid: `${agoMs} ${removed}` as Cid, size: 1, usedAt: NOW - agoMs, pinned: false },
     need: { live: false, finishedAt: 0, tree: false, ...(removed ? { removed } : {}) },
     founded: NOW - RECENT_MS,
@@ -134,21 +134,21 @@ test('what the modules of a removed run left need not wait for its time', () => 
   const all = [left(RECENT_MS, true), left(RECENT_MS - 1, true), left(RECENT_MS, false)];
   const times = { now: NOW, retentionMs: RETENTION, recentMs: RECENT_MS };
   assert.deepEqual(
-    victims(all, { ...times, bytes: 0, slack: 0 }).map(({ blob }) => blob.cid),
+    selectEvictions(all, { ...times, bytes: 0, slack: 0 }).map(({ blob }) => blob.cid),
     [`${RECENT_MS} true`],
   );
 });
 
 test('on a machine whose clock is ahead nothing is older than the cell says; for room it goes all the same', () => {
   const week = 7 * 86_400_000;
-  const standing: Standing = {
+  const standing: BlobUsage = {
     blob: { cid: 'one' as Cid, size: 5, usedAt: NOW - 8 * 86_400_000, pinned: false },
     need: undefined,
     founded: 0,
     aheadMs: 0,
   };
   const chosen = (aheadMs: number, bytes: number): string[] =>
-    victims([{ ...standing, aheadMs }], {
+    selectEvictions([{ ...standing, aheadMs }], {
       now: NOW,
       retentionMs: week,
       recentMs: RECENT_MS,
@@ -161,7 +161,7 @@ test('on a machine whose clock is ahead nothing is older than the cell says; for
 });
 
 test('for want of room caches go before all others, however lately they were used', () => {
-  const one = (cid: string, age: number, isCache: boolean): Standing => ({
+  const one = (cid: string, age: number, isCache: boolean): BlobUsage => ({
     blob: { cid: cid as Cid, size: 10, usedAt: NOW - age * RECENT_MS, pinned: false },
     need: undefined,
     isCache,
@@ -171,7 +171,7 @@ test('for want of room caches go before all others, however lately they were use
   const standings = [one('old', 20, false), one('cache', 2, true), one('older cache', 3, true)];
   const times = { now: NOW, retentionMs: 100 * RECENT_MS, recentMs: RECENT_MS, slack: 0 };
   const gone = (bytes: number): string[] =>
-    victims(standings, { ...times, bytes }).map(({ blob }) => blob.cid);
+    selectEvictions(standings, { ...times, bytes }).map(({ blob }) => blob.cid);
   assert.deepEqual(gone(10), ['older cache']);
   assert.deepEqual(gone(25), ['older cache', 'cache', 'old']);
 });

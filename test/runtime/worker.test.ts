@@ -16,7 +16,7 @@ import type { Caches } from '../../src/runtime/caches/caches.ts';
 import type { Blobs, FetchDone } from '../../src/runtime/blobs/blobs.ts';
 import type { CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
 import { InputGate } from '../../src/runtime/worker/input-gate.ts';
-import { Rest } from '../../src/runtime/worker/rest.ts';
+import { Backoff } from '../../src/runtime/worker/rest.ts';
 import { Worker } from '../../src/runtime/worker/worker.ts';
 import { cellName, failed, module, spec, succeeded } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
@@ -499,7 +499,7 @@ test('the supervisor of a node that leaves is lost: what had printed something i
 });
 
 test('a node whose trouble comes again takes longer rests, and offers what it executes meanwhile', () => {
-  const rest = new Rest();
+  const rest = new Backoff();
   assert.equal(rest.begin('exhausted', 0, 3.5), 10_000);
   assert.deepEqual(
     [rest.slotsOf(8, 9_999), rest.slotsOf(2, 9_999), rest.slotsOf(8, 10_000)],

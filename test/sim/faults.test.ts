@@ -4,7 +4,7 @@ import test from 'node:test';
 import { Cluster } from '../../sim/cluster.ts';
 import { canLose } from '../../sim/runner/core-heal.ts';
 import { NO_FAULTS, type FaultMix } from '../../sim/faults/faults.ts';
-import { made } from '../../sim/workload/files.ts';
+import { simBlobOf } from '../../sim/workload/files.ts';
 import { FaultInjector } from '../../sim/faults/injector.ts';
 import { drawOptions } from '../../sim/runner/options.ts';
 import { PARTITION_SHAPES } from '../../sim/faults/partitions.ts';
@@ -127,7 +127,7 @@ test('who has no files can lose none; where there is one, it is lost', () => {
     );
     injector.start(WINDOW_MS);
     cluster.run(WINDOW_MS * 0.9);
-    const { cid, bytes } = made(new TextEncoder().encode('a result'));
+    const { cid, bytes } = simBlobOf(new TextEncoder().encode('a result'));
     cluster.nodes[2]?.blobs.put(cid, bytes);
     cluster.run(WINDOW_MS * 0.1);
     assert.deepEqual(

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { drills } from '../../sim/mutants/drills.ts';
 import { hunt, playControl } from '../../sim/mutants/hunt.ts';
-import { hunts, secondLines, type Hunt } from '../../sim/mutants/hunts.ts';
+import { hunts, redundantSafeguards, type Hunt } from '../../sim/mutants/hunts.ts';
 import { mutants } from '../../sim/mutants/list.ts';
 import { mutantTable, withTable } from '../../sim/mutants/table.ts';
 import { scenarios } from '../../sim/scenarios/list.ts';
@@ -16,7 +16,10 @@ import { scenarios } from '../../sim/scenarios/list.ts';
 const SEEDS = 25;
 
 test('every mutant has one story, or a reason why nobody can notice it', () => {
-  const told = [...hunts.map(({ mutant }) => mutant), ...secondLines.map(({ mutant }) => mutant)];
+  const told = [
+    ...hunts.map(({ mutant }) => mutant),
+    ...redundantSafeguards.map(({ mutant }) => mutant),
+  ];
   assert.deepEqual(told.toSorted(), mutants.map(({ name }) => name).toSorted());
   assert.equal(new Set(told).size, told.length);
   const played = new Set<string>(hunts.map(({ drill }) => drill));

@@ -40,7 +40,7 @@ class Lab {
       message: (from, channel, bytes) => log.push(`${channel} ${from} ${text(bytes)}`),
       peerUp: (peer, boot) => log.push(`up ${peer} ${boot}`),
       peerDown: (peer) => log.push(`down ${peer}`),
-      foreign: (peer) => log.push(`foreign ${peer}`),
+      incompatiblePeer: (peer) => log.push(`foreign ${peer}`),
       gossip: (from, bytes) => log.push(`gossip ${from} ${text(bytes)}`),
     });
     this.peers.set(name, { transport, process, log });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { NO_FAULTS, type FaultMix } from '../../sim/faults/faults.ts';
-import { isAtHand, isWrong, made } from '../../sim/workload/files.ts';
+import { isUsableInput, isCorruptBlob, simBlobOf } from '../../sim/workload/files.ts';
 import { FaultInjector } from '../../sim/faults/injector.ts';
 import { steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
@@ -15,18 +15,22 @@ const kinds: readonly (readonly [string, Partial<FaultMix>, (node: SimNode) => b
     'blobsRotten',
     { blobRottenEveryMs: 1e9 },
     ({ blobs }) =>
-      [...blobs.whole.keys()].every((cid) => isWrong(blobs, cid) && isAtHand(blobs, cid)),
+      [...blobs.whole.keys()].every(
+        (cid) => isCorruptBlob(blobs, cid) && isUsableInput(blobs, cid),
+      ),
   ],
   [
     'blobsWritten',
     { blobWrittenEveryMs: 1e9 },
     ({ blobs }) =>
-      [...blobs.whole.keys()].every((cid) => isWrong(blobs, cid) && !isAtHand(blobs, cid)),
+      [...blobs.whole.keys()].every(
+        (cid) => isCorruptBlob(blobs, cid) && !isUsableInput(blobs, cid),
+      ),
   ],
   [
     'blobsTight',
     { blobsTightEveryMs: 1e9, blobsTightMeanMs: 1e9 },
-    ({ blobs }) => blobs.bytesTold < 2 * blobs.bytes + 1,
+    ({ blobs }) => blobs.bytesReported < 2 * blobs.bytes + 1,
   ],
 ];
 
@@ -35,7 +39,7 @@ for (const [kind, faults, isHarmed] of kinds) {
     for (const files of [0, 1]) {
       const cluster = steadyCluster({ seed: kind });
       const node = cluster.nodes[2]!;
-      const { cid, bytes } = made(new TextEncoder().encode('a result'));
+      const { cid, bytes } = simBlobOf(new TextEncoder().encode('a result'));
       if (files > 0) node.blobs.put(cid, bytes);
       const injector = new FaultInjector(
         cluster,
@@ -68,6 +72,6 @@ test('a module whose node is lost goes on elsewhere from its checkpoint', () => 
   );
   const lostAt = cluster.kernel.now;
   stage.until('the end', () => cluster.checkers.claims.results === 1, 20_000);
-  assert.equal(cluster.ledger.wentOn, 1);
+  assert.equal(cluster.ledger.resumedFromCheckpoint, 1);
   assert.ok(cluster.kernel.now - lostAt < 16_000, 'what was done before is not done again');
 });

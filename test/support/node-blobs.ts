@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeId } from '../../src/core/lib/ids.ts';
-import { FolderBlobStore } from '../../src/io/blobs/folder-store.ts';
+import { DirectoryBlobStore } from '../../src/io/blobs/folder-store.ts';
 import { NodeBlobs } from '../../src/io/blobs/node-blobs.ts';
 import { realClock } from '../../src/io/clock.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
@@ -15,7 +15,7 @@ import { NodeContext } from '../../src/runtime/context.ts';
 import { capabilities } from '../core/cell/cells.ts';
 
 export interface TestBlobs {
-  readonly store: FolderBlobStore;
+  readonly store: DirectoryBlobStore;
   readonly blobs: Blobs;
   readonly node: NodeBlobs;
   readonly housekeeper: Housekeeper;
@@ -23,7 +23,7 @@ export interface TestBlobs {
 
 /** @param more what the cell says of the blobs, and the room that they have. @default nothing is needed, for ever, on all of the disk */
 export function testBlobs(folder: string, more: Partial<HousekeeperInit> = {}): TestBlobs {
-  const store = new FolderBlobStore(folder);
+  const store = new DirectoryBlobStore(folder);
   const transport = {
     self: 'alone' as NodeId,
     bootId: 'boot',

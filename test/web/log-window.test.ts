@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import type { LogEventJson } from '../../src/io/http/views/events.ts';
-import { between, LogWindow, placeOf } from '../../src/web/logs/log-window.ts';
+import { noteBetween, LogWindow, logPositionOf } from '../../src/web/logs/log-window.ts';
 
 /** Returns the log events that a node would send for `text`, in chunks of `piece` characters. */
 function told(text: string, piece: number, fence = 1, from = 0): LogEventJson[] {
@@ -24,7 +24,7 @@ function told(text: string, piece: number, fence = 1, from = 0): LogEventJson[] 
 
 const shown = (log: LogWindow): string[] =>
   log.blocks.flatMap(({ fence, lines }) =>
-    lines.map(({ offset, text }) => `${placeOf(fence, offset)} ${text}`),
+    lines.map(({ offset, text }) => `${logPositionOf(fence, offset)} ${text}`),
   );
 
 test('lines have correct byte offsets for any chunking, whether appended or prepended', () => {
@@ -105,15 +105,15 @@ test('an endless progress bar uses bounded memory', () => {
 test('a note between two executions explains what happened', () => {
   const first = { fence: 1, attempt: 1, node: 'chen', code: '' };
   const second = { fence: 2, attempt: 2, node: 'anser', code: '' };
-  assert.equal(between(undefined, first), '');
-  assert.equal(between(undefined, second), 'Attempt 2 on anser');
+  assert.equal(noteBetween(undefined, first), '');
+  assert.equal(noteBetween(undefined, second), 'Attempt 2 on anser');
   assert.equal(
-    between({ ...first, lost: 'node' }, second),
+    noteBetween({ ...first, lost: 'node' }, second),
     'Node chen was lost, along with the rest of this log; restarted on anser',
   );
   assert.equal(
-    between({ ...first, code: 'MODULE_EXIT' }, second),
+    noteBetween({ ...first, code: 'MODULE_EXIT' }, second),
     'Attempt 1 failed (MODULE_EXIT); restarted on anser',
   );
-  assert.equal(between(second, undefined), '');
+  assert.equal(noteBetween(second, undefined), '');
 });

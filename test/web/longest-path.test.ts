@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleOf, timesOf } from '../../src/web/run/executions.ts';
-import { advice, longestPath } from '../../src/web/run/longest-path.ts';
+import { advice, criticalPath } from '../../src/web/run/longest-path.ts';
 import { runOf, type TestModule } from './support/run.ts';
 
 function told(modules: readonly TestModule[]): readonly [path: string, words: string] {
   const model = runOf(modules);
   const times = timesOf(model, 0);
-  const path = longestPath(model, times);
+  const path = criticalPath(model, times);
   const words = advice(model, times, path);
   return [
     path.map((execution) => model.names[moduleOf(model, execution)]).join(' '),

@@ -5,7 +5,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { testServer } from '../io/http/support.ts';
-import { curlOf, fits, operationsOf, Schemas, type ApiDocument } from '../../src/web/operations.ts';
+import {
+  curlOf,
+  matchesSearch,
+  operationsOf,
+  Schemas,
+  type ApiDocument,
+} from '../../src/web/operations.ts';
 
 const origin = 'http://127.0.0.1:8080';
 
@@ -65,7 +71,7 @@ test('fields are listed with their types, and operations can be searched', async
     ],
   );
   assert.deepEqual(
-    operations.filter((one) => fits(one, 'POST Queue:PAUSE')).map(({ path }) => path),
+    operations.filter((one) => matchesSearch(one, 'POST Queue:PAUSE')).map(({ path }) => path),
     ['/api/v1/queue:pause'],
   );
 });

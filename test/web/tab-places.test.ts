@@ -1,23 +1,23 @@
 /** Tests how the tabs of one browser share its connections to a node. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Places } from '../../src/web/api/tab-slots.ts';
+import { TabSlots } from '../../src/web/api/tab-slots.ts';
 
 test('the oldest tabs keep their streams, and newer tabs poll until a slot is free', () => {
-  const tabs = ['1', '2', '3'].map((tab) => new Places(tab));
-  const [first, second, third] = tabs as [Places, Places, Places];
+  const tabs = ['1', '2', '3'].map((tab) => new TabSlots(tab));
+  const [first, second, third] = tabs as [TabSlots, TabSlots, TabSlots];
   for (const tab of tabs) tab.wanted = 3;
   const free = (now: number): number[] => tabs.map((tab) => tab.free(now));
   assert.equal(third.free(0), 4, 'alone');
-  assert.equal(third.heard(first.news, 0), true);
-  assert.equal(third.heard(first.news, 1000), false);
-  first.heard(third.news, 0);
-  second.heard(first.news, 0);
-  third.heard(second.news, 5000);
+  assert.equal(third.receive(first.announcement, 0), true);
+  assert.equal(third.receive(first.announcement, 1000), false);
+  first.receive(third.announcement, 0);
+  second.receive(first.announcement, 0);
+  third.receive(second.announcement, 5000);
   assert.deepEqual(free(5000), [4, 1, 0]);
   // The second tab is now hidden, and the first was closed without notice.
   second.wanted = 0;
-  third.heard(second.news, 6000);
+  third.receive(second.announcement, 6000);
   assert.equal(third.free(6000), 1);
   assert.equal(third.free(9000), 4);
 });

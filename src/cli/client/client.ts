@@ -39,7 +39,7 @@ export interface ClientInit {
    * How long to retry a request while the node reports that there is no leader.
    * @default 10 s
    */
-  readonly patienceMs?: number;
+  readonly retryForMs?: number;
   /**
    * How long a stream or file transfer tries to reconnect before it fails.
    * @default 30 s
@@ -329,7 +329,7 @@ export class Client {
   }
 
   async #patiently<T>(method: string, path: string, call: Call): Promise<T> {
-    const end = Date.now() + (this.#init.patienceMs ?? PATIENCE_MS);
+    const end = Date.now() + (this.#init.retryForMs ?? PATIENCE_MS);
     const busyEnd = Date.now() + BUSY_PATIENCE_MS;
     for (let mayBeDelivered = false; ;) {
       try {

@@ -10,10 +10,10 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine, painter } from '../output/format.ts';
 import { printError } from '../errors.ts';
 import { hasColour, isLive, line, type CliIo } from '../io.ts';
-import { isForPeople, printData, type Format } from '../output/output.ts';
+import { isHumanReadable, printData, type Format } from '../output/output.ts';
 import { followPrinter, type FollowPrinter } from '../output/printers.ts';
 import { failureBlocks, groupNames, summaryBlock } from '../output/render.ts';
-import { Crowd, jsonLines, LogReader, namedLines } from './run-logs.ts';
+import { LogFollower, jsonLines, LogReader, namedLines } from './run-logs.ts';
 import { RunTracker } from './tracker.ts';
 import { sendWrite } from './write.ts';
 
@@ -52,7 +52,7 @@ export function checkLogs({
       '--logs cannot be used with --detach, which exits before the run prints anything',
       { hint: 'Follow the output later with `skein logs -f RUN`.' },
     );
-  if (logs && !isForPeople(output) && output !== 'jsonl')
+  if (logs && !isHumanReadable(output) && output !== 'jsonl')
     throw new SkeinError(
       'OPTION_INVALID',
       `--logs cannot be used with -o ${output}, which prints only the final result; use table, wide or jsonl`,
@@ -115,7 +115,7 @@ class Follower {
   readonly #tracker: RunTracker;
   readonly #printer: FollowPrinter;
   /** Streams the output of the modules. It is undefined without `--logs`. */
-  readonly #logs: Crowd | undefined;
+  readonly #logs: LogFollower | undefined;
   readonly #over = new AbortController();
   /** Resolves to true if Ctrl-C is pressed a second time within `CANCEL_WINDOW_MS`. */
   readonly #again = Promise.withResolvers<boolean>();
@@ -141,14 +141,14 @@ class Follower {
       io,
       format === 'jsonl'
         ? 'jsonl'
-        : !isForPeople(format)
+        : !isHumanReadable(format)
           ? 'silent'
           : logs || !isLive(io)
             ? 'lines'
             : 'live',
     );
     if (logs)
-      this.#logs = new Crowd(
+      this.#logs = new LogFollower(
         new LogReader(client, view.runId, { follow: true, signal: this.#over.signal }),
         format === 'jsonl' ? jsonLines(io) : namedLines(io, view, { titles: this.#tracker }),
       );
@@ -167,7 +167,7 @@ class Follower {
     const timeout = timeoutMs === undefined ? undefined : setTimeout(ended('timeout'), timeoutMs);
     const checkMs = Math.min(PLACEMENT_CHECK_MS, placeTimeoutMs ?? Infinity);
     const check = setInterval(() => void this.#checkPlacement(ended('unplaced')), checkMs);
-    const ask = isForPeople(this.#options.format)
+    const ask = isHumanReadable(this.#options.format)
       ? setInterval(() => void this.#askProgress(), PROGRESS_CHECK_MS)
       : undefined;
     try {
@@ -211,7 +211,7 @@ class Follower {
   }
 
   #take(event: RunEventJson): void {
-    if (event.type === 'module') this.#logs?.heard(event);
+    if (event.type === 'module') this.#logs?.onModuleEvent(event);
     if (event.type === 'run') return this.#takeRunEvent(event);
     if (event.type === 'copy') return this.#printer.copy(event);
     const transition = this.#tracker.apply(event);
@@ -240,7 +240,7 @@ class Follower {
     if (this.#tracker.counts.running === 0 || this.#asking) return;
     this.#asking = true;
     try {
-      this.#tracker.heard(
+      this.#tracker.setProgress(
         await this.#client.get<RunProgressJson>(`${this.#path}/progress`, {
           signal: this.#over.signal,
         }),

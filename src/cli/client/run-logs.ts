@@ -131,7 +131,7 @@ function byStart(a: ModuleJson, b: ModuleJson): number {
 }
 
 /** Returns the error with the module's name added to its message. */
-export function ofModule(module: string, error: unknown): unknown {
+export function withModuleName(module: string, error: unknown): unknown {
   return isSkeinError(error)
     ? new SkeinError(error.code, `the log of ${module}: ${error.message}`, error.data, {
         cause: error,
@@ -140,7 +140,7 @@ export function ofModule(module: string, error: unknown): unknown {
 }
 
 /** Follows the logs of up to `LOG_STREAMS_MAX` modules concurrently, and queues the others. */
-export class Crowd {
+export class LogFollower {
   readonly #reader: LogReader;
   readonly #print: Print;
   readonly #known = new Set<string>();
@@ -153,7 +153,7 @@ export class Crowd {
     this.#print = print;
   }
 
-  heard({ module, phase, printed, attempt, items }: RunEventJson): void {
+  onModuleEvent({ module, phase, printed, attempt, items }: RunEventJson): void {
     if (items !== null) return;
     // A module that finished on its first attempt without printing anything has no log to request.
     if (phase === 'running' || phase === 'claimed' || printed || attempt > 1) this.#add(module);
@@ -183,7 +183,7 @@ export class Crowd {
       const reading = this.#reader
         .read(module, this.#print)
         .catch((error: unknown) => {
-          this.#error ??= ofModule(module, error);
+          this.#error ??= withModuleName(module, error);
         })
         .finally(() => {
           this.#reading.delete(reading);

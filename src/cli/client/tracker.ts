@@ -41,7 +41,13 @@ export interface Counts {
   readonly waiting: number;
 }
 
-export const finals: readonly string[] = ['succeeded', 'cached', 'failed', 'skipped', 'cancelled'];
+export const finalPhases: readonly string[] = [
+  'succeeded',
+  'cached',
+  'failed',
+  'skipped',
+  'cancelled',
+];
 
 export class RunTracker {
   readonly runId: string;
@@ -113,7 +119,7 @@ export class RunTracker {
   }
 
   /** Records the latest progress report. */
-  heard({ etaMs, modules }: RunProgressJson): void {
+  setProgress({ etaMs, modules }: RunProgressJson): void {
     this.#etaMs = etaMs ?? undefined;
     this.#told = new Map(modules.map((told) => [told.module, told]));
   }
@@ -211,7 +217,7 @@ export class RunTracker {
           note: module.error?.message ?? note,
           sequence: Infinity,
         },
-        finals.includes(phase) ? ended : startedAt,
+        finalPhases.includes(phase) ? ended : startedAt,
       );
       return moved === undefined ? [] : [moved];
     });
@@ -235,7 +241,7 @@ export class RunTracker {
   }
 
   #count(phase: Phase, change: 1 | -1): void {
-    if (finals.includes(phase)) this.#counts.done += change;
+    if (finalPhases.includes(phase)) this.#counts.done += change;
     else if (phase === 'ready' || phase === 'waiting') this.#counts[phase] += change;
   }
 }

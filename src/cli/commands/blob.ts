@@ -6,7 +6,7 @@ import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
-import type { BlobDoor } from '../../io/blobs/uploads.ts';
+import type { BlobClient } from '../../io/blobs/uploads.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import type {
   BlobListJson,
@@ -23,10 +23,10 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { age, size, timeOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
-import { checkPlace, savingFiles } from '../download/save-file.ts';
+import { checkDestination, savingFiles } from '../download/save-file.ts';
 import type { Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
-import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
 
 interface BlobFlags extends EndpointFlags {
   readonly output: Format;
@@ -34,7 +34,7 @@ interface BlobFlags extends EndpointFlags {
   readonly dryRun?: boolean;
 }
 
-export const addBlob: AddVerb = (program, context) => {
+export const addBlob: AddCommand = (program, context) => {
   const blob = program.command('blob').document({
     summary: 'Manage content-addressed files',
     details: [
@@ -163,21 +163,21 @@ async function get(io: CliIo, cid: string, flags: BlobFlags): Promise<ExitCode> 
     });
   }
   const file = out === undefined || out === '-' ? undefined : path.resolve(io.cwd, out);
-  if (file !== undefined) await checkPlace(file);
-  await untilHere((text) => line(io.stderr, text), client, api);
+  if (file !== undefined) await checkDestination(file);
+  await waitForBlob((text) => line(io.stderr, text), client, api);
   if (file === undefined) {
     await io.stdout.copyUnsanitized(await client.download(`${api}/content`));
     return exitCodes.ok;
   }
   return savingFiles(io, async (saver) => {
-    await saver.whole(await client.download(`${api}/content`, saver), file);
+    await saver.saveStream(await client.download(`${api}/content`, saver), file);
     line(io.stderr, `written to ${out}`);
     return exitCodes.ok;
   });
 }
 
 /** Polls until the node has fetched the whole blob, and reports the progress through `say`. */
-export async function untilHere(
+export async function waitForBlob(
   say: (text: string) => void,
   client: Client,
   api: string,
@@ -194,10 +194,10 @@ export async function untilHere(
 }
 
 /**
- * Returns a `BlobDoor` that stores and reads a run's files on the node that `client` is connected
+ * Returns a `BlobClient` that stores and reads a run's files on the node that `client` is connected
  * to.
  */
-export function doorOf(client: Client, meter: UploadMeter): BlobDoor {
+export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient {
   return {
     has: async (cid) => {
       try {
@@ -237,7 +237,7 @@ export function doorOf(client: Client, meter: UploadMeter): BlobDoor {
       return blobs;
     },
     fetch: async (cid) => {
-      await untilHere(() => undefined, client, pathOf(cid));
+      await waitForBlob(() => undefined, client, pathOf(cid));
       return client.get<NamedBlob>(pathOf(cid));
     },
     files: async (cid) =>

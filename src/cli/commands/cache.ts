@@ -7,7 +7,7 @@ import { age, size, timeOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, printList, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
 
 interface CacheFlags extends EndpointFlags {
   readonly output: Format;
@@ -15,7 +15,7 @@ interface CacheFlags extends EndpointFlags {
 
 type Cache = CacheListJson['caches'][number];
 
-export const addCache: AddVerb = (program, context) => {
+export const addCache: AddCommand = (program, context) => {
   const cache = program.command('cache').document({
     summary: 'List and delete dependency caches',
     details: [

@@ -3,14 +3,14 @@ import type { StatusJson } from '../../io/http/views/cluster.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
-import { action, clientFor, type AddVerb } from '../verb.ts';
+import { action, clientFor, type AddCommand } from '../verb.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 
 interface ClusterFlags extends WriteFlags {
   readonly output: Format;
 }
 
-export const addCluster: AddVerb = (program, context) => {
+export const addCluster: AddCommand = (program, context) => {
   const cluster = program.command('cluster').document({
     summary: 'Recover from a permanent loss of quorum',
   });

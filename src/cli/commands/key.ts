@@ -6,13 +6,13 @@ import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { programName } from '../../io/program-name.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { action, type AddVerb } from '../verb.ts';
+import { action, type AddCommand } from '../verb.ts';
 
 interface KeyFlags {
   readonly keyFile?: string;
 }
 
-export const addKey: AddVerb = (program, context) => {
+export const addKey: AddCommand = (program, context) => {
   program
     .command('key')
     .document({

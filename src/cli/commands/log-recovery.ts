@@ -8,7 +8,7 @@ import { acquireDataDir } from '../../io/data-dir/data-dir.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import { loadNodeKey, NODE_KEY_FILE } from '../../io/key/node-key.ts';
 import { checkLog, hasLog, type CheckedLog } from '../../io/log-folder/check-log.ts';
-import { foldersAside, isAside, logFolder, useLog } from '../../io/log-folder/folders.ts';
+import { setAsideLogs, isAside, logDirectory, useLog } from '../../io/log-folder/folders.ts';
 import { rebuildLog, renewIdentity } from '../../io/log-folder/recover-log.ts';
 import { dataRoot } from '../../io/paths.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -38,7 +38,7 @@ export async function check(
 ): Promise<ExitCode> {
   const place = placeOf(io, dir);
   const node = await nodeOf(place.dataDir);
-  const aside = isAside(place.folder) ? [] : foldersAside(place.dataDir);
+  const aside = isAside(place.folder) ? [] : setAsideLogs(place.dataDir);
   const logs = [place.folder, ...aside].map((folder) => checkLog(folder, node));
   if (output === 'table' || output === 'wide') line(io.stdout, logs.map(describe).join('\n\n'));
   else if (output === 'name') for (const { folder } of logs) io.stdout.writeData(`${folder}\n`);
@@ -59,7 +59,7 @@ export async function recover(
     line(io.stdout, describe(checked));
     const plan = planFor(checked, flags.force === true);
     line(io.stdout, `\n${plan.text}`);
-    const present = logFolder(place.dataDir);
+    const present = logDirectory(place.dataDir);
     if (plan.step !== 'none' && place.folder !== present && existsSync(present)) {
       const { runs } = dataOf(checkLog(present, nodeId));
       line(io.stdout, `The current log, with ${runs} runs, will be set aside.`);
@@ -212,14 +212,15 @@ function placeOf(io: CliIo, dir: string | undefined): Place {
   const named = dir ?? io.env['SKEIN_DATA_DIR'];
   if (named !== undefined && named !== '') {
     const path = resolve(io.cwd, named);
-    if (existsSync(logFolder(path))) return { dataDir: path, folder: logFolder(path) };
+    if (existsSync(logDirectory(path))) return { dataDir: path, folder: logDirectory(path) };
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true && hasLog(path))
       return { dataDir: dirname(path), folder: path };
     throw new SkeinError('OPTION_INVALID', `There is no log in ${path}`);
   }
-  const found = knownDataDirs(io.env).filter((dataDir) => existsSync(logFolder(dataDir)));
+  const found = knownDataDirs(io.env).filter((dataDir) => existsSync(logDirectory(dataDir)));
   const [only] = found;
-  if (only !== undefined && found.length === 1) return { dataDir: only, folder: logFolder(only) };
+  if (only !== undefined && found.length === 1)
+    return { dataDir: only, folder: logDirectory(only) };
   throw new SkeinError(
     'OPTION_INVALID',
     only === undefined

@@ -4,12 +4,12 @@
  */
 import type { CheckFlags, RecoverFlags } from './log-recovery.ts';
 import { outputOption } from '../output/output.ts';
-import { action, type AddVerb } from '../verb.ts';
+import { action, type AddCommand } from '../verb.ts';
 
 const DIR_ARGUMENT =
   "The node's data directory (default: `SKEIN_DATA_DIR`, or the user's only data directory)";
 
-export const addLog: AddVerb = (program, context) => {
+export const addLog: AddCommand = (program, context) => {
   const log = program.command('log').document({
     summary: "Check and recover a node's Raft log",
     details: [

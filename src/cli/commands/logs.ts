@@ -11,22 +11,22 @@ import { printError } from '../errors.ts';
 import { line, type CliIo } from '../io.ts';
 import { LogLines } from '../output/log-lines.ts';
 import {
-  Crowd,
+  LogFollower,
   jsonLines,
   LogReader,
   modulesWithLogs,
   namedLines,
-  ofModule,
+  withModuleName,
   type Print,
 } from '../client/run-logs.ts';
-import { finals } from '../client/tracker.ts';
+import { finalPhases } from '../client/tracker.ts';
 import {
   action,
   clientFor,
   wholeNumber,
   withNode,
-  type AddVerb,
-  type VerbContext,
+  type AddCommand,
+  type CommandContext,
 } from '../verb.ts';
 
 interface LogsFlags extends EndpointFlags {
@@ -36,8 +36,8 @@ interface LogsFlags extends EndpointFlags {
   readonly output: 'text' | 'jsonl';
 }
 
-export const addLogs: AddVerb = (program, context) => {
-  addTo(
+export const addLogs: AddCommand = (program, context) => {
+  defineLogsCommand(
     program.command('logs <run> [module]').document({
       summary: 'Print the output of a run or module',
       details: [
@@ -54,7 +54,7 @@ export const addLogs: AddVerb = (program, context) => {
   );
 };
 
-export function addTo(command: Command, context: VerbContext): void {
+export function defineLogsCommand(command: Command, context: CommandContext): void {
   withNode(command)
     .option('-f, --follow', 'Stream new output until the module or run finishes')
     .option(
@@ -102,7 +102,7 @@ async function logs(
     const print =
       flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, { tail: flags.tail });
     if (flags.follow !== true) return await ofRun(io, shown, reader, print, signal);
-    const crowd = new Crowd(reader, print);
+    const crowd = new LogFollower(reader, print);
     return loop === undefined
       ? await followRun(client, view, crowd, signal)
       : await followItems({ client, runId: view.runId, loop, crowd, signal });
@@ -173,7 +173,7 @@ async function ofRun(
     try {
       await reader.read(name, print);
     } catch (error) {
-      printError(io, ofModule(name, error));
+      printError(io, withModuleName(name, error));
       code = exitCodeOf(error);
     }
     if (signal.aborted) return exitCodes.interrupted;
@@ -184,7 +184,7 @@ async function ofRun(
 async function followRun(
   client: Client,
   { runId }: RunJson,
-  crowd: Crowd,
+  crowd: LogFollower,
   signal: AbortSignal,
 ): Promise<ExitCode> {
   let final: RunJson | undefined;
@@ -194,7 +194,7 @@ async function followRun(
     signal,
   )) {
     if (event === 'final') final = JSON.parse(data) as RunJson;
-    else if (event === 'module') crowd.heard(JSON.parse(data) as RunEventJson);
+    else if (event === 'module') crowd.onModuleEvent(JSON.parse(data) as RunEventJson);
   }
   await crowd.ended(final);
   if (signal.aborted || final === undefined) return exitCodes.interrupted;
@@ -205,7 +205,7 @@ interface FollowedItems {
   readonly client: Client;
   readonly runId: string;
   readonly loop: string;
-  readonly crowd: Crowd;
+  readonly crowd: LogFollower;
   readonly signal: AbortSignal;
 }
 
@@ -225,8 +225,8 @@ async function followItems({
     if (event === 'final') break;
     if (event !== 'module') continue;
     const change = JSON.parse(data) as RunEventJson;
-    if (change.module.startsWith(`${loop}[`)) crowd.heard(change);
-    else if (change.module === loop && finals.includes(change.phase)) break;
+    if (change.module.startsWith(`${loop}[`)) crowd.onModuleEvent(change);
+    else if (change.module === loop && finalPhases.includes(change.phase)) break;
   }
   if (signal.aborted) return exitCodes.interrupted;
   const view = await client.get<RunJson>(path, { signal });

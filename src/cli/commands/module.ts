@@ -11,22 +11,22 @@ import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { clock, estimate, nodeLabel, oneLine, timeOf, titleOf } from '../output/format.ts';
 import type { CliIo } from '../io.ts';
-import { addTo } from './logs.ts';
+import { defineLogsCommand } from './logs.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import {
   explainedBlocks,
   explainedLines,
   placementLines,
-  progressWords,
+  moduleProgressText,
 } from '../output/render.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
 
 interface ModuleFlags extends EndpointFlags {
   readonly output: Format;
 }
 
-export const addModule: AddVerb = (program, context) => {
+export const addModule: AddCommand = (program, context) => {
   const module = program.command('module').document({
     summary: 'Inspect the modules of a run',
   });
@@ -43,7 +43,7 @@ export const addModule: AddVerb = (program, context) => {
       })
       .addOption(outputOption()),
   ).action(action(context, (run: string, flags: ModuleFlags) => list(context.io, run, flags)));
-  addTo(
+  defineLogsCommand(
     module.command('logs <run> <module>').document({
       summary: 'Print the output of a module',
       details: ['This is the same as `skein logs` with a module name.'],
@@ -126,7 +126,7 @@ export function withProgress(
 
 function shownProgress(progress: ModuleProgress | undefined): string {
   const eta = progress?.etaMs ?? null;
-  return `${progressWords(progress)}${eta === null ? '' : ` (${estimate(eta)} left)`}`.trim();
+  return `${moduleProgressText(progress)}${eta === null ? '' : ` (${estimate(eta)} left)`}`.trim();
 }
 
 /** Fetches the progress of a run. Errors are ignored, because progress is only informational. */

@@ -9,11 +9,11 @@ import type {
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
-import { age, oneLine, shortPeer, timeOf, troubleText } from '../output/format.ts';
+import { age, oneLine, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
 import type { CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddVerb, type VerbContext } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../verb.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 
 interface NodeFlags extends WriteFlags {
@@ -24,7 +24,7 @@ interface VouchFlags extends NodeFlags {
   readonly by?: string;
 }
 
-export const addNode: AddVerb = (program, context) => {
+export const addNode: AddCommand = (program, context) => {
   const node = program.command('node').document({
     summary: 'List, inspect and drain nodes',
   });
@@ -87,14 +87,14 @@ export const addNode: AddVerb = (program, context) => {
   ).action(action(context, (name: string, flags: VouchFlags) => vouch(context.io, name, flags)));
 };
 
-function addDrain(command: Command, context: VerbContext, verb: 'drain' | 'undrain'): void {
+function addDrain(command: Command, context: CommandContext, verb: 'drain' | 'undrain'): void {
   withWrite(command.addOption(outputOption())).action(
     action(context, (name: string, flags: NodeFlags) => drain(context.io, name, verb, flags)),
   );
 }
 
 /** This column is shown only if at least one node reports a condition. */
-const troubleColumn: Column<NodeJson> = {
+const conditionsColumn: Column<NodeJson> = {
   head: 'CONDITIONS',
   cell: ({ troubles = [] }) => oneLine(troubles.map(({ code }) => code).join(',')),
 };
@@ -138,7 +138,7 @@ async function list(io: CliIo, flags: NodeFlags): Promise<ExitCode> {
     whole,
     rows: whole.nodes,
     columns: whole.nodes.some(({ troubles }) => troubles !== undefined)
-      ? [...columns, troubleColumn]
+      ? [...columns, conditionsColumn]
       : columns,
     name: (node) => node.name,
     empty: 'No nodes.',
@@ -166,7 +166,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ],
     ...(node.troubles ?? []).map((trouble): [string, string] => [
       'Condition',
-      troubleText(trouble),
+      nodeConditionText(trouble),
     ]),
     ['Slots', `${node.slotsUsed} of ${capabilities.slots} in use, load ${node.load.toFixed(2)}`],
     [

@@ -12,7 +12,7 @@ import type { LoginLinkJson } from '../../io/http/auth/sessions.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
 
 interface OpenFlags extends EndpointFlags {
   readonly print?: boolean;
@@ -20,7 +20,7 @@ interface OpenFlags extends EndpointFlags {
 
 const ANSWER_MS = 2000;
 
-export const addOpen: AddVerb = (program, context) => {
+export const addOpen: AddCommand = (program, context) => {
   withNode(
     program
       .command('open')

@@ -12,7 +12,7 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { DocumentedCommand } from '../help/documented-command.ts';
 import { line, type CliIo } from '../io.ts';
 import { readAll, textOf } from '../read-text.ts';
-import { action, type VerbContext } from '../verb.ts';
+import { action, type CommandContext } from '../verb.ts';
 
 interface ImportFlags {
   readonly scale?: number;
@@ -21,7 +21,7 @@ interface ImportFlags {
   readonly force?: boolean;
 }
 
-export function addImport(pipeline: DocumentedCommand, context: VerbContext): void {
+export function addImport(pipeline: DocumentedCommand, context: CommandContext): void {
   pipeline
     .command('import <file>')
     .document({
@@ -139,7 +139,7 @@ async function importWritten(
       io.stderr,
       `The pipeline uses ${parts.map(({ name }) => name).join(', ')}; pass --out FILE to write those files next to it`,
     );
-  else await tellProblems(io, first, out);
+  else await printProblems(io, first, out);
   return exitCodes.ok;
 }
 
@@ -165,7 +165,7 @@ function together(
  * Validates the imported pipeline and prints its problems, so that the user sees them before the
  * first run.
  */
-async function tellProblems(
+async function printProblems(
   io: CliIo,
   { yaml }: ImportedFile,
   out: string | undefined,

@@ -14,7 +14,7 @@ import { PLAN_SLOTS_MAX, PLAN_WORKERS_MAX } from '../limits.ts';
 import { printData } from '../output/output.ts';
 import type { ParamFlags } from '../params.ts';
 import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
-import { action, clientFor, wholeNumber, withNode, type VerbContext } from '../verb.ts';
+import { action, clientFor, wholeNumber, withNode, type CommandContext } from '../verb.ts';
 
 interface PlanFlags extends ParamFlags, EndpointFlags {
   readonly cluster?: boolean;
@@ -29,7 +29,7 @@ interface PlanFlags extends ParamFlags, EndpointFlags {
  * Defines the `plan` command.
  * @param command It already has the options for pipeline parameters.
  */
-export function addPlan(command: DocumentedCommand, context: VerbContext): void {
+export function addPlan(command: DocumentedCommand, context: CommandContext): void {
   withNode(command)
     .document({
       summary: 'Show how a pipeline would be scheduled, without running it',

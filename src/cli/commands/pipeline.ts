@@ -10,13 +10,13 @@ import { onlyOption, type ParamFlags } from '../params.ts';
 import { addImport } from './pipeline-import.ts';
 import { addPlan } from './pipeline-plan.ts';
 import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
-import { action, collect, type AddVerb } from '../verb.ts';
+import { action, collect, type AddCommand } from '../verb.ts';
 
 interface GraphFlags extends ParamFlags {
   readonly format: 'mermaid' | 'dot' | 'json' | 'text';
 }
 
-export const addPipeline: AddVerb = (program, context) => {
+export const addPipeline: AddCommand = (program, context) => {
   const { io } = context;
   const pipeline = program.command('pipeline').document({
     summary: 'Validate, plan, graph and import pipeline files',

@@ -8,7 +8,11 @@ import { sizeText } from '../../core/lib/size-text.ts';
 import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
-import { playedOn, type ClusterPlan, type PlannedModule } from '../../io/submissions/played.ts';
+import {
+  planOnCluster,
+  type ClusterPlan,
+  type PlannedModule,
+} from '../../io/submissions/played.ts';
 import type { Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { PLAN_ROWS_MAX, PLAN_RUNS_SEARCHED_MAX } from '../limits.ts';
@@ -19,7 +23,7 @@ export async function clusterPlan(client: Client, spec: RunSpec): Promise<Cluste
     client.get<NodeListJson>('/api/v1/nodes'),
     lastRun(client, spec.name),
   ]);
-  return playedOn(spec, nodes, earlier);
+  return planOnCluster(spec, nodes, earlier);
 }
 
 /** Returns the most recent successful run with this name. */

@@ -1,6 +1,6 @@
 /** `skein queue [stats|pause|resume]`: inspects and pauses the cluster-wide queue. */
 import type { Command } from 'commander';
-import { shellWord } from '../../core/lib/shell-word.ts';
+import { shellQuote } from '../../core/lib/shell-word.ts';
 import type { QueueJson, QueuePausedJson } from '../../io/http/views/queue.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { age, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
@@ -8,7 +8,7 @@ import { hasColour, line, type CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
 import { table, type Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddVerb, type VerbContext } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../verb.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 
 interface QueueFlags extends WriteFlags {
@@ -16,7 +16,7 @@ interface QueueFlags extends WriteFlags {
   readonly reason?: string;
 }
 
-export const addQueue: AddVerb = (program, context) => {
+export const addQueue: AddCommand = (program, context) => {
   const queue = program.command('queue').document({
     summary: 'Inspect, pause and resume the cluster-wide queue',
     details: ['Without a subcommand, this runs `skein queue stats`.'],
@@ -84,7 +84,7 @@ async function refuseWords(queue: Command, words: readonly string[]): Promise<ne
   );
 }
 
-function addPause(command: Command, context: VerbContext, verb: 'pause' | 'resume'): void {
+function addPause(command: Command, context: CommandContext, verb: 'pause' | 'resume'): void {
   withWrite(command.addOption(outputOption())).action(
     action(context, (flags: QueueFlags) => pause(context.io, verb, flags)),
   );
@@ -174,7 +174,7 @@ function describe(queue: QueueJson, now: number, paint: Paint): string {
   if (oldest !== null)
     rows.push([
       'Oldest',
-      `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${age(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellWord(oneLine(oldest.module))}`,
+      `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${age(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellQuote(oneLine(oldest.module))}`,
     ]);
   const blocks = [rows.map(([head, text]) => `${`${head}:`.padEnd(9)}${text}`).join('\n')];
   const { waitingRuns = [] } = queue;

@@ -6,7 +6,7 @@ import { cacheRoot } from '../../io/paths.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
 import { putFiles, wantedFiles } from '../../pipeline/files/submit-files.ts';
-import { doorOf } from './blob.ts';
+import { remoteBlobStore } from './blob.ts';
 import type { Client } from '../client/client.ts';
 import type { CliIo } from '../io.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
@@ -16,7 +16,7 @@ import { UploadMeter } from '../output/upload-meter.ts';
  * @param text The source text of the pipeline.
  * @throws SkeinError PARAM_INVALID, BLOB_…
  */
-export async function sentFiles(
+export async function uploadParamFiles(
   io: CliIo,
   client: Client,
   text: string,
@@ -29,7 +29,7 @@ export async function sentFiles(
   });
   if (files.length === 0) return given;
   const meter = new UploadMeter(io);
-  const place = new Uploads(doorOf(client, meter), join(cacheRoot(io.env), 'files'));
+  const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
   const named = Object.fromEntries(files);
   const wanted = await wantedFiles(pipeline, named, named, { place, directory: io.cwd });
   const put = await putFiles(wanted, place).finally(() => meter.end());

@@ -11,8 +11,8 @@ import { checkLogs, followRun } from '../client/follow.ts';
 import type { CliIo } from '../io.ts';
 import { outputOption, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
-import { tellDetached } from './run.ts';
-import { action, clientFor, collect, duration, withNode, type VerbContext } from '../verb.ts';
+import { printDetached } from './run.ts';
+import { action, clientFor, collect, duration, withNode, type CommandContext } from '../verb.ts';
 import { sendWrite } from '../client/write.ts';
 
 interface RerunFlags extends EndpointFlags, ParamFlags {
@@ -26,7 +26,7 @@ interface RerunFlags extends EndpointFlags, ParamFlags {
   readonly requestKey?: string;
 }
 
-export function addRerun(runs: DocumentedCommand, context: VerbContext): void {
+export function addRerun(runs: DocumentedCommand, context: CommandContext): void {
   const command = runs
     .command('rerun <run>')
     .document({
@@ -100,7 +100,7 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
       requestKey: flags.requestKey,
     },
   );
-  if (flags.detach === true) return tellDetached(io, accepted, flags.output);
+  if (flags.detach === true) return printDetached(io, accepted, flags.output);
   return followRun(client, io, accepted.runId, {
     format: flags.output,
     timeoutMs: flags.timeout,
@@ -125,6 +125,6 @@ async function newParams(
     `/api/v1/runs/${encodeURIComponent(run)}/pipeline`,
   );
   if (text === null) return given;
-  const { sentFiles } = await import('./rerun-files.ts');
+  const { uploadParamFiles: sentFiles } = await import('./rerun-files.ts');
   return sentFiles(io, client, text, given);
 }

@@ -3,16 +3,16 @@ import { join, resolve } from 'node:path';
 import { Option } from 'commander';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
-import { broughtFiles } from '../../core/cell/spec/files.ts';
+import { submittedBlobs } from '../../core/cell/spec/files.ts';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { needsNewer, reducedTo, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { NoUploads, Uploads } from '../../io/blobs/uploads.ts';
+import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
 import type { AcceptedJson, RunJson } from '../../io/http/views/runs.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
-import { doorOf } from './blob.ts';
+import { remoteBlobStore } from './blob.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
@@ -22,7 +22,7 @@ import { outputOption, printData, type Format } from '../output/output.ts';
 import { givenParams, onlyOption, type ParamFlags } from '../params.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { newRequestKey } from '../client/request-key.ts';
-import { bringResults, checkOut } from '../download/results.ts';
+import { downloadResults, checkOutputDirectory } from '../download/results.ts';
 import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import {
@@ -32,7 +32,7 @@ import {
   duration,
   wholeNumber,
   withNode,
-  type AddVerb,
+  type AddCommand,
 } from '../verb.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
@@ -50,7 +50,7 @@ interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides {
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
 
-export const addRun: AddVerb = (program, context) => {
+export const addRun: AddCommand = (program, context) => {
   const command = program
     .command('run <file>')
     .document({
@@ -131,12 +131,12 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
       '--out cannot be used with --detach, which exits before the artifacts exist',
       { hint: 'Download them later with `skein runs download RUN --out DIR`.' },
     );
-  if (folder !== undefined) await checkOut(folder);
+  if (folder !== undefined) await checkOutputDirectory(folder);
   const client = clientFor(io, flags);
   const { accepted, spec } = await submit(client, io, file, flags);
   if (flags.detach === true) {
     const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
-    return tellDetached(io, accepted, flags.output, waits);
+    return printDetached(io, accepted, flags.output, waits);
   }
   const ending = await followRun(client, io, accepted.runId, {
     format: flags.output,
@@ -152,7 +152,7 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
     );
     return ending;
   }
-  const brought = await bringResults(io, client, { run: accepted.runId, spec, folder });
+  const brought = await downloadResults(io, client, { run: accepted.runId, spec, folder });
   return ending === exitCodes.ok ? brought : ending;
 }
 
@@ -175,7 +175,7 @@ async function submit(
   const given = await givenParams(flags, io);
   for (let left = SUBMITS_MAX - 1; ; left--) {
     const meter = new UploadMeter(io);
-    const place = new Uploads(doorOf(client, meter), join(cacheRoot(io.env), 'files'));
+    const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
     const onSource = meter.source.bind(meter);
     const spec = withOverrides(
       await compileSource(io, source, given, { place, onSource, only: flags.only ?? [] }).finally(
@@ -188,7 +188,7 @@ async function submit(
     } catch (error) {
       if (
         left === 0 ||
-        [...broughtFiles(spec)].length === 0 ||
+        [...submittedBlobs(spec)].length === 0 ||
         !isSkeinError(error, 'BLOB_NOT_FOUND')
       )
         throw withAdvice(error, repeatAdvice(requestKey));
@@ -228,7 +228,7 @@ export async function compileFile(io: CliIo, file: string, flags: ParamFlags): P
     io,
     file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file },
     await givenParams(flags, io),
-    { place: new NoUploads(), isOnlySeen: true, only: flags.only ?? [] },
+    { place: new DryRunUploads(), isOnlySeen: true, only: flags.only ?? [] },
   );
 }
 
@@ -279,7 +279,7 @@ async function waitOf(client: Client, run: string): Promise<string> {
  * Prints the result of a detached submission.
  * @param waits What the run is waiting for, or ''.
  */
-export function tellDetached(
+export function printDetached(
   io: CliIo,
   accepted: AcceptedJson,
   format: Format,

@@ -32,11 +32,11 @@ import {
   action,
   clientFor,
   duration,
-  moment,
+  pointInTime,
   wholeNumber,
   withNode,
-  type AddVerb,
-  type VerbContext,
+  type AddCommand,
+  type CommandContext,
 } from '../verb.ts';
 import { sendWrite, withAdvice, withWrite, type WriteFlags } from '../client/write.ts';
 import { waitForRun } from './wait.ts';
@@ -65,7 +65,7 @@ interface ShowFlags extends WriteFlags {
   readonly logs?: boolean;
 }
 
-export const addRuns: AddVerb = (program, context) => {
+export const addRuns: AddCommand = (program, context) => {
   const runs = program.command('runs').document({
     summary: 'List, inspect and control runs',
   });
@@ -203,7 +203,7 @@ export const addRuns: AddVerb = (program, context) => {
   addDownload(runs, context);
 };
 
-export const addShortCuts: AddVerb = (program, context) => {
+export const addShortCuts: AddCommand = (program, context) => {
   addList(
     program.command('ps').document({
       summary: 'List runs (shortcut for `runs list`)',
@@ -220,7 +220,7 @@ export const addShortCuts: AddVerb = (program, context) => {
   );
 };
 
-function addList(command: Command, context: VerbContext): void {
+function addList(command: Command, context: CommandContext): void {
   withNode(command.addOption(outputOption()))
     .addOption(
       new Option('--limit <n>', 'List at most this many runs')
@@ -232,7 +232,7 @@ function addList(command: Command, context: VerbContext): void {
       new Option(
         '--since <time>',
         'Filter by submission time: a duration such as 7d or 2h, or a date such as 2026-03-01',
-      ).argParser(moment),
+      ).argParser(pointInTime),
     )
     .addOption(new Option('--phase <phase>', 'Filter by phase').choices(phases))
     .addOption(
@@ -246,13 +246,13 @@ function addList(command: Command, context: VerbContext): void {
     .action(action(context, (flags: ListFlags) => list(context.io, flags)));
 }
 
-function addCancel(command: Command, context: VerbContext): void {
+function addCancel(command: Command, context: CommandContext): void {
   withWrite(command.addOption(outputOption()))
     .option('--reason <text>', 'Record a reason for the cancellation')
     .action(action(context, (run: string, flags: ShowFlags) => cancel(context.io, run, flags)));
 }
 
-function addPause(command: Command, context: VerbContext, verb: 'pause' | 'resume'): void {
+function addPause(command: Command, context: CommandContext, verb: 'pause' | 'resume'): void {
   withWrite(command.addOption(outputOption())).action(
     action(context, (run: string, flags: ShowFlags) => pause(context.io, run, verb, flags)),
   );

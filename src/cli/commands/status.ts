@@ -10,18 +10,18 @@ import {
   painter,
   pausedText,
   size,
-  troubleText,
+  nodeConditionText,
 } from '../output/format.ts';
 import { hasColour, type CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
-import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
 
 interface StatusFlags extends EndpointFlags {
   readonly output: Format;
 }
 
-export const addStatus: AddVerb = (program, context) => {
+export const addStatus: AddCommand = (program, context) => {
   withNode(
     program
       .command('status')
@@ -66,8 +66,8 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
         ? paint('red', 'none known')
         : `${nodeLabel(oneLine(status.leader), status.leaderId)}, term ${status.term}`,
     ],
-    ['Voters', seats(status.voters, paint)],
-    ['Standbys', seats(status.standbys, paint)],
+    ['Voters', membersText(status.voters, paint)],
+    ['Standbys', membersText(status.standbys, paint)],
     ['Tolerance', losses(status, paint)],
     ['Nodes', `${status.nodes} with ${status.slots.used}/${status.slots.total} slots in use`],
     ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
@@ -75,14 +75,14 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
   ];
   if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
   if (status.apart !== undefined)
-    rows.push(['Partition', paint('yellow', apartText(status.apart))]);
+    rows.push(['Partition', paint('yellow', partitionText(status.apart))]);
   for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
     rows.push(['Queue', paint('yellow', `paused ${pausedText(status.queuePaused, now)}`)]);
   for (const { name, nodeId, ...trouble } of status.troubles ?? [])
     rows.push([
       'Condition',
-      paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${troubleText(trouble)}`),
+      paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${nodeConditionText(trouble)}`),
     ]);
   if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);
   return rows.map(([head, text]) => `${`${head}:`.padEnd(11)}${text}`).join('\n');
@@ -99,7 +99,7 @@ function files(replication: NonNullable<StatusJson['replication']>, paint: Paint
   return parts.length === 0 ? 'none with only one copy' : paint('yellow', parts.join(', '));
 }
 
-function apartText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
+function partitionText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
   const names = nodes.map(({ name }) => oneLine(name)).join(', ');
   return yields
     ? `cannot reach ${names}, and earlier runs are left to that side; if it is permanently lost, run: skein cluster recover`
@@ -118,7 +118,7 @@ function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Pain
   );
 }
 
-function seats(list: StatusJson['voters'], paint: Paint): string {
+function membersText(list: StatusJson['voters'], paint: Paint): string {
   if (list.length === 0) return 'none';
   return list
     .map((seat) =>

@@ -17,10 +17,10 @@ import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
 import type { DocumentedCommand, HelpSection } from '../help/documented-command.ts';
 import { startBlock, startData } from '../output/banner.ts';
-import { tellSafety } from '../output/safety-notice.ts';
-import { action, collect, type VerbContext } from '../verb.ts';
+import { logFaultTolerance } from '../output/safety-notice.ts';
+import { action, collect, type CommandContext } from '../verb.ts';
 
-export interface UpContext extends VerbContext {
+export interface UpContext extends CommandContext {
   readonly startNode: () => Promise<StartNode>;
 }
 
@@ -131,7 +131,7 @@ async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<Exit
       message: `${node.name} has started`,
       data: startData(node, VERSION),
     });
-    offs.push(tellSafety(node.api, observer));
+    offs.push(logFaultTolerance(node.api, observer));
     const { code, error } = await node.exited;
     if (error !== undefined) throw error;
     observer.notify({

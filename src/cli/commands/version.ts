@@ -2,9 +2,9 @@
 import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';
-import { action, type AddVerb } from '../verb.ts';
+import { action, type AddCommand } from '../verb.ts';
 
-export const addVersion: AddVerb = (program, context) => {
+export const addVersion: AddCommand = (program, context) => {
   program
     .command('version')
     .document({

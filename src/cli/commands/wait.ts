@@ -41,7 +41,7 @@ export async function waitForRun(
           over.abort();
         }, options.timeoutMs);
   const queue = watchQueue(client, io, over.signal);
-  const pauses = new PauseWords(io, `run ${first.shortId}`);
+  const pauses = new PauseNotice(io, `run ${first.shortId}`);
   if (first.paused !== null) pauses.paused(first.paused);
   try {
     for await (const event of client.events(
@@ -71,7 +71,7 @@ export async function waitForRun(
  * Prints one notice per pause of a run or the queue. A pause that is resumed within `HISTORY_MS` is
  * replayed history and is not printed.
  */
-class PauseWords {
+class PauseNotice {
   readonly #io: CliIo;
   readonly #what: string;
   #known = false;
@@ -109,7 +109,7 @@ class PauseWords {
 
 /** Polls the cluster status and prints a notice each time the queue becomes paused. */
 function watchQueue(client: Client, io: CliIo, signal: AbortSignal): NodeJS.Timeout {
-  const words = new PauseWords(io, 'the queue');
+  const words = new PauseNotice(io, 'the queue');
   const look = async (): Promise<void> => {
     const { queuePaused } = await client.get<StatusJson>('/api/v1/status', { signal });
     if (signal.aborted) return;

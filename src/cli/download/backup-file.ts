@@ -8,15 +8,15 @@ import { line, type CliIo } from '../io.ts';
  * Renames an existing `to` to a numbered backup, so that `from` can take its name.
  * @returns True if `to` is identical to `from` and was left in place.
  */
-export async function putAside(
+export async function backUpExisting(
   io: Pick<CliIo, 'stderr'>,
   from: string,
   to: string,
 ): Promise<boolean> {
-  if (!(await isThere(to))) return false;
+  if (!(await pathExists(to))) return false;
   if (await isSame(from, to)) return true;
   let number = 1;
-  while (await isThere(`${to}.~${number}~`)) number++;
+  while (await pathExists(`${to}.~${number}~`)) number++;
   const kept = `${to}.~${number}~`;
   await rename(to, kept);
   line(io.stderr, `${to} already existed and was renamed to ${path.basename(kept)}`);
@@ -24,7 +24,7 @@ export async function putAside(
 }
 
 /** Whether the path exists. A dangling symlink counts as existing. */
-export async function isThere(file: string): Promise<boolean> {
+export async function pathExists(file: string): Promise<boolean> {
   return lstat(file).then(
     () => true,
     () => false,

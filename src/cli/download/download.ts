@@ -5,20 +5,26 @@ import { Readable } from 'node:stream';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { PACKED_BYTES_MAX, unpacked } from '../../io/blobs/pack.ts';
-import { mark } from '../../io/file-marks.ts';
+import { applyFileMetadata } from '../../io/file-marks.ts';
 import { inParallel } from '../../io/in-parallel.ts';
-import { folderName, foldersOf, modulesCalled, RUN_FILE, safePath } from '../../io/run-folders.ts';
+import {
+  safeDirectoryName,
+  moduleDirectories,
+  selectModules,
+  RUN_FILE,
+  safePath,
+} from '../../io/run-folders.ts';
 import type { BlobFilesJson } from '../../io/http/views/blobs.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
-import { untilHere } from '../commands/blob.ts';
+import { waitForBlob } from '../commands/blob.ts';
 import { isTransient, type Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine, size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
-import { putAside } from './backup-file.ts';
-import { makeFolder, savingFiles, type FileSaver, type SavedMarks } from './save-file.ts';
-import { action, clientFor, withNode, type AddVerb } from '../verb.ts';
+import { backUpExisting } from './backup-file.ts';
+import { ensureDirectory, savingFiles, type FileSaver, type SavedAttributes } from './save-file.ts';
+import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
 
 /**
  * The limits for one batch of small files. Several batches are in flight at once, each held in
@@ -32,7 +38,7 @@ interface DownloadFlags extends EndpointFlags {
   readonly module?: string;
 }
 
-export interface Wanted {
+export interface DownloadFile {
   /** The path relative to the download directory, separated by `/`. */
   readonly path: string;
   readonly cid: string;
@@ -44,12 +50,12 @@ export interface Wanted {
 }
 
 /** The files and directories to create in the download directory. */
-export interface WantedTree {
-  readonly files: Wanted[];
+export interface DownloadTree {
+  readonly files: DownloadFile[];
   readonly folders: BlobFolder[];
 }
 
-export const addDownload: AddVerb = (runs, context) => {
+export const addDownload: AddCommand = (runs, context) => {
   withNode(
     runs.command('download <run>').document({
       summary: "Download a run's artifacts",
@@ -72,7 +78,7 @@ export const addDownload: AddVerb = (runs, context) => {
         savingFiles(
           context.io,
           (saver) => download(context.io, saver, run, flags),
-          async (from, to) => (await isOlderView(from, to)) || putAside(context.io, from, to),
+          async (from, to) => (await isOlderView(from, to)) || backUpExisting(context.io, from, to),
         ),
       ),
     );
@@ -88,22 +94,22 @@ async function download(
   const found = await client.get<RunJson>(
     `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
   );
-  const modules = await modulesCalled(found, flags.module, async (name) =>
+  const modules = await selectModules(found, flags.module, async (name) =>
     client.get<ModuleJson>(
       `/api/v1/runs/${found.runId}/modules/${encodeURIComponent(name)}?consistency=strong`,
     ),
   );
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
-  const wanted: Wanted[] = [];
+  const wanted: DownloadFile[] = [];
   const inner: BlobFolder[] = [];
-  const folders = foldersOf(found.moduleList);
+  const folders = moduleDirectories(found.moduleList);
   for (const module of modules) {
     const tree = await filesOf(client, module, folders.get(module.name)!);
     for (const file of tree.files) wanted.push(file);
     for (const below of tree.folders) inner.push(below);
   }
-  await makeFolder(folder);
-  await saver.whole(
+  await ensureDirectory(folder);
+  await saver.saveStream(
     Readable.from([`${JSON.stringify(found, null, 2)}\n`]),
     path.join(folder, RUN_FILE),
   );
@@ -136,10 +142,10 @@ async function runIdIn(file: string): Promise<unknown> {
   }
 }
 
-async function filesOf(client: Client, { files }: ModuleJson, own: string): Promise<WantedTree> {
-  const wanted: WantedTree = { files: [], folders: [] };
+async function filesOf(client: Client, { files }: ModuleJson, own: string): Promise<DownloadTree> {
+  const wanted: DownloadTree = { files: [], folders: [] };
   for (const [output, ref] of Object.entries(files)) {
-    const root = `${own}/${folderName(output)}`;
+    const root = `${own}/${safeDirectoryName(output)}`;
     const below = <T extends { readonly path: string; readonly link?: string }>(entry: T): T => ({
       ...entry,
       path: `${root}/${safePath(entry.path)}`,
@@ -162,26 +168,26 @@ export async function treeOf(
     const file = { path: name, cid, size: bytes, executable: kind === 'program' };
     return { files: [marks === undefined ? file : { ...file, marks }] };
   }
-  await untilHereQuietly(client, cid);
+  await waitForBlobQuietly(client, cid);
   if (details === undefined) return client.get<BlobFilesJson>(`/api/v1/blobs/${cid}/files`);
-  await untilHereQuietly(client, details.cid);
+  await waitForBlobQuietly(client, details.cid);
   return client.get<BlobFilesJson>(`/api/v1/blobs/${cid}/files?details=${details.cid}`);
 }
 
-export async function untilHereQuietly(client: Client, cid: string): Promise<void> {
-  await untilHere(() => undefined, client, `/api/v1/blobs/${cid}`);
+export async function waitForBlobQuietly(client: Client, cid: string): Promise<void> {
+  await waitForBlob(() => undefined, client, `/api/v1/blobs/${cid}`);
 }
 
 /**
  * Groups small files into batches, because a request per file would take longer than the transfer
  * itself.
  */
-function packed(wanted: readonly Wanted[]): {
-  readonly packs: readonly (readonly Wanted[])[];
-  readonly alone: readonly Wanted[];
+function packed(wanted: readonly DownloadFile[]): {
+  readonly packs: readonly (readonly DownloadFile[])[];
+  readonly alone: readonly DownloadFile[];
 } {
-  const packs: Wanted[][] = [];
-  const alone: Wanted[] = [];
+  const packs: DownloadFile[][] = [];
+  const alone: DownloadFile[] = [];
   let bytes = Infinity;
   for (const file of wanted) {
     if (file.size > PACKED_BYTES_MAX) {
@@ -202,7 +208,7 @@ function packed(wanted: readonly Wanted[]): {
 }
 
 /** The source and the destination of a download. */
-export interface Place {
+export interface DownloadContext {
   readonly io: CliIo;
   readonly client: Client;
   readonly saver: FileSaver;
@@ -210,32 +216,35 @@ export interface Place {
 }
 
 export async function saveAll(
-  place: Place,
-  wanted: readonly Wanted[],
+  place: DownloadContext,
+  wanted: readonly DownloadFile[],
   folders: readonly BlobFolder[] = [],
 ): Promise<void> {
   const real = folders.filter(({ link }) => link === undefined);
   const above = [...wanted, ...folders].map((entry) => path.posix.dirname(entry.path));
   for (const below of new Set([...above, ...real.map((folder) => folder.path)]))
-    await makeFolder(targetOf(place.folder, { path: below }));
-  const unlinked: Wanted[] = [];
+    await ensureDirectory(targetOf(place.folder, { path: below }));
+  const unlinked: DownloadFile[] = [];
   for (const file of wanted) if (!(await saveLink(place, file, false))) unlinked.push(file);
   const { packs, alone } = packed(unlinked);
   await inParallel(packs, (files) => saveMany(place, files));
   await inParallel(alone, (file) => save(place, file));
   for (const folder of folders) await saveLink(place, folder, true);
-  await markFolders(place.folder, real);
+  await setDirectoryAttributes(place.folder, real);
 }
 
 /**
  * Sets the modes and timestamps of directories. The owner keeps full access, so that a later
  * download can write there.
  */
-export async function markFolders(folder: string, made: readonly BlobFolder[]): Promise<void> {
+export async function setDirectoryAttributes(
+  folder: string,
+  made: readonly BlobFolder[],
+): Promise<void> {
   // Process the deepest directories first, because creating an entry changes its parent's
   // modification time.
   for (const { path: below, marks } of made.toSorted((a, b) => b.path.length - a.path.length))
-    await mark(targetOf(folder, { path: below }), {
+    await applyFileMetadata(targetOf(folder, { path: below }), {
       executable: true,
       marks: { ...marks, mode: marks.mode | 0o700 },
     });
@@ -246,8 +255,8 @@ export async function markFolders(folder: string, made: readonly BlobFolder[]): 
  * @returns False if the entry is not a symlink or the system does not allow symlinks.
  */
 async function saveLink(
-  { saver, folder }: Place,
-  { path: where, link }: Pick<Wanted, 'path' | 'link'>,
+  { saver, folder }: DownloadContext,
+  { path: where, link }: Pick<DownloadFile, 'path' | 'link'>,
   isFolder: boolean,
 ): Promise<boolean> {
   if (link === undefined) return false;
@@ -259,7 +268,7 @@ async function saveLink(
  * Downloads a batch of files. If the batch fails, for example on a slow link, downloads them one at
  * a time.
  */
-async function saveMany(place: Place, files: readonly Wanted[]): Promise<void> {
+async function saveMany(place: DownloadContext, files: readonly DownloadFile[]): Promise<void> {
   try {
     await savePack(place, files);
   } catch (error) {
@@ -268,7 +277,10 @@ async function saveMany(place: Place, files: readonly Wanted[]): Promise<void> {
   }
 }
 
-async function savePack({ client, saver, folder }: Place, files: readonly Wanted[]): Promise<void> {
+async function savePack(
+  { client, saver, folder }: DownloadContext,
+  files: readonly DownloadFile[],
+): Promise<void> {
   let at = 0;
   for await (const bytes of unpacked(
     await client.download('/api/v1/blobs:read', {
@@ -278,7 +290,7 @@ async function savePack({ client, saver, folder }: Place, files: readonly Wanted
   )) {
     const file = files[at++];
     if (bytes.byteLength !== file?.size) break;
-    await saver.small(bytes, targetOf(folder, file), marksOf(file));
+    await saver.saveBytes(bytes, targetOf(folder, file), marksOf(file));
   }
   if (at !== files.length)
     throw new SkeinError(
@@ -287,20 +299,23 @@ async function savePack({ client, saver, folder }: Place, files: readonly Wanted
     );
 }
 
-async function save({ io, client, saver, folder }: Place, file: Wanted): Promise<void> {
+async function save(
+  { io, client, saver, folder }: DownloadContext,
+  file: DownloadFile,
+): Promise<void> {
   const api = `/api/v1/blobs/${file.cid}`;
-  await untilHere((text) => line(io.stderr, `${oneLine(file.path)}: ${text}`), client, api);
-  await saver.whole(
+  await waitForBlob((text) => line(io.stderr, `${oneLine(file.path)}: ${text}`), client, api);
+  await saver.saveStream(
     await client.download(`${api}/content`, saver),
     targetOf(folder, file),
     marksOf(file),
   );
 }
 
-export function targetOf(folder: string, file: Pick<Wanted, 'path'>): string {
+export function targetOf(folder: string, file: Pick<DownloadFile, 'path'>): string {
   return path.join(folder, ...file.path.split('/'));
 }
 
-function marksOf({ executable, marks }: Wanted): SavedMarks {
+function marksOf({ executable, marks }: DownloadFile): SavedAttributes {
   return marks ?? { mode: executable ? 0o777 : 0o666 };
 }

@@ -4,7 +4,7 @@
  * prefix is also used if the pipeline declares such a collision but only one of the files was
  * produced.
  */
-import { takenFiles } from '../../core/cell/state/copies.ts';
+import { consumedFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
@@ -32,7 +32,7 @@ export interface ResultFile {
 export function resultOutputs({ modules }: RunSpec): ResultOutput[] {
   const taken = new Set(
     modules.flatMap((module) =>
-      takenFiles(module).map((input) => `${input.module} ${input.output}`),
+      consumedFiles(module).map((input) => `${input.module} ${input.output}`),
     ),
   );
   return modules.flatMap((module, position) =>

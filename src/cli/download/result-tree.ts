@@ -5,7 +5,7 @@
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 import { safePath } from '../../io/run-folders.ts';
-import type { Wanted, WantedTree } from './download.ts';
+import type { DownloadFile, DownloadTree } from './download.ts';
 import {
   belowPattern,
   folderBelowPattern,
@@ -15,7 +15,7 @@ import {
 
 /** The entries of an output, with paths relative to the results directory. */
 export interface NamedTree {
-  readonly files: readonly Wanted[];
+  readonly files: readonly DownloadFile[];
   /** The symlinks that point to directories. */
   readonly links: readonly BlobFolder[];
   readonly folders: readonly BlobFolder[];
@@ -25,14 +25,14 @@ export class ResultTree {
   readonly maker: ModuleJson;
   readonly #output: string;
   readonly #pattern: string;
-  readonly #files: readonly Wanted[];
+  readonly #files: readonly DownloadFile[];
   readonly #links: readonly BlobFolder[];
   readonly #folders: readonly BlobFolder[];
 
   constructor(
     maker: ModuleJson,
     output: string,
-    { pattern, files, folders }: WantedTree & { readonly pattern: string },
+    { pattern, files, folders }: DownloadTree & { readonly pattern: string },
   ) {
     this.maker = maker;
     this.#output = output;

@@ -6,22 +6,28 @@ import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
 import type { Client } from '../client/client.ts';
-import { markFolders, saveAll, targetOf, treeOf, type Place } from './download.ts';
+import {
+  setDirectoryAttributes,
+  saveAll,
+  targetOf,
+  treeOf,
+  type DownloadContext,
+} from './download.ts';
 import { printError } from '../errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine, size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
-import { isThere, putAside } from './backup-file.ts';
+import { pathExists, backUpExisting } from './backup-file.ts';
 import { ResultNames, resultOutputs } from './result-names.ts';
 import { ResultTree } from './result-tree.ts';
-import { makeFolder, savingFiles } from './save-file.ts';
+import { ensureDirectory, savingFiles } from './save-file.ts';
 
 /**
  * Checks that the directory is writable before the run starts, since the run may take hours.
  * @throws SkeinError OPTION_INVALID
  */
-export async function checkOut(folder: string): Promise<void> {
-  await makeFolder(folder);
+export async function checkOutputDirectory(folder: string): Promise<void> {
+  await ensureDirectory(folder);
   await access(folder, constants.W_OK).catch((cause: Error) => {
     throw new SkeinError('OPTION_INVALID', `${folder} could not be written: ${cause.message}`);
   });
@@ -31,7 +37,7 @@ export async function checkOut(folder: string): Promise<void> {
  * Downloads the final artifacts that exist.
  * @param run A finished run. If it failed, the failure has already been reported.
  */
-export async function bringResults(
+export async function downloadResults(
   io: CliIo,
   client: Client,
   { run, spec, folder }: { readonly run: string; readonly spec: RunSpec; readonly folder: string },
@@ -63,7 +69,7 @@ export async function bringResults(
     const names = new ResultNames(spec, view.moduleList, outputs, results);
     const named = trees.map((tree) => ({ maker: tree.maker, ...tree.named(names) }));
     const temporary = path.join(folder, `.skein-${randomBytes(6).toString('hex')}`);
-    const place: Place = { io, client, saver, folder: temporary };
+    const place: DownloadContext = { io, client, saver, folder: temporary };
     const made: BlobFolder[] = [];
     let files = 0;
     let bytes = 0;
@@ -89,7 +95,7 @@ export async function bringResults(
         }
       }
       // Set the timestamps last, because adding files has changed them.
-      await markFolders(folder, made);
+      await setDirectoryAttributes(folder, made);
     } finally {
       await rm(temporary, { recursive: true, force: true });
     }
@@ -111,9 +117,9 @@ async function makeFolders(
   const made: BlobFolder[] = [];
   for (const below of wanted.toSorted((a, b) => a.path.length - b.path.length)) {
     const target = targetOf(folder, below);
-    if (await isThere(target)) continue;
-    await makeFolder(target);
-    await markFolders(folder, [below]);
+    if (await pathExists(target)) continue;
+    await ensureDirectory(target);
+    await setDirectoryAttributes(folder, [below]);
     made.push(below);
   }
   return made;
@@ -140,7 +146,7 @@ async function treesOf(
  */
 async function putInPlace(io: CliIo, from: string, to: string): Promise<void> {
   // The entry is missing if it is a directory symlink and the system cannot create those.
-  if (!(await isThere(from))) return;
-  await makeFolder(path.dirname(to));
-  if (!(await putAside(io, from, to))) await rename(from, to);
+  if (!(await pathExists(from))) return;
+  await ensureDirectory(path.dirname(to));
+  if (!(await backUpExisting(io, from, to))) await rename(from, to);
 }

@@ -17,7 +17,7 @@ import type { CliIo } from '../io.ts';
 export async function savingFiles(
   io: CliIo,
   work: (saver: FileSaver) => Promise<ExitCode>,
-  makeRoom?: MakeRoom,
+  makeRoom?: BeforeRename,
 ): Promise<ExitCode> {
   const over = new AbortController();
   const interrupted = Promise.withResolvers<ExitCode>();
@@ -38,13 +38,13 @@ export async function savingFiles(
 }
 
 /** The mode and modification time for a saved file. The user's umask applies to the mode. */
-export type SavedMarks = Partial<FileMarks>;
+export type SavedAttributes = Partial<FileMarks>;
 
 /**
  * Called just before the complete temporary file `from` is renamed to `to`. Any file still at `to`
  * afterwards is overwritten.
  */
-export type MakeRoom = (from: string, to: string) => Promise<unknown>;
+export type BeforeRename = (from: string, to: string) => Promise<unknown>;
 
 export class FileSaver {
   /**
@@ -52,11 +52,11 @@ export class FileSaver {
    * source ends.
    */
   readonly signal: AbortSignal;
-  readonly #makeRoom: MakeRoom;
+  readonly #makeRoom: BeforeRename;
   readonly #underWay = new Set<Promise<void>>();
 
   /** @param signal When it aborts, no new write starts and partly written files are removed. */
-  constructor(signal: AbortSignal, makeRoom: MakeRoom = () => Promise.resolve()) {
+  constructor(signal: AbortSignal, makeRoom: BeforeRename = () => Promise.resolve()) {
     this.signal = signal;
     this.#makeRoom = makeRoom;
   }
@@ -66,9 +66,9 @@ export class FileSaver {
    * SkeinError from `content` is passed on.
    * @throws SkeinError OPTION_INVALID if the file cannot be written
    */
-  async whole(content: Readable, file: string, marks: SavedMarks = {}): Promise<void> {
+  async saveStream(content: Readable, file: string, marks: SavedAttributes = {}): Promise<void> {
     try {
-      await checkPlace(file);
+      await checkDestination(file);
       await this.#inPlace(file, marks, async (handle) => {
         await pipeline(content, (source: AsyncIterable<Buffer>) => writeStream(handle, source), {
           signal: this.signal,
@@ -85,7 +85,7 @@ export class FileSaver {
    * Writes a buffer to a file atomically.
    * @throws SkeinError OPTION_INVALID if the file cannot be written
    */
-  small(bytes: Uint8Array, file: string, marks: SavedMarks = {}): Promise<void> {
+  saveBytes(bytes: Uint8Array, file: string, marks: SavedAttributes = {}): Promise<void> {
     return this.#inPlace(file, marks, (handle) => handle.writeFile(bytes));
   }
 
@@ -115,7 +115,7 @@ export class FileSaver {
 
   async #inPlace(
     file: string,
-    marks: SavedMarks,
+    marks: SavedAttributes,
     write: (handle: FileHandle) => Promise<void>,
   ): Promise<void> {
     this.signal.throwIfAborted();
@@ -139,9 +139,9 @@ function temporaryFor(file: string): string {
 
 async function writeAndName(
   file: string,
-  { mode = 0o666, changedUs }: SavedMarks,
+  { mode = 0o666, changedUs }: SavedAttributes,
   write: (handle: FileHandle) => Promise<void>,
-  makeRoom: MakeRoom,
+  makeRoom: BeforeRename,
 ): Promise<void> {
   const temporary = temporaryFor(file);
   let handle: FileHandle | undefined;
@@ -166,7 +166,7 @@ async function writeAndName(
  * Checks that a file can be created at this path, before its content is fetched.
  * @throws SkeinError OPTION_INVALID
  */
-export async function checkPlace(file: string): Promise<void> {
+export async function checkDestination(file: string): Promise<void> {
   const there = await stat(file).catch(() => undefined);
   if (there?.isDirectory() === true)
     throw new SkeinError(
@@ -193,13 +193,13 @@ export async function checkPlace(file: string): Promise<void> {
  * forever in places such as /proc.
  * @throws SkeinError OPTION_INVALID
  */
-export async function makeFolder(folder: string): Promise<void> {
+export async function ensureDirectory(folder: string): Promise<void> {
   const there = await stat(folder).catch(() => undefined);
   if (there?.isDirectory() === true) return;
   if (there !== undefined)
     throw new SkeinError('OPTION_INVALID', `${folder} exists and is not a directory`);
   const above = path.dirname(folder);
-  if (above !== folder) await makeFolder(above);
+  if (above !== folder) await ensureDirectory(above);
   await mkdir(folder).catch((cause: NodeJS.ErrnoException) => {
     // EEXIST means that the directory was created concurrently.
     if (cause.code !== 'EEXIST') throw unwritable(folder, cause);

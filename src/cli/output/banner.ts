@@ -1,6 +1,6 @@
 /** The banner that a node prints once it has started. */
 import { isIPv4 } from 'node:net';
-import { shellWord } from '../../core/lib/shell-word.ts';
+import { shellQuote } from '../../core/lib/shell-word.ts';
 import { programName } from '../../io/program-name.ts';
 import type { JoinLine, RunningNode } from '../../io/running-node.ts';
 import type { NodeOptions } from '../../options.ts';
@@ -62,7 +62,7 @@ function joinBlock(
     ...alternatives.map((address) => `--bootstrap ${address}`),
     ...(profile === 'default' ? [] : [`--profile ${profile}`]),
   ].join(' ');
-  const keyShow = `\`${programName()} key show${keyFile === '' ? '' : ` --key-file ${shellWord(keyFile)}`}\``;
+  const keyShow = `\`${programName()} key show${keyFile === '' ? '' : ` --key-file ${shellQuote(keyFile)}`}\``;
   // A key from the environment is not stored, so `key show` would not find it in another shell.
   const keySource =
     key === ''

@@ -1,5 +1,5 @@
 /** Formats durations, sizes and names for display. */
-import type { Trouble } from '../../core/lib/trouble.ts';
+import type { NodeCondition } from '../../core/lib/trouble.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 import { sanitize, styled } from '../../terminal/sanitize.ts';
 
@@ -28,7 +28,7 @@ export function pausedText(
 }
 
 /** Formats a node condition, such as `only 12 MiB are free (disk-full, for 3m)`. */
-export function troubleText({ code, text, forMs }: Trouble): string {
+export function nodeConditionText({ code, text, forMs }: NodeCondition): string {
   return `${oneLine(text)} (${oneLine(code)}, for ${age(forMs)})`;
 }
 
@@ -68,7 +68,7 @@ export function nodeLabel(name: string, id: string): string {
 /**
  * Returns the text after a line's last carriage return, which is the final state of a progress bar.
  */
-export function asWrittenLast(line: string): string {
+export function afterLastReturn(line: string): string {
   const whole = line.replace(/\r+$/, '');
   return whole.slice(whole.lastIndexOf('\r') + 1);
 }

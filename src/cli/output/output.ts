@@ -14,7 +14,7 @@ export function outputOption(fallback: Format = 'table'): Option {
     .default(fallback);
 }
 
-export function isForPeople(format: Format): boolean {
+export function isHumanReadable(format: Format): boolean {
   return format === 'table' || format === 'wide';
 }
 

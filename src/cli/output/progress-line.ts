@@ -24,7 +24,7 @@ export class ProgressLine {
    * Updates the progress line if an update is due.
    * @param text Called only when the line is shown.
    */
-  tell(text: () => string): void {
+  update(text: () => string): void {
     const now = this.#io.now();
     const pauseMs = this.#isTerminal ? REPAINT_MS : LINE_MS;
     if (now - this.#began < SILENT_MS || now - this.#shownAt < pauseMs) return;

@@ -10,7 +10,7 @@ import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.t
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 import {
-  asWrittenLast,
+  afterLastReturn,
   clock,
   estimate,
   oneLine,
@@ -114,7 +114,7 @@ function headerLine(
 }
 
 /** Formats a module's progress, such as ` 42% packing`. Returns '' if the module reports none. */
-export function progressWords(
+export function moduleProgressText(
   progress: Pick<RunProgressJson['modules'][number], 'fraction' | 'message'> | undefined,
 ): string {
   const { fraction = null, message = '' } = progress ?? {};
@@ -137,7 +137,7 @@ export function liveBlock(
     .slice(0, BLOCK_ROWS_MAX)
     .map(
       (module) =>
-        `  ${paint('cyan', '●')} ${oneLine(module.title)}  ${paint('dim', `${oneLine(module.node)} ${clock(now - module.startedAt)}${progressWords(tracker.progressOf(module.name))}`)}`,
+        `  ${paint('cyan', '●')} ${oneLine(module.title)}  ${paint('dim', `${oneLine(module.node)} ${clock(now - module.startedAt)}${moduleProgressText(tracker.progressOf(module.name))}`)}`,
     );
   if (running.length > BLOCK_ROWS_MAX) rows.push(`  … and ${running.length - BLOCK_ROWS_MAX} more`);
   if (waiting !== '') rows.push(`  ${paint('yellow', `waiting: ${waiting}`)}`);
@@ -152,7 +152,7 @@ export function progressLine(tracker: RunTracker, now: number): string {
     .slice(0, 3)
     .map(
       (module) =>
-        `${oneLine(module.title)} on ${oneLine(module.node)}${progressWords(tracker.progressOf(module.name))}`,
+        `${oneLine(module.title)} on ${oneLine(module.node)}${moduleProgressText(tracker.progressOf(module.name))}`,
     );
   const shown = `${names.join(', ')}${running.length > names.length ? ' …' : ''}`;
   return `${clock(now - tracker.submittedAt)} ${done}/${total} done, ${running.length} running${shown === '' ? '' : ` (${shown})`}, ${ready} ready, ${waiting} waiting`;
@@ -308,7 +308,7 @@ export function failureBlocks(
     const tail = tails
       ? module.tail
           .split('\n')
-          .map((text) => sanitize(asWrittenLast(text)).trimEnd())
+          .map((text) => sanitize(afterLastReturn(text)).trimEnd())
           .filter((text) => text !== '')
           .slice(-TAIL_LINES_MAX)
       : [];

@@ -13,7 +13,7 @@ const LOOKS_MIN = 4;
  * Starts polling the cluster status.
  * @returns A function that stops the polling.
  */
-export function tellSafety(
+export function logFaultTolerance(
   api: Pick<RunningNode['api'], 'status'>,
   observer: Observer,
 ): () => void {

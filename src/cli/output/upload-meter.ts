@@ -30,7 +30,7 @@ export class UploadMeter {
     const reached = (position: number): void => {
       this.#sent += position - at;
       at = position;
-      this.#line.tell(() => this.#text());
+      this.#line.update(() => this.#text());
     };
     return (offset, content) => {
       reached(offset);
@@ -48,7 +48,7 @@ export class UploadMeter {
     if (done === files && leftOut.length > 0) {
       this.#line.end();
       line(this.#io.stderr, leftOutText(leftOut));
-    } else if (done < files) this.#line.tell(() => this.#text());
+    } else if (done < files) this.#line.update(() => this.#text());
   }
 
   /** Clears the progress line when the uploads have completed or failed. */

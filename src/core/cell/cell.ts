@@ -5,8 +5,8 @@
  */
 import { assert, unreachable } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
-import { drained, type Slice } from '../lib/slice.ts';
-import { adopt } from './merge/import.ts';
+import { runToCompletion, type Slice } from '../lib/slice.ts';
+import { importChunk } from './merge/import.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
 import { awaitCopies } from './rules/awaiting-copies.ts';
@@ -22,7 +22,7 @@ import { raiseLevel } from './rules/migration.ts';
 import { nodeDrain, queuePause, runPause } from './rules/pause.ts';
 import { ok, refuse, type Applied } from './spec/reply.ts';
 import { results } from './rules/results.ts';
-import { addAbsent, endRival, insist, vouch } from './rules/diverged-cells.ts';
+import { addAbsent, endDivergedCell, recoverRuns, confirmNodeOff } from './rules/diverged-cells.ts';
 import { reuse } from './rules/reuse.ts';
 import { sessionExpire, sessionOpen } from './rules/sessions.ts';
 import { isRunFinal, timeAfter, type CellState } from './state/state.ts';
@@ -42,7 +42,7 @@ export type { CellState } from './state/state.ts';
  */
 export function apply(state: CellState, index: LogIndex, command: Command): Applied {
   return mayTakeLong(command)
-    ? drained((slice) => applyInSlices(state, index, command, slice))
+    ? runToCompletion((slice) => applyInSlices(state, index, command, slice))
     : applyPrepared(state, index, command, undefined);
 }
 
@@ -82,7 +82,7 @@ function applyPrepared(
       events: [],
     };
   state.now = timeAfter(state, command.now);
-  const { movingTo } = state.kin;
+  const { mergingInto: movingTo } = state.lineage;
   if (state.closedFor === '' && movingTo !== '' && refusedWhenMoving.has(command.type))
     return {
       reply: refuse('CELL_CLOSED', `this cell is merging into cell ${movingTo}`),
@@ -203,15 +203,15 @@ function applyFounded(
     case 'decide':
       return decide(state, command);
     case 'rival':
-      return endRival(state, command);
+      return endDivergedCell(state, command);
     case 'vouch':
-      return vouch(state, command);
+      return confirmNodeOff(state, command);
     case 'insist':
-      return insist(state);
+      return recoverRuns(state);
     case 'move':
       return move(state, command.senior);
     case 'adopt':
-      return adopt(state, command);
+      return importChunk(state, command);
     case 'put':
       return put(state, command);
     case 'delete':
@@ -283,7 +283,7 @@ function move(state: CellState, senior: CellId | ''): Applied {
       reply: refuse('REQUEST_INVALID', 'the merge target must be the id of another cell'),
       events: [],
     };
-  state.kin.movingTo = senior;
+  state.lineage.mergingInto = senior;
   return { reply: ok, events: [{ type: 'rivals', at: state.now }] };
 }
 
@@ -296,7 +296,7 @@ function close(
   { senior, upTo = 0, seniorNodes = [] }: Extract<Command, { type: 'close' }>,
 ): Applied {
   const isTaken =
-    state.kin.movingTo === senior &&
+    state.lineage.mergingInto === senior &&
     state.sharedRevision <= upTo &&
     [...state.runs.values()].every(({ revision }) => revision <= upTo);
   if (state.established && !isTaken)

@@ -8,7 +8,7 @@ import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
-import { forgetNames, passEvents, renameUncertain } from './state/lineage.ts';
+import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage.ts';
 import { raiseLevel } from './rules/migration.ts';
 import { addAbsent } from './rules/diverged-cells.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
@@ -32,24 +32,24 @@ export interface Succession {
 
 /** Turns `state` into the successor cell, in place. The applied index advances by one. */
 export function succeed(state: CellState, succession: Succession): void {
-  const { cellId: before, closedFor, kin } = state;
+  const { cellId: before, closedFor, lineage } = state;
   assert(before !== '', 'only an initialised cell can have a successor');
-  forgetNames(state);
+  forgetPredecessors(state);
   if (!mutant(state.hooks, 'uncertain-ids-kept'))
     renameUncertain(state, succession.cellId, succession.agreed);
-  kin.former.push({ id: before, last: state.appliedIndex, agreed: succession.agreed });
+  lineage.former.push({ id: before, last: state.appliedIndex, agreed: succession.agreed });
   skip(state, state.appliedIndex + 1);
   state.cellId = succession.cellId;
   state.closedFor = '';
   raiseLevel(state, succession.level);
-  kin.movingTo = '';
+  lineage.mergingInto = '';
   leapFences(state);
-  passEvents(state, 0);
+  advanceEvents(state, 0);
   // A successor that leaves the runs to the old cell must later merge into it. Otherwise the
   // successor becomes the merge target.
   if (succession.yields) state.createdAt = state.now + 1;
-  else kin.generation += 1;
-  kin.rivals.set(before, {
+  else lineage.generation += 1;
+  lineage.divergedCells.set(before, {
     cell: before,
     after: 0,
     since: state.now,
@@ -63,7 +63,7 @@ export function succeed(state: CellState, succession: Succession): void {
   const target = succession.mergedInto?.cell ?? closedFor;
   if (target !== '' && !mutant(state.hooks, 'merge-target-forgotten')) {
     const rival = addAbsent(state, target, succession.mergedInto?.absent ?? []);
-    kin.rivals.set(target, {
+    lineage.divergedCells.set(target, {
       ...rival,
       after: 0,
       exclusive: true,

@@ -88,7 +88,7 @@ export class Hasher {
 }
 
 /** Hashes three numbers to a deterministic value that is uniformly distributed in [0, 1). */
-export function unitOf(first: number, second: number, third: number): number {
+export function hashToUnit(first: number, second: number, third: number): number {
   const [high] = new Hasher().number(first).number(second).number(third).digest();
   return high / 2 ** 32;
 }

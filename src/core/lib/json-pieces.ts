@@ -12,7 +12,7 @@ const LENGTH_PER_STEP = 10;
 const DEPTH_MAX = 2;
 
 /** A list whose items are mapped lazily, during serialisation. */
-export class Mapped<T> {
+export class MappedList<T> {
   readonly items: readonly T[];
   readonly make: (item: T) => unknown;
 
@@ -26,7 +26,7 @@ export type Piece = string | undefined;
 
 /** Yields pieces of JSON text, and undefined whenever the slice is used up. */
 export function* jsonPieces(value: unknown, slice: Slice, depth = 0): Generator<Piece, void> {
-  if (value instanceof Mapped) yield* listPieces(value.items, value.make, slice);
+  if (value instanceof MappedList) yield* listPieces(value.items, value.make, slice);
   else if (Array.isArray(value) && value.length > BATCH_ITEMS)
     yield* listPieces(value, (item) => item, slice);
   else if (

@@ -1,10 +1,10 @@
 /** Expands a matrix into its combinations, following the rules of GitHub Actions. */
 import { jsonText } from './json-text.ts';
-import { notedMap, type Noted } from './written.ts';
+import { spelledMap, type SpelledValue } from './written.ts';
 import type { Json } from '../../records/json.ts';
 
 /** A literal list, or an expression (without `${{ }}`) that evaluates to a list. */
-export type MatrixList = readonly Noted[] | string;
+export type MatrixList = readonly SpelledValue[] | string;
 
 export interface Matrix {
   /** The dimensions of the matrix, in source order. */
@@ -15,7 +15,7 @@ export interface Matrix {
 
 export class MatrixProblem extends Error {}
 
-type Fields = ReadonlyMap<string, Noted>;
+type Fields = ReadonlyMap<string, SpelledValue>;
 
 /**
  * Called with the number of fields about to be created and compared. It may throw to abort the
@@ -31,10 +31,10 @@ type OnWork = (fields: number, comparisons: number) => void;
  */
 export function combinationsOf(
   { dimensions, include, exclude }: Matrix,
-  evaluate: (text: string) => Noted,
+  evaluate: (text: string) => SpelledValue,
   combinationsMax: number,
   onWork?: OnWork,
-): Noted[] {
+): SpelledValue[] {
   const names = new Set(dimensions.map(([name]) => name));
   const lists = dimensions.map(([name, list]) => [name, listOf(list, name, evaluate)] as const);
   const count = lists.reduce(
@@ -69,7 +69,7 @@ export function combinationsOf(
     throw new MatrixProblem(
       `has ${made.length + more.length} combinations, at most ${combinationsMax} are allowed`,
     );
-  return [...made, ...more].map((fields) => notedMap([...fields]));
+  return [...made, ...more].map((fields) => spelledMap([...fields]));
 }
 
 /**
@@ -78,10 +78,10 @@ export function combinationsOf(
  * @throws MatrixProblem
  */
 export function combinationsOfValue(
-  given: Noted,
+  given: SpelledValue,
   combinationsMax: number,
   onWork?: OnWork,
-): Noted[] {
+): SpelledValue[] {
   const { value } = given;
   if (typeof value !== 'object' || value === null)
     throw new MatrixProblem('is neither a map of lists nor a list of combinations');
@@ -97,11 +97,11 @@ export function combinationsOfValue(
 
 /** Returns the Cartesian product of the lists. The last list varies fastest. */
 function product(
-  lists: readonly (readonly [string, readonly Noted[]])[],
+  lists: readonly (readonly [string, readonly SpelledValue[]])[],
   count: number,
-): Map<string, Noted>[] {
+): Map<string, SpelledValue>[] {
   return Array.from({ length: count }, (_, position) => {
-    const fields = new Map<string, Noted>();
+    const fields = new Map<string, SpelledValue>();
     let stride = count;
     for (const [name, values] of lists) {
       stride /= values.length;
@@ -112,10 +112,10 @@ function product(
 }
 
 /** Each value is compared with many others, so the test serialises it only once. */
-function sameValueTest(): (one: Noted | undefined, other: Noted) => boolean {
+function sameValueTest(): (one: SpelledValue | undefined, other: SpelledValue) => boolean {
   const byText = new Map<string, number>();
-  const byValue = new Map<Noted, number>();
-  const idOf = (noted: Noted): number => {
+  const byValue = new Map<SpelledValue, number>();
+  const idOf = (noted: SpelledValue): number => {
     let id = byValue.get(noted);
     if (id !== undefined) return id;
     const text = jsonText(noted.value);
@@ -130,21 +130,21 @@ function sameValueTest(): (one: Noted | undefined, other: Noted) => boolean {
 function listOf(
   list: MatrixList,
   name: string,
-  evaluate: (text: string) => Noted,
-): readonly Noted[] {
+  evaluate: (text: string) => SpelledValue,
+): readonly SpelledValue[] {
   if (typeof list !== 'string') return list;
   const given = evaluate(list);
   return itemsOf(typeof given.value === 'string' ? evaluate(`fromJSON(${list})`) : given, name);
 }
 
-function itemsOf({ value, written = value }: Noted, name: string): readonly Noted[] {
+function itemsOf({ value, written = value }: SpelledValue, name: string): readonly SpelledValue[] {
   if (!Array.isArray(value)) throw new MatrixProblem(`has no list for ${name}`);
   return (value as readonly Json[]).map((each, at) =>
     notedAs(each, (written as readonly Json[])[at]!),
   );
 }
 
-function fieldsOf({ value, written = value }: Noted, name: string): Fields {
+function fieldsOf({ value, written = value }: SpelledValue, name: string): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw new MatrixProblem(`has something else than maps under ${name}`);
   return new Map(
@@ -155,6 +155,6 @@ function fieldsOf({ value, written = value }: Noted, name: string): Fields {
   );
 }
 
-function notedAs(value: Json, written: Json): Noted {
+function notedAs(value: Json, written: Json): SpelledValue {
   return jsonText(value) === jsonText(written) ? { value } : { value, written };
 }

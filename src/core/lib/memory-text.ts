@@ -2,7 +2,7 @@
 import { sizeText } from './size-text.ts';
 
 /** Used and requested memory in bytes. A field is absent if its value is unknown. */
-export interface MemoryShown {
+export interface MemoryFigures {
   readonly memoryUsed?: number;
   /** 0 means that the module requested no memory. */
   readonly memoryAsked?: number;
@@ -14,7 +14,7 @@ const SPARE_BYTES_MIN = 512 * 1024 * 1024;
 /**
  * Formats usage for a table cell, such as `3.1 GiB of 16 GiB`. Returns '' if the usage is unknown.
  */
-export function memoryCell({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
+export function memoryCell({ memoryUsed = 0, memoryAsked = 0 }: MemoryFigures): string {
   if (memoryUsed === 0) return '';
   return memoryAsked === 0
     ? sizeText(memoryUsed)
@@ -22,7 +22,7 @@ export function memoryCell({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): st
 }
 
 /** Formats usage as a clause, followed by advice if there is any. */
-export function memoryText({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
+export function memoryText({ memoryUsed = 0, memoryAsked = 0 }: MemoryFigures): string {
   if (memoryUsed === 0) return '';
   if (memoryAsked === 0) return `used ${sizeText(memoryUsed)} of memory`;
   const advice = memoryAdvice({ memoryUsed, memoryAsked });
@@ -33,7 +33,7 @@ export function memoryText({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): st
  * Suggests how to change the memory in `requires`. Returns '' if the request is reasonable or
  * absent.
  */
-export function memoryAdvice({ memoryUsed = 0, memoryAsked = 0 }: MemoryShown): string {
+export function memoryAdvice({ memoryUsed = 0, memoryAsked = 0 }: MemoryFigures): string {
   if (memoryUsed === 0 || memoryAsked === 0) return '';
   if (memoryUsed > memoryAsked) return 'request more, or its node may run out of memory';
   return memoryAsked > 2 * memoryUsed && memoryAsked - memoryUsed >= SPARE_BYTES_MIN

@@ -5,9 +5,9 @@
 import { SkeinError } from '../../errors.ts';
 import type { Hasher } from './hash.ts';
 
-export type Plain = null | boolean | number | string | Uint8Array | readonly Plain[];
+export type EncodedValue = null | boolean | number | string | Uint8Array | readonly EncodedValue[];
 
-export function hashPlain(hasher: Hasher, plain: Plain): void {
+export function hashEncodedValue(hasher: Hasher, plain: EncodedValue): void {
   if (typeof plain === 'string') hasher.word(1).text(plain);
   else if (typeof plain === 'number') hasher.word(2).number(plain);
   else if (plain === null) hasher.word(3);
@@ -15,7 +15,7 @@ export function hashPlain(hasher: Hasher, plain: Plain): void {
   else if (plain instanceof Uint8Array) hasher.word(6).bytes(plain);
   else {
     hasher.word(7).word(plain.length);
-    for (const item of plain) hashPlain(hasher, item);
+    for (const item of plain) hashEncodedValue(hasher, item);
   }
 }
 
@@ -27,12 +27,12 @@ export function damaged(what: string): SkeinError {
  * Reads a positional array from front to back. Every method throws LOG_DAMAGED if the next value
  * has the wrong type.
  */
-export class PlainReader {
-  private readonly items: readonly Plain[];
+export class EncodedReader {
+  private readonly items: readonly EncodedValue[];
   private readonly what: string;
   private at = 0;
 
-  constructor(plain: Plain | undefined, what: string) {
+  constructor(plain: EncodedValue | undefined, what: string) {
     if (!Array.isArray(plain)) throw damaged(`${what} is not a list`);
     this.items = plain;
     this.what = what;
@@ -73,10 +73,10 @@ export class PlainReader {
     return this.items[this.at] === null ? this.skipNull() : this.bytes();
   }
 
-  list(): readonly Plain[] {
+  list(): readonly EncodedValue[] {
     const value = this.next();
     if (!Array.isArray(value)) throw this.wrong('a list');
-    return value as readonly Plain[];
+    return value as readonly EncodedValue[];
   }
 
   textOrNull(): string | null {
@@ -87,7 +87,7 @@ export class PlainReader {
     return this.items[this.at] === null ? this.skipNull() : this.number();
   }
 
-  listOrNull(): readonly Plain[] | null {
+  listOrNull(): readonly EncodedValue[] | null {
     return this.items[this.at] === null ? this.skipNull() : this.list();
   }
 
@@ -116,7 +116,7 @@ export class PlainReader {
     return null;
   }
 
-  private next(): Plain {
+  private next(): EncodedValue {
     if (this.at >= this.items.length)
       throw damaged(`${this.what} ends after ${this.items.length} items`);
     return this.items[this.at++]!;

@@ -4,7 +4,7 @@
  * Keeps only the final text of lines that were overwritten with carriage returns, as progress bars
  * do.
  */
-export function lastWritten(text: string): string {
+export function collapseOverwrites(text: string): string {
   return text.includes('\r') ? text.split('\n').map(lastOf).join('\n') : text;
 }
 

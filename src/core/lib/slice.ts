@@ -33,7 +33,7 @@ export class Slice {
 }
 
 /** Runs a sliced computation to completion without yielding and returns its result. */
-export function drained<T>(work: (slice: Slice) => Generator<undefined, T>): T {
+export function runToCompletion<T>(work: (slice: Slice) => Generator<undefined, T>): T {
   const generator = work(new Slice(Infinity));
   for (let next = generator.next(); ; next = generator.next())
     if (next.done === true) return next.value;

@@ -2,8 +2,8 @@
  * A node condition, such as a full disk, as reported to users and programs. Conditions are sent to
  * other nodes, so the decoder bounds their size.
  */
-export interface Trouble {
-  /** A machine-readable kebab-case code: a `TroubleCode`, or an unknown code from a newer node. */
+export interface NodeCondition {
+  /** A machine-readable kebab-case code: a `ConditionCode`, or an unknown code from a newer node. */
   readonly code: string;
   /** A description in one clause without a full stop. */
   readonly text: string;

@@ -6,7 +6,7 @@
  */
 import type { Json } from '../../records/json.ts';
 
-export interface Noted {
+export interface SpelledValue {
   readonly value: Json;
   readonly written?: Json;
 }
@@ -29,7 +29,7 @@ export function numberOrText(text: string): number | string {
   return isHeld ? value : text;
 }
 
-export function notedList(items: readonly Noted[]): {
+export function spelledList(items: readonly SpelledValue[]): {
   readonly values: readonly Json[];
   readonly written?: readonly Json[];
 } {
@@ -39,7 +39,7 @@ export function notedList(items: readonly Noted[]): {
     : { values };
 }
 
-export function notedMap(entries: readonly (readonly [string, Noted])[]): Noted {
+export function spelledMap(entries: readonly (readonly [string, SpelledValue])[]): SpelledValue {
   const value = Object.fromEntries(entries.map(([key, item]) => [key, item.value]));
   return entries.some(([, { written }]) => written !== undefined)
     ? {
@@ -51,7 +51,7 @@ export function notedMap(entries: readonly (readonly [string, Noted])[]): Noted 
     : { value };
 }
 
-export function notedNumber(text: string): Noted {
+export function spelledNumber(text: string): SpelledValue {
   return isAsWritten(text) ? { value: Number(text) } : { value: numberOrText(text), written: text };
 }
 
@@ -68,7 +68,7 @@ const stringOrNumber = new RegExp(
  * print, become strings.
  * @throws SyntaxError
  */
-export function parseNoted(text: string): Noted {
+export function parseSpelled(text: string): SpelledValue {
   const json = zerosInFront.test(text)
     ? text.replaceAll(stringOrNumber, (found) => (found.startsWith('"') ? found : `"${found}"`))
     : text;
@@ -91,7 +91,7 @@ export function parseNoted(text: string): Noted {
  * @throws SyntaxError
  */
 export function parseAsWritten(text: string): Json {
-  const { value, written = value } = parseNoted(text);
+  const { value, written = value } = parseSpelled(text);
   return written;
 }
 

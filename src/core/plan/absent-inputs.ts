@@ -3,7 +3,7 @@
  * them and requeue it.
  */
 import { specOf } from '../cell/state/accessors.ts';
-import { isNotMadeAgain, presentHolders } from '../cell/state/copies.ts';
+import { isNeverRebuilt, presentHolders } from '../cell/state/copies.ts';
 import { filesOf } from '../cell/spec/files.ts';
 import { listedFile, producersOf } from '../cell/state/foreach.ts';
 import { readyAt } from '../cell/state/execution-history.ts';
@@ -33,7 +33,7 @@ export function* absentSources(state: CellState, module: ModuleRecord): Generato
 export function waitsForInputs(state: CellState, module: ModuleRecord, now: number): boolean {
   const isPatient = now - readyAt(module) < LOST_INPUTS_WAIT_MS;
   for (const source of absentSources(state, module))
-    if (isPatient || !isNotMadeAgain(source)) return true;
+    if (isPatient || !isNeverRebuilt(source)) return true;
   return false;
 }
 

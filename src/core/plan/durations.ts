@@ -7,7 +7,7 @@ import { specOf } from '../cell/state/accessors.ts';
 import { learnedDurationMs } from '../cell/state/duration-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ModuleSpec, RunSpec } from '../cell/spec/types.ts';
-import { drained, type Slice } from '../lib/slice.ts';
+import { runToCompletion, type Slice } from '../lib/slice.ts';
 
 /** Assumed duration of a module when no module of its run has a known duration. */
 export const UNKNOWN_DURATION_MS = 1_000;
@@ -40,7 +40,7 @@ export function knownDurationMs(state: CellState, module: ModuleRecord): number 
  * durations in the graph, else UNKNOWN_DURATION_MS.
  */
 export function expectedDurations(modules: Graph): Float64Array {
-  return drained((slice) => durationsInSlices(modules, () => undefined, slice)).eachMs;
+  return runToCompletion((slice) => durationsInSlices(modules, () => undefined, slice)).eachMs;
 }
 
 export function* expectedDurationsOf(
@@ -92,7 +92,7 @@ export function remainingPaths(
   durations: Float64Array,
   childStart: Int32Array,
 ): Float64Array {
-  return drained((slice) => remainingInSlices(modules, durations, childStart, slice));
+  return runToCompletion((slice) => remainingInSlices(modules, durations, childStart, slice));
 }
 
 /**

@@ -36,7 +36,7 @@ interface Comparison extends Tally {
 }
 
 /** A streak of quick failures with no success in between. */
-interface Row {
+interface Streak {
   /** Number of failed modules by pipeline name. */
   readonly failures: Map<string, number>;
   /** How many times this streak has caused the node to be avoided. */
@@ -54,9 +54,9 @@ interface Suspect {
    * The streak across all pipelines. It only counts once it covers more than one pipeline, and any
    * success resets it.
    */
-  whole: Row;
+  whole: Streak;
   /** The streak of each pipeline, by name. A success of the same pipeline resets it. */
-  readonly pipelines: Map<string, Row>;
+  readonly pipelines: Map<string, Streak>;
 }
 
 /** A node that is being avoided or probed. */
@@ -85,7 +85,7 @@ const blamedCodes: ReadonlySet<string> = new Set([
  */
 const TALLY_MAX = 64;
 
-function newRow(): Row {
+function newStreak(): Streak {
   return { failures: new Map(), times: 0, since: 0, until: 0, isTried: false };
 }
 
@@ -186,7 +186,7 @@ export class FailingNodes {
   list(now: number): FailingNode[] {
     const list: FailingNode[] = [];
     for (const [nodeId, { whole, pipelines }] of this.suspects) {
-      const isShown = (row: Row): boolean =>
+      const isShown = (row: Streak): boolean =>
         row.times > 0 && now < row.until + AVOIDED_MS_MAX && this.isFailing(nodeId, row);
       const isWhole = isShown(whole);
       const rows = isWhole ? [whole] : [...pipelines.values()].filter(isShown);
@@ -206,7 +206,7 @@ export class FailingNodes {
     this.count(pipeline, node, 'succeeded');
     const suspect = this.suspects.get(node);
     if (suspect === undefined) return;
-    suspect.whole = newRow();
+    suspect.whole = newStreak();
     suspect.pipelines.delete(pipeline);
     if (suspect.pipelines.size === 0) this.suspects.delete(node);
   }
@@ -223,10 +223,10 @@ export class FailingNodes {
     let suspect = this.suspects.get(node);
     if (suspect === undefined) {
       const bootId = state.sessions.get(state.sessionOfNode.get(node) ?? 0)?.bootId ?? '';
-      this.suspects.set(node, (suspect = { bootId, whole: newRow(), pipelines: new Map() }));
+      this.suspects.set(node, (suspect = { bootId, whole: newStreak(), pipelines: new Map() }));
       forgetOldest(this.suspects, COMPARED_NODES_MAX);
     }
-    const own = suspect.pipelines.get(pipeline) ?? newRow();
+    const own = suspect.pipelines.get(pipeline) ?? newStreak();
     suspect.pipelines.delete(pipeline);
     suspect.pipelines.set(pipeline, own);
     forgetOldest(suspect.pipelines, COMPARED_PIPELINES_MAX);
@@ -264,7 +264,7 @@ export class FailingNodes {
   }
 
   /** Whether this failure streak would be unlikely on a healthy node. */
-  private isFailing(node: NodeId, { failures }: Row): boolean {
+  private isFailing(node: NodeId, { failures }: Streak): boolean {
     let chance = 1;
     for (const [pipeline, count] of failures) {
       const all = this.comparisons.get(pipeline);
@@ -280,6 +280,6 @@ export class FailingNodes {
   }
 }
 
-function avoidedMs({ times }: Row): number {
+function avoidedMs({ times }: Streak): number {
   return Math.min(AVOIDED_MS_MAX, AVOIDED_MS_MIN * 2 ** (times - 1));
 }

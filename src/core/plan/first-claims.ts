@@ -19,7 +19,7 @@ const FORESEEN_MODULES_MAX = 64;
  * @returns undefined if the Submit creates no run, or the run is too large or may have to wait for
  * its concurrency group.
  */
-export function foreseenRun(
+export function predictedRun(
   state: CellState,
   { spec, requestKey, now }: Extract<Command, { type: 'submit' }>,
   index: LogIndex,
@@ -36,7 +36,7 @@ export function foreseenRun(
   return newRun({ cell: state.cellId, number }, number, spec, requestKey, now, index);
 }
 
-export interface First {
+export interface FirstClaim {
   readonly item: ClaimItem;
   readonly holding: Holding;
 }
@@ -44,14 +44,14 @@ export interface First {
 export class FirstClaims {
   private readonly unapplied: Unapplied;
   /** Claims by the run number that the Submit is expected to get. */
-  private readonly runs = new Map<RunNumber, readonly First[]>();
+  private readonly runs = new Map<RunNumber, readonly FirstClaim[]>();
 
   constructor(unapplied: Unapplied) {
     this.unapplied = unapplied;
   }
 
   /** @param claims Claims whose capacity is already reserved. */
-  add(run: RunNumber, claims: readonly First[]): void {
+  add(run: RunNumber, claims: readonly FirstClaim[]): void {
     if (claims.length > 0) this.runs.set(run, [...(this.runs.get(run) ?? []), ...claims]);
   }
 

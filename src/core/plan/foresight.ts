@@ -23,7 +23,7 @@ interface Ending {
   readonly meets: boolean;
 }
 
-export class Foresight {
+export class PendingResults {
   /** Modules that have finished according to a result that is not yet committed. */
   private readonly ended = new Map<ModuleRecord, Ending>();
   /** For each waiting module, the number of its dependencies that pending results will meet. */
@@ -49,7 +49,7 @@ export class Foresight {
    * @param holds Whether the claim still holds its capacity.
    * @returns the dependents that have no other unmet dependencies.
    */
-  foresee(module: ModuleRecord, ok: boolean, holds: boolean): ModuleRecord[] {
+  add(module: ModuleRecord, ok: boolean, holds: boolean): ModuleRecord[] {
     if (this.ended.has(module)) return [];
     const meets = ok && childCount(module) <= FORESEEN_CHILDREN_MAX;
     this.ended.set(module, {

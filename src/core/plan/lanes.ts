@@ -28,7 +28,7 @@ export interface Lanes {
   readonly count: number;
 }
 
-export interface Played {
+export interface LaneSchedule {
   readonly makespanMs: number;
   /** End time of each module, relative to the start of the simulation. */
   readonly endsMs: Float64Array;
@@ -88,7 +88,10 @@ function atOnce(session: SessionRecord, requirement: Requirement): number {
 }
 
 /** Returns the cost of one call to `simulateLanes` in `Slice` steps. */
-export function stepsOfPlay({ modules, childList }: Pick<Lanes, 'modules' | 'childList'>): number {
+export function simulationSteps({
+  modules,
+  childList,
+}: Pick<Lanes, 'modules' | 'childList'>): number {
   return (1 + MODULE_STEPS) * modules.length + childList.length;
 }
 
@@ -97,13 +100,13 @@ export function stepsOfPlay({ modules, childList }: Pick<Lanes, 'modules' | 'chi
  * file order.
  * @param direction `backward` simulates from the end of the run, with all dependencies reversed.
  */
-export function* play(
+export function* simulateLanes(
   { modules, childStart, childList, count }: Lanes,
   durationsMs: Float64Array,
   ranks: Float64Array,
   direction: 'forward' | 'backward',
   slice: Slice,
-): Generator<undefined, Played> {
+): Generator<undefined, LaneSchedule> {
   const isForward = direction === 'forward';
   const endsMs = new Float64Array(modules.length);
   const open = new Int32Array(modules.length);

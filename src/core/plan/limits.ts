@@ -9,7 +9,7 @@ export const EXPLAIN_SCAN_MODULES_MAX = 20_000;
 /** Maximum number of module names listed per group in an explanation. */
 export const EXPLAIN_GROUP_NAMES_MAX = 100;
 /** Maximum number of stragglers for which one plan looks for a hedge node. */
-export const STRAGGLER_LOOKS_MAX = 64;
+export const STRAGGLER_CHECKS_MAX = 64;
 /** Download rate assumed for a node that has not measured its own: roughly 1 Gbit/s. */
 export const BYTES_PER_SECOND_UNKNOWN = 100 * 1024 * 1024;
 /**
@@ -33,7 +33,7 @@ export const HOLDER_WAITS_MAX = 100;
  */
 export const ELSEWHERE_WAIT_MS_MAX = 10_000;
 /** Interval at which the planner reconsiders modules that are waiting for a better node. */
-export const HOLDER_LOOK_MS = 250;
+export const HOLDER_RECHECK_MS = 250;
 /** Inputs smaller than this are not tracked as fetched. */
 export const FETCHED_BYTES_MIN = 1024 * 1024;
 /**
@@ -54,7 +54,7 @@ export const PLACEMENTS_MAX = 10_000;
  */
 export const PLACEMENT_NODES_MAX = 8;
 /** Interval at which the planner rechecks a module whose inputs are on no online node. */
-export const INPUTS_LOOKED_MS = 1_000;
+export const INPUTS_RECHECK_MS = 1_000;
 /**
  * Time that a cleanup module, or one that continues after a failure, waits for unavailable inputs
  * before it runs without them.
@@ -79,7 +79,7 @@ export const COMPARED_NODES_MAX = 1_000;
  * Maximum number of runs that one plan skips because only avoided nodes have capacity for them.
  * Further runs with the same requirements wait for the next plan.
  */
-export const PASSED_OVER_MAX = 100;
+export const SKIPPED_RUNS_MAX = 100;
 /**
  * Approximate step budget of the order search for one run: about 0.1 s of CPU, spread over slices.
  */

@@ -12,7 +12,7 @@ import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limit
  * The total size of a module's inputs, and how many of those bytes each node has. Nodes missing
  * from `here` have none.
  */
-export interface InputPlaces {
+export interface InputLocations {
   readonly totalBytes: number;
   readonly here: ReadonlyMap<NodeId, number>;
   /**
@@ -22,7 +22,7 @@ export interface InputPlaces {
   readonly thereAt: ReadonlyMap<NodeId, number>;
 }
 
-const nowhere: InputPlaces = { totalBytes: 0, here: new Map(), thereAt: new Map() };
+const nowhere: InputLocations = { totalBytes: 0, here: new Map(), thereAt: new Map() };
 
 /** Proposed results that are not yet applied, by module. */
 export type Arriving = ReadonlyMap<ModuleRecord, Pick<ResultItem, 'outcome' | 'holders'>>;
@@ -54,11 +54,11 @@ function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Genera
  * Locates the inputs of a module.
  * @param fetched Copies that nodes have fetched but that the log does not record.
  */
-export function inputPlaces(
+export function inputLocations(
   module: ModuleRecord,
   arriving?: Arriving,
   fetched?: FetchedFiles,
-): InputPlaces {
+): InputLocations {
   const file = module.item === -1 ? undefined : listedFile(module);
   if (filesOf(specOf(module)).inputs.length === 0 && file === undefined) return nowhere;
   const here = new Map<NodeId, number>();
@@ -82,7 +82,7 @@ export function inputPlaces(
 }
 
 export function missingBytes(
-  { totalBytes, here }: Pick<InputPlaces, 'totalBytes' | 'here'>,
+  { totalBytes, here }: Pick<InputLocations, 'totalBytes' | 'here'>,
   node: NodeId,
 ): number {
   return totalBytes - (here.get(node) ?? 0);
@@ -93,7 +93,7 @@ export function missingBytes(
  * missing bytes.
  */
 export function moveTimeMs(
-  places: InputPlaces,
+  places: InputLocations,
   node: NodeId,
   bytesPerSecond: number,
   now: number,

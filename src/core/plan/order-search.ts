@@ -14,7 +14,7 @@
 import type { CellState, RunRecord } from '../cell/state/state.ts';
 import type { Slice } from '../lib/slice.ts';
 import { remainingInSlices } from './durations.ts';
-import { lanesOf, play, stepsOfPlay, type Lanes } from './lanes.ts';
+import { lanesOf, simulateLanes, simulationSteps, type Lanes } from './lanes.ts';
 import { SEARCH_STEPS_MAX, SEARCH_STEPS_PER_MS } from './limits.ts';
 
 const BEGINNINGS = 12;
@@ -52,7 +52,7 @@ export interface SearchInit {
  */
 export function* bestRanks(init: SearchInit): Generator<undefined, Float64Array> {
   const { state, run, durationsMs, pathsMs, slice, isAlone } = init;
-  const steps = stepsOfPlay({ modules: run.spec.modules, childList: run.childList });
+  const steps = simulationSteps({ modules: run.spec.modules, childList: run.childList });
   const playsFor = (gainMs: number): number =>
     Math.min(SEARCH_STEPS_MAX, gainMs * SEARCH_STEPS_PER_MS) / steps;
   if (playsFor(Infinity) < PLAYS_MIN || !isAlone()) return pathsMs;
@@ -127,9 +127,9 @@ class Search {
     durationsMs: Float64Array,
     ranks: Float64Array,
     direction: 'forward' | 'backward',
-  ): ReturnType<typeof play> {
+  ): ReturnType<typeof simulateLanes> {
     this.#plays++;
-    return play(this.#lanes, durationsMs, ranks, direction, this.#init.slice);
+    return simulateLanes(this.#lanes, durationsMs, ranks, direction, this.#init.slice);
   }
 }
 

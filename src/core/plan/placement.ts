@@ -28,7 +28,7 @@ export interface PlannableSession {
 }
 
 /** The free capacity of one node during one planner call. It only decreases within a call. */
-export interface Room {
+export interface NodeCapacity {
   readonly record: SessionRecord;
   readonly totalMilliCpu: number;
   readonly load: number;
@@ -49,13 +49,13 @@ export interface Room {
  * @param reserved Capacity taken by claims that are not yet applied.
  * @param freed Capacity released by results that are not yet applied.
  */
-export function roomOf(
+export function capacityOf(
   state: CellState,
   session: PlannableSession,
   isAvoided: (node: NodeId) => boolean,
   reserved?: Reservation,
   freed?: Reservation,
-): Room | undefined {
+): NodeCapacity | undefined {
   const record = state.sessions.get(session.session);
   if (record === undefined || state.drained.has(record.nodeId) || !(session.slots > 0))
     return undefined;
@@ -76,11 +76,11 @@ export function roomOf(
 }
 
 /** Prevents further placements on this node during the current planner call. */
-export function closeRoom(room: Room): void {
+export function closeCapacity(room: NodeCapacity): void {
   room.milliCpu = -Infinity;
 }
 
-export function hasRoom(room: Room, { milliCpu, memory }: Requirement): boolean {
+export function hasCapacity(room: NodeCapacity, { milliCpu, memory }: Requirement): boolean {
   return milliCpu <= room.milliCpu && (memory === 0 || memory <= room.memory);
 }
 
@@ -88,32 +88,32 @@ export function hasRoom(room: Room, { milliCpu, memory }: Requirement): boolean 
  * A total order on nodes: lowest fraction of slots in use, then lowest gossiped load, then oldest
  * session.
  */
-function emptier(a: Room, b: Room): boolean {
+function emptier(a: NodeCapacity, b: NodeCapacity): boolean {
   const difference = a.milliCpu * b.totalMilliCpu - b.milliCpu * a.totalMilliCpu;
   return difference === 0 ? isCalmer(a, b) : difference > 0;
 }
 
-function isCalmer(a: Room, b: Room): boolean {
+function isCalmer(a: NodeCapacity, b: NodeCapacity): boolean {
   return a.load === b.load ? a.record.id < b.record.id : a.load < b.load;
 }
 
 /** A candidate node and the time until the module could start there. */
 export interface Offer {
-  readonly room: Room;
+  readonly room: NodeCapacity;
   readonly startsInMs: number;
 }
 
 /** The per-node costs of placing one module. */
-export interface Moves {
+export interface PlacementCosts {
   /** Returns how many executions of the module failed or were lost on the node. */
-  failures(room: Room): number;
+  failures(room: NodeCapacity): number;
   /** Returns the time that the node would need to fetch the module's inputs. */
-  ms(room: Room): number;
-  bytes(room: Room): number;
+  ms(room: NodeCapacity): number;
+  bytes(room: NodeCapacity): number;
 }
 
 interface Choice {
-  readonly room: Room;
+  readonly room: NodeCapacity;
   /** The heap key: the node's free CPU when this entry was last ordered. */
   milliCpu: number;
 }
@@ -127,18 +127,18 @@ function firstChoice(a: Choice, b: Choice): boolean {
   return difference === 0 ? isCalmer(a.room, b.room) : difference > 0;
 }
 
-function isNearer(a: Room, b: Room, moves: Moves): boolean {
+function isNearer(a: NodeCapacity, b: NodeCapacity, moves: PlacementCosts): boolean {
   const difference = moves.bytes(a) - moves.bytes(b);
   return difference === 0 ? emptier(a, b) : difference < 0;
 }
 
 /** The nodes that meet one requirement, best first. Valid for one planner call. */
 export class Choices {
-  private readonly rooms: readonly Room[];
+  private readonly rooms: readonly NodeCapacity[];
   /** The nodes that had capacity when this object was created. */
-  private readonly open: readonly Room[];
+  private readonly open: readonly NodeCapacity[];
   /** The result of `all`, computed lazily. */
-  private fitting: readonly Room[] | undefined;
+  private fitting: readonly NodeCapacity[] | undefined;
   private readonly heap: Heap<Choice>;
   private readonly requirement: Requirement;
 
@@ -146,16 +146,16 @@ export class Choices {
    * @param isAvoided Identifies nodes that are used only if no other node meets the requirement.
    */
   constructor(
-    rooms: readonly Room[],
+    rooms: readonly NodeCapacity[],
     requirement: Requirement,
-    isAvoided: (room: Room) => boolean = (room) => room.isAvoided,
+    isAvoided: (room: NodeCapacity) => boolean = (room) => room.isAvoided,
   ) {
     this.requirement = requirement;
-    const isUsable = (room: Room): boolean =>
+    const isUsable = (room: NodeCapacity): boolean =>
       !isAvoided(room) && sessionFits(room.record, requirement);
     this.rooms = rooms.some(isAvoided) && rooms.some(isUsable) ? rooms.filter(isUsable) : rooms;
     this.open = this.rooms.filter(
-      (room) => hasRoom(room, requirement) && sessionFits(room.record, requirement),
+      (room) => hasCapacity(room, requirement) && sessionFits(room.record, requirement),
     );
     this.heap = new Heap(
       firstChoice,
@@ -164,7 +164,7 @@ export class Choices {
   }
 
   /** Returns the nodes that meet the requirement, whether or not they have capacity. */
-  all(): readonly Room[] {
+  all(): readonly NodeCapacity[] {
     return (this.fitting ??= this.rooms.filter(({ record }) =>
       sessionFits(record, this.requirement),
     ));
@@ -174,12 +174,12 @@ export class Choices {
    * Returns the best node with capacity: fewest failures of this module, then earliest arrival of
    * the inputs, then fewest bytes to fetch, then the order of `take`.
    */
-  nearest(moves: Moves): Offer | undefined {
-    let best: Room | undefined;
+  nearest(moves: PlacementCosts): Offer | undefined {
+    let best: NodeCapacity | undefined;
     let failures = Infinity;
     let startsInMs = Infinity;
     for (const room of this.open) {
-      if (!hasRoom(room, this.requirement)) continue;
+      if (!hasCapacity(room, this.requirement)) continue;
       const failed = moves.failures(room);
       if (failed > failures) continue;
       const moveMs = moves.ms(room);
@@ -201,13 +201,17 @@ export class Choices {
    * @param beforeMs Only nodes that start sooner than this are worth waiting for.
    * @param waitMs Returns the time until a node has capacity.
    */
-  nearestFull(moves: Moves, beforeMs: number, waitMs: (room: Room) => number): Offer | undefined {
-    let best: Room | undefined;
+  nearestFull(
+    moves: PlacementCosts,
+    beforeMs: number,
+    waitMs: (room: NodeCapacity) => number,
+  ): Offer | undefined {
+    let best: NodeCapacity | undefined;
     let startsInMs = beforeMs;
     for (const room of this.all()) {
       const moveMs = moves.ms(room);
       // Computing the wait is expensive, so skip nodes that cannot win.
-      if (moveMs > startsInMs || hasRoom(room, this.requirement)) continue;
+      if (moveMs > startsInMs || hasCapacity(room, this.requirement)) continue;
       const sumMs = waitMs(room) + moveMs;
       if (
         sumMs > startsInMs ||
@@ -224,17 +228,17 @@ export class Choices {
    * Reserves capacity for one module on the best node. Returns undefined if no node has capacity,
    * which then holds for the rest of the planner call.
    */
-  take(): Room | undefined {
+  take(): NodeCapacity | undefined {
     const room = this.emptiest();
     return room && this.use(room);
   }
 
   /** Returns the node that `take` would choose, without reserving capacity. */
-  emptiest(): Room | undefined {
+  emptiest(): NodeCapacity | undefined {
     for (let top = this.heap.peek(); top !== undefined; top = this.heap.peek()) {
       const { room } = top;
       // Capacity only decreases during a call, so a full node can be dropped permanently.
-      if (!hasRoom(room, this.requirement)) this.heap.pop();
+      if (!hasCapacity(room, this.requirement)) this.heap.pop();
       else if (top.milliCpu === room.milliCpu) return room;
       else {
         top.milliCpu = room.milliCpu;
@@ -245,7 +249,7 @@ export class Choices {
   }
 
   /** Reserves capacity for one module on this node. */
-  use(room: Room): Room {
+  use(room: NodeCapacity): NodeCapacity {
     room.milliCpu -= this.requirement.milliCpu;
     room.memory -= this.requirement.memory;
     return room;

@@ -13,10 +13,10 @@ import { mutant } from '../lib/mutants.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';
 import type { Estimate } from './estimates.ts';
 import type { FailingNodes } from './failing-nodes.ts';
-import type { Foresight } from './foresight.ts';
+import type { PendingResults } from './foresight.ts';
 import {
   ELSEWHERE_WAIT_MS_MAX,
-  HOLDER_LOOK_MS,
+  HOLDER_RECHECK_MS,
   HOLDER_WAIT_MS_MAX,
   HOLDER_WAITS_MAX,
   MOVE_MS_MIN,
@@ -25,12 +25,12 @@ import {
 } from './limits.ts';
 import {
   FetchedFiles,
-  inputPlaces,
+  inputLocations,
   missingBytes,
   moveTimeMs,
-  type InputPlaces,
+  type InputLocations,
 } from './locality.ts';
-import { Choices, hasRoom, type Moves, type Room } from './placement.ts';
+import { Choices, hasCapacity, type PlacementCosts, type NodeCapacity } from './placement.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadyModules } from './ready.ts';
 import { triedNodes } from './tried.ts';
@@ -70,10 +70,10 @@ export interface Placement {
 }
 
 /** State shared by all placements within one planner call. */
-export interface Look {
+export interface PlanContext {
   readonly state: CellState;
   readonly now: number;
-  readonly rooms: readonly Room[];
+  readonly rooms: readonly NodeCapacity[];
   readonly failing: FailingNodes;
   /**
    * Names of the pipelines that avoid some node. `narrowed` caches their remaining choices by
@@ -83,29 +83,29 @@ export interface Look {
   readonly narrowed: Map<string, Choices>;
   /** The smallest input size that affects placement, based on the slowest node. */
   readonly bytesMin: number;
-  readonly backlogs: Map<Room, Backlog>;
+  readonly backlogs: Map<NodeCapacity, Backlog>;
   /** Number of modules left waiting for a better node in this call. */
   waits: number;
 }
 
 interface Decision {
-  readonly room: Room;
+  readonly room: NodeCapacity;
   readonly waits: boolean;
   readonly hasFailed: boolean;
 }
 
 interface Wait {
   readonly since: number;
-  places: InputPlaces;
+  places: InputLocations;
   lookedAt: number;
 }
 
-export function look(
+export function newPlanContext(
   state: CellState,
   now: number,
-  rooms: readonly Room[],
+  rooms: readonly NodeCapacity[],
   failing: FailingNodes,
-): Look {
+): PlanContext {
   const slowest = rooms.reduce(
     (least, { bytesPerSecond }) => Math.min(least, bytesPerSecond),
     Infinity,
@@ -134,9 +134,9 @@ export class Placer {
   private waits = new WeakMap<ModuleRecord, Wait>();
   private readonly proposals: Proposals;
   private readonly ready: ReadyModules;
-  private readonly foresight: Foresight;
+  private readonly foresight: PendingResults;
 
-  constructor(proposals: Proposals, ready: ReadyModules, foresight: Foresight) {
+  constructor(proposals: Proposals, ready: ReadyModules, foresight: PendingResults) {
     this.proposals = proposals;
     this.ready = ready;
     this.foresight = foresight;
@@ -166,7 +166,11 @@ export class Placer {
    * @returns 'wait' if the module should wait for a full node, or undefined if no node has
    * capacity.
    */
-  roomFor(look: Look, choices: Choices, module: ModuleRecord): Room | 'wait' | undefined {
+  chooseNode(
+    look: PlanContext,
+    choices: Choices,
+    module: ModuleRecord,
+  ): NodeCapacity | 'wait' | undefined {
     const places = this.placesOf(look, module);
     const compared = isCompared(look, places);
     if (!compared) {
@@ -189,7 +193,7 @@ export class Placer {
   }
 
   /** Updates the node's backlog and fetched files after a module was placed on it. */
-  placed(look: Look, module: ModuleRecord, room: Room): void {
+  placed(look: PlanContext, module: ModuleRecord, room: NodeCapacity): void {
     look.backlogs.get(room)?.begin(module.requirement, this.lastsMs(look, module, room));
     if (this.placements.has(module))
       this.fetched.add(
@@ -204,7 +208,7 @@ export class Placer {
    * Returns a placement for display. For a running module, this is the decision recorded when it
    * was claimed.
    */
-  placement(look: Look, module: ModuleRecord): Placement | undefined {
+  placement(look: PlanContext, module: ModuleRecord): Placement | undefined {
     if (module.phase === 'claimed') return this.placements.get(module);
     const places = this.placesOf(look, module);
     const choices = choicesFor(look, module);
@@ -223,10 +227,10 @@ export class Placer {
   }
 
   private expected(
-    look: Look,
+    look: PlanContext,
     choices: Choices,
     module: ModuleRecord,
-    places: InputPlaces,
+    places: InputLocations,
   ): Decision | undefined {
     const decision = this.decide(look, choices, module, places);
     if (decision !== undefined) return decision;
@@ -242,10 +246,10 @@ export class Placer {
    * capacity.
    */
   private decide(
-    look: Look,
+    look: PlanContext,
     choices: Choices,
     module: ModuleRecord,
-    places: InputPlaces,
+    places: InputLocations,
   ): Decision | undefined {
     const moves = costsOn(look, module, places);
     const open = choices.nearest(moves);
@@ -253,7 +257,7 @@ export class Placer {
     const waitedMs = look.now - (this.waits.get(module)?.since ?? look.now);
     const hasFailed = moves.failures(open.room) > 0;
     const patienceMs = (hasFailed ? ELSEWHERE_WAIT_MS_MAX : HOLDER_WAIT_MS_MAX) - waitedMs;
-    const waitMs = (room: Room): number => {
+    const waitMs = (room: NodeCapacity): number => {
       if (moves.failures(room) > 0) return Infinity;
       const ms = this.backlogOf(look, room).waitMs(module.requirement);
       return hasFailed && ms > patienceMs ? Infinity : ms;
@@ -268,7 +272,12 @@ export class Placer {
       : { room: full.room, waits: true, hasFailed };
   }
 
-  private wait(look: Look, module: ModuleRecord, places: InputPlaces, room: Room): void {
+  private wait(
+    look: PlanContext,
+    module: ModuleRecord,
+    places: InputLocations,
+    room: NodeCapacity,
+  ): void {
     if (!this.waits.has(module))
       this.waits.set(module, { since: look.now, places, lookedAt: look.now });
     look.waits++;
@@ -284,15 +293,15 @@ export class Placer {
    * Locates the inputs of a module. The result is cached briefly for a waiting module, because it
    * may have many inputs and every plan needs them.
    */
-  private placesOf({ now }: Look, module: ModuleRecord): InputPlaces {
+  private placesOf({ now }: PlanContext, module: ModuleRecord): InputLocations {
     const wait = this.waits.get(module);
-    if (wait !== undefined && now - wait.lookedAt < HOLDER_LOOK_MS) return wait.places;
-    const places = inputPlaces(module, this.arriving, this.fetched);
+    if (wait !== undefined && now - wait.lookedAt < HOLDER_RECHECK_MS) return wait.places;
+    const places = inputLocations(module, this.arriving, this.fetched);
     if (wait !== undefined) Object.assign(wait, { places, lookedAt: now });
     return places;
   }
 
-  private backlogOf(look: Look, room: Room): Backlog {
+  private backlogOf(look: PlanContext, room: NodeCapacity): Backlog {
     let backlog = look.backlogs.get(room);
     if (backlog === undefined)
       look.backlogs.set(room, (backlog = new Backlog(room, this.releasesOf(look, room))));
@@ -300,7 +309,7 @@ export class Placer {
   }
 
   /** Lists the expected capacity releases on a node, for both applied and proposed claims. */
-  private releasesOf(look: Look, room: Room): Release[] {
+  private releasesOf(look: PlanContext, room: NodeCapacity): Release[] {
     const releases: Release[] = [];
     for (const [fence, module] of room.record.claims) {
       const { milliCpu, memory } = module.requirement;
@@ -321,12 +330,12 @@ export class Placer {
   }
 
   /** Estimates the time from claim to completion, including fetching the inputs. */
-  private lastsMs({ state }: Look, module: ModuleRecord, room: Room): number {
+  private lastsMs({ state }: PlanContext, module: ModuleRecord, room: NodeCapacity): number {
     return this.movesMs(module, room) + this.ready.expectedMs(state, module);
   }
 
   /** Returns the fetch time that was estimated when the module was placed on this node. */
-  private movesMs(module: ModuleRecord, room: Room): number {
+  private movesMs(module: ModuleRecord, room: NodeCapacity): number {
     return (
       this.placements.get(module)?.nodes.find(({ nodeId }) => nodeId === room.record.nodeId)
         ?.moveMs ?? 0
@@ -334,10 +343,10 @@ export class Placer {
   }
 
   private compared(
-    look: Look,
+    look: PlanContext,
     choices: Choices,
     module: ModuleRecord,
-    places: InputPlaces,
+    places: InputLocations,
     decision: Decision | undefined,
   ): Placement {
     const { requirement } = module;
@@ -353,7 +362,7 @@ export class Placer {
         (nodes.length >= PLACEMENT_NODES_MAX || !places.here.has(nodeId))
       )
         continue;
-      const waitMs = hasRoom(room, requirement)
+      const waitMs = hasCapacity(room, requirement)
         ? 0
         : this.backlogOf(look, room).waitMs(requirement);
       const moveMs = moves.ms(room);
@@ -388,13 +397,13 @@ export class Placer {
  * other nodes meet its requirements.
  */
 export function onlyAvoided(
-  { rooms, failing, now }: Look,
+  { rooms, failing, now }: PlanContext,
   { requirement, run }: ModuleRecord,
 ): readonly string[] {
   const fitting = rooms.filter(({ record }) => sessionFits(record, requirement));
-  const isAvoided = (room: Room): boolean =>
+  const isAvoided = (room: NodeCapacity): boolean =>
     room.isAvoided || failing.avoids(room.record.nodeId, run.spec.name, now);
-  const open = fitting.filter((room) => hasRoom(room, requirement));
+  const open = fitting.filter((room) => hasCapacity(room, requirement));
   return open.every(isAvoided) && !fitting.every(isAvoided)
     ? open.map(({ record }) => record.name)
     : [];
@@ -404,7 +413,7 @@ export function onlyAvoided(
  * Returns the candidate nodes for a module, excluding those where its pipeline fails unless there
  * are no others.
  */
-export function choicesFor({ rooms, failing, now }: Look, module: ModuleRecord): Choices {
+export function choicesFor({ rooms, failing, now }: PlanContext, module: ModuleRecord): Choices {
   const { name } = module.run.spec;
   return new Choices(
     rooms,
@@ -414,12 +423,16 @@ export function choicesFor({ rooms, failing, now }: Look, module: ModuleRecord):
 }
 
 /** Like `movesTo`, but inputs that are too small to affect placement cost nothing. */
-function costsOn(look: Look, module: ModuleRecord, places: InputPlaces): Moves {
+function costsOn(look: PlanContext, module: ModuleRecord, places: InputLocations): PlacementCosts {
   const moves = movesTo(look, module, places);
   return isCompared(look, places) ? moves : { ...moves, ms: () => 0, bytes: () => 0 };
 }
 
-function movesTo({ state, now }: Look, module: ModuleRecord, places: InputPlaces): Moves {
+function movesTo(
+  { state, now }: PlanContext,
+  module: ModuleRecord,
+  places: InputLocations,
+): PlacementCosts {
   const tried = mutant(state.hooks, 'retry-anywhere')
     ? new Map<NodeId, number>()
     : triedNodes(module);
@@ -430,6 +443,6 @@ function movesTo({ state, now }: Look, module: ModuleRecord, places: InputPlaces
   };
 }
 
-function isCompared({ bytesMin }: Look, { totalBytes }: InputPlaces): boolean {
+function isCompared({ bytesMin }: PlanContext, { totalBytes }: InputLocations): boolean {
   return totalBytes > 0 && totalBytes >= bytesMin;
 }

@@ -15,31 +15,37 @@ import { STEPS_PER_SLICE } from '../lib/slice.ts';
 import { Arrivals } from './arrivals.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
-import { FirstClaims, foreseenRun, type First } from './first-claims.ts';
-import { Foresight } from './foresight.ts';
-import { HOLDER_LOOK_MS, PASSED_OVER_MAX } from './limits.ts';
-import { Choices, closeRoom, roomOf, type PlannableSession, type Room } from './placement.ts';
-import { choicesFor, look, onlyAvoided, Placer, type Look } from './placer.ts';
+import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
+import { PendingResults } from './foresight.ts';
+import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
+import {
+  Choices,
+  closeCapacity,
+  capacityOf,
+  type PlannableSession,
+  type NodeCapacity,
+} from './placement.ts';
+import { choicesFor, newPlanContext, onlyAvoided, Placer, type PlanContext } from './placer.ts';
 import { Proposals, type Proposal } from './proposals.ts';
 import { queueBefore, type Bucket, type Queue } from './queues.ts';
-import { ReadyModules, type Aside } from './ready.ts';
+import { ReadyModules, type DeferredModule } from './ready.ts';
 import { Stragglers } from './stragglers.ts';
 import { Unapplied } from './unapplied.ts';
 
 export type { PlannableSession } from './placement.ts';
 
 /** Planner knowledge that is not in the replicated state. */
-interface Sight {
+interface SharedState {
   readonly unapplied: Unapplied;
-  readonly foresight: Foresight;
+  readonly foresight: PendingResults;
   readonly failing: FailingNodes;
 }
 
 /** The next queue to serve, and the node chosen for its first module. */
 interface Choice {
   readonly queue: Queue;
-  readonly room: Room;
-  readonly seen: Look;
+  readonly room: NodeCapacity;
+  readonly seen: PlanContext;
 }
 
 /** The best queue of one bucket, with its candidate nodes computed lazily. */
@@ -49,14 +55,14 @@ interface Front {
   choices: Choices | undefined;
 }
 
-function newSight(): Sight {
+function newSharedState(): SharedState {
   const unapplied = new Unapplied();
-  return { unapplied, foresight: new Foresight(unapplied), failing: new FailingNodes() };
+  return { unapplied, foresight: new PendingResults(unapplied), failing: new FailingNodes() };
 }
 
 export class Planner {
   private readonly unapplied: Unapplied;
-  private readonly foresight: Foresight;
+  private readonly foresight: PendingResults;
   private readonly failing: FailingNodes;
   private readonly ready: ReadyModules;
   private readonly arrivals: Arrivals;
@@ -71,7 +77,7 @@ export class Planner {
    * @param stepsPerSlice The budget of one `advance` call. Tests use a smaller one.
    * @param sight State shared with another planner.
    */
-  constructor(stepsPerSlice = STEPS_PER_SLICE, sight: Sight = newSight()) {
+  constructor(stepsPerSlice = STEPS_PER_SLICE, sight: SharedState = newSharedState()) {
     this.unapplied = sight.unapplied;
     this.foresight = sight.foresight;
     this.failing = sight.failing;
@@ -179,7 +185,7 @@ export class Planner {
    * Registers proposed results, so that the capacity and dependents that they free can be claimed
    * directly behind them in the log.
    */
-  foresee(state: CellState, items: readonly ResultItem[]): void {
+  resultsProposed(state: CellState, items: readonly ResultItem[]): void {
     for (const item of items) {
       const module = moduleAt(state, item.run, item.module);
       if (
@@ -192,7 +198,7 @@ export class Planner {
         continue;
       if (item.outcome.ok && item.outcome.files !== undefined)
         this.placer.arriving.set(module, item);
-      for (const child of this.foresight.foresee(
+      for (const child of this.foresight.add(
         module,
         item.outcome.ok,
         !state.awaitingCopies.has(item.fence),
@@ -203,7 +209,7 @@ export class Planner {
   }
 
   /** Drops the predictions for results that were applied, rejected or lost. */
-  heardOf(state: CellState, items: readonly ResultItem[]): void {
+  resultsSettled(state: CellState, items: readonly ResultItem[]): void {
     for (const item of items) {
       const module = moduleAt(state, item.run, item.module);
       if (module !== undefined) this.placer.arriving.delete(module);
@@ -227,7 +233,7 @@ export class Planner {
     max: number,
   ): ClaimItem[] {
     if (this.busy) return [];
-    const run = foreseenRun(state, submit, index);
+    const run = predictedRun(state, submit, index);
     if (run === undefined || this.othersCouldBegin(state, submit.now, sessions)) return [];
     const { unapplied, foresight, failing } = this;
     const scratch = new Planner(Infinity, { unapplied, foresight, failing });
@@ -236,13 +242,16 @@ export class Planner {
     scratch.ready.drop(run.number);
     this.first.add(
       run.number,
-      [...scratch.proposals.takePlanned()].map(({ item, holding }): First => ({ item, holding })),
+      [...scratch.proposals.takePlanned()].map(({ item, holding }): FirstClaim => ({
+        item,
+        holding,
+      })),
     );
     return items;
   }
 
   /** Number of results passed to `resultsProposed` that are still pending. */
-  get foreseenCount(): number {
+  get pendingResultCount(): number {
     return this.foresight.size;
   }
 
@@ -323,7 +332,7 @@ export class Planner {
    * planner is busy, and Infinity if nothing is scheduled.
    */
   nextWakeAt(now: number): number {
-    const lookAt = this.areWaiting ? now + HOLDER_LOOK_MS : Infinity;
+    const lookAt = this.areWaiting ? now + HOLDER_RECHECK_MS : Infinity;
     return this.busy
       ? now
       : Math.max(
@@ -354,14 +363,14 @@ export class Planner {
         const key = `${module.run.spec.name}\n${module.requirement.key}`;
         let names = avoided.get(key);
         if (names === undefined) {
-          const seen = look(state, now, this.rooms(state, now, sessions), this.failing);
+          const seen = newPlanContext(state, now, this.rooms(state, now, sessions), this.failing);
           avoided.set(key, (names = onlyAvoided(seen, module)));
         }
         return names;
       },
       of: (module) =>
         this.placer.placement(
-          look(state, now, this.rooms(state, now, sessions), this.failing),
+          newPlanContext(state, now, this.rooms(state, now, sessions), this.failing),
           module,
         ),
       hasWaited: (module) => this.placer.hasWaited(module),
@@ -417,8 +426,8 @@ export class Planner {
     this.areWaiting = false;
     if (rooms.length === 0) return;
     const fronts = this.fronts(state, now);
-    const seen = look(state, now, rooms, this.failing);
-    const asides: Aside[] = [];
+    const seen = newPlanContext(state, now, rooms, this.failing);
+    const asides: DeferredModule[] = [];
     let passedOver = 0;
     try {
       for (let front = fronts.peek(); front !== undefined; front = fronts.peek()) {
@@ -433,11 +442,11 @@ export class Planner {
         }
         const narrowed = this.narrowed(seen, queue);
         const choices = narrowed ?? (front.choices ??= new Choices(rooms, bucket.requirement));
-        const room = this.placer.roomFor(seen, choices, queue.modules.peek()!);
+        const room = this.placer.chooseNode(seen, choices, queue.modules.peek()!);
         if (room === 'wait') asides.push(this.ready.setAside(queue, now));
         else if (room !== undefined) yield { queue, room, seen };
         // Other runs in this bucket can still use the nodes where this pipeline fails.
-        else if (narrowed !== undefined && passedOver++ < PASSED_OVER_MAX)
+        else if (narrowed !== undefined && passedOver++ < SKIPPED_RUNS_MAX)
           this.ready.passOver(queue);
         else fronts.pop();
       }
@@ -451,7 +460,7 @@ export class Planner {
    * Returns the reduced set of candidate nodes for a pipeline that fails on some node, or undefined
    * for any other pipeline.
    */
-  private narrowed(seen: Look, { run, modules }: Queue): Choices | undefined {
+  private narrowed(seen: PlanContext, { run, modules }: Queue): Choices | undefined {
     const { name } = run.record.spec;
     if (!seen.avoiding.has(name)) return undefined;
     const module = modules.peek()!;
@@ -461,11 +470,15 @@ export class Planner {
     return choices;
   }
 
-  private rooms(state: CellState, now: number, sessions: readonly PlannableSession[]): Room[] {
-    const rooms: Room[] = [];
+  private rooms(
+    state: CellState,
+    now: number,
+    sessions: readonly PlannableSession[],
+  ): NodeCapacity[] {
+    const rooms: NodeCapacity[] = [];
     const isAvoided = (node: NodeId): boolean => this.failing.avoidsAll(node, now);
     for (const session of sessions) {
-      const room = roomOf(
+      const room = capacityOf(
         state,
         session,
         isAvoided,
@@ -488,7 +501,9 @@ export class Planner {
   }
 
   private isFull(state: CellState, { limits }: Bucket): boolean {
-    return limits.some((limit) => limitIsFull(state, limit, this.unapplied.seatsOf(limit.key)));
+    return limits.some((limit) =>
+      limitIsFull(state, limit, this.unapplied.pendingPermits(limit.key)),
+    );
   }
 
   private othersCouldBegin(
@@ -502,14 +517,14 @@ export class Planner {
     return first.done !== true;
   }
 
-  private place(seen: Look, queue: Queue, room: Room): ClaimItem {
+  private place(seen: PlanContext, queue: Queue, room: NodeCapacity): ClaimItem {
     const { state, now } = seen;
     const module = queue.modules.peek()!;
     const session = room.record.id;
     const item: ClaimItem = { run: module.run.number, module: module.index, session };
     this.placer.placed(seen, module, room);
     const tried = this.failing.placed(room.record.nodeId, module.run.spec.name, now);
-    if (tried === 'all') closeRoom(room);
+    if (tried === 'all') closeCapacity(room);
     if (tried !== undefined) {
       seen.avoiding.add(module.run.spec.name);
       seen.narrowed.clear();

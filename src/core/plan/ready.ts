@@ -14,8 +14,8 @@ import { Heap } from '../lib/heap.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
 import { knownDurationMs, UNKNOWN_DURATION_MS } from './durations.ts';
-import type { Foresight } from './foresight.ts';
-import { INPUTS_LOOKED_MS } from './limits.ts';
+import type { PendingResults } from './foresight.ts';
+import { INPUTS_RECHECK_MS } from './limits.ts';
 import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
 import type { Unapplied } from './unapplied.ts';
 
@@ -36,7 +36,7 @@ interface Retry {
 }
 
 /** A module that is temporarily skipped, and the queue that it came from. */
-export interface Aside {
+export interface DeferredModule {
   readonly module: ModuleRecord;
   readonly queue: Queue;
 }
@@ -64,10 +64,10 @@ export class ReadyModules {
   /** Runs whose CPU share or ability to claim may have changed since the last planner call. */
   private readonly touched = new Set<PlannedRun>();
   private readonly unapplied: Unapplied;
-  private readonly foresight: Foresight;
+  private readonly foresight: PendingResults;
   private agedAt = -Infinity;
 
-  constructor(unapplied: Unapplied, foresight: Foresight) {
+  constructor(unapplied: Unapplied, foresight: PendingResults) {
     this.unapplied = unapplied;
     this.foresight = foresight;
   }
@@ -241,7 +241,7 @@ export class ReadyModules {
       // Recheck unavailable inputs later. By then a node that has them may be online, or they may
       // have been rebuilt.
       if (waits)
-        this.retries.push({ at: isAbsent ? now + INPUTS_LOOKED_MS : module.notBefore, module });
+        this.retries.push({ at: isAbsent ? now + INPUTS_RECHECK_MS : module.notBefore, module });
       else this.forget(queue.run, module);
     }
     return undefined;
@@ -262,13 +262,13 @@ export class ReadyModules {
    * Removes the first module of a queue until `bringBack` is called, so that other modules can be
    * placed.
    */
-  setAside(queue: Queue, now: number): Aside {
+  setAside(queue: Queue, now: number): DeferredModule {
     const module = queue.modules.peek()!;
     this.shorten(queue, now);
     return { module, queue };
   }
 
-  bringBack({ module, queue }: Aside, now: number): void {
+  bringBack({ module, queue }: DeferredModule, now: number): void {
     const { run } = queue;
     // Restore the original queue object, even if it became empty, so that its waiting time is
     // preserved.

@@ -11,9 +11,9 @@ import type { ClaimItem } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import type { Fence, NodeId } from '../lib/ids.ts';
 import { knownDurationMs } from './durations.ts';
-import type { Foresight } from './foresight.ts';
-import { STRAGGLER_LOOKS_MAX } from './limits.ts';
-import { Choices, type Room } from './placement.ts';
+import type { PendingResults } from './foresight.ts';
+import { STRAGGLER_CHECKS_MAX } from './limits.ts';
+import { Choices, type NodeCapacity } from './placement.ts';
 import { Proposals } from './proposals.ts';
 import { triedNodes } from './tried.ts';
 import type { Unapplied } from './unapplied.ts';
@@ -51,7 +51,7 @@ type Avoided = (node: NodeId, pipeline: string) => boolean;
 export class Stragglers {
   readonly proposals = new Proposals();
   private readonly unapplied: Unapplied;
-  private readonly foresight: Foresight;
+  private readonly foresight: PendingResults;
   private watched = newWatch();
   /**
    * The heap size that triggers a sweep of finished modules, which would otherwise stay until they
@@ -64,7 +64,7 @@ export class Stragglers {
    */
   private readonly late = new Map<ModuleRecord, Fence>();
 
-  constructor(unapplied: Unapplied, foresight: Foresight) {
+  constructor(unapplied: Unapplied, foresight: PendingResults) {
     this.unapplied = unapplied;
     this.foresight = foresight;
   }
@@ -123,9 +123,14 @@ export class Stragglers {
    * Plans up to `max` hedges on leftover capacity. Stragglers that find no capacity move to the
    * back of the line.
    */
-  plan(state: CellState, rooms: readonly Room[], isAvoided: Avoided, max: number): ClaimItem[] {
+  plan(
+    state: CellState,
+    rooms: readonly NodeCapacity[],
+    isAvoided: Avoided,
+    max: number,
+  ): ClaimItem[] {
     const items: ClaimItem[] = [];
-    let looks = Math.min(this.late.size, STRAGGLER_LOOKS_MAX);
+    let looks = Math.min(this.late.size, STRAGGLER_CHECKS_MAX);
     for (const [module, fence] of this.late) {
       if (items.length >= max || looks-- === 0) break;
       this.late.delete(module);
@@ -149,9 +154,9 @@ export class Stragglers {
   private roomFor(
     state: CellState,
     module: ModuleRecord,
-    rooms: readonly Room[],
+    rooms: readonly NodeCapacity[],
     isAvoided: Avoided,
-  ): Room | undefined {
+  ): NodeCapacity | undefined {
     if (
       this.foresight.isEnding(module) ||
       runProblem(state, module.run, this.unapplied.pendingClaims(module.run.number)) !== ''

@@ -55,7 +55,7 @@ export class Unapplied {
   }
 
   /** Returns the pending change to the number of permits held for a limit key. */
-  seatsOf(key: string): number {
+  pendingPermits(key: string): number {
     return this.seats.get(key) ?? 0;
   }
 
@@ -107,7 +107,7 @@ export class Unapplied {
     change.claims += by;
     change.milliCpu += by * requirement.milliCpu;
     for (const { key } of limits) {
-      const seats = this.seatsOf(key) + by;
+      const seats = this.pendingPermits(key) + by;
       if (seats === 0) this.seats.delete(key);
       else this.seats.set(key, seats);
     }

@@ -140,7 +140,7 @@ function forgetCampaigningLeader(core: Core, from: MemberId, term: Term): void {
 
 export function onPreVote(core: Core, from: MemberId, message: PreVote): void {
   forgetCampaigningLeader(core, from, message.term);
-  const hears = core.hearsLeader(core.now) && !mutant(core, 'prevote-while-hearing-leader');
+  const hears = core.hasLiveLeader(core.now) && !mutant(core, 'prevote-while-hearing-leader');
   if (hears && message.lostLeader && mutant(core, 'fast-path-unchecked')) {
     answerPreVote(core, from, message, false);
   } else if (
@@ -177,7 +177,7 @@ export function releaseHeldPreVotes(core: Core): void {
   const held = [...core.heldPreVotes];
   core.heldPreVotes.clear();
   for (const [from, message] of held)
-    answerPreVote(core, from, message, core.hearsLeader(core.now));
+    answerPreVote(core, from, message, core.hasLiveLeader(core.now));
 }
 
 export function onPreVoteReply(core: Core, from: MemberId, message: Message<'preVoteReply'>): void {
@@ -191,7 +191,7 @@ export function onPreVoteReply(core: Core, from: MemberId, message: Message<'pre
 export function onVote(core: Core, from: MemberId, message: Message<'vote'>): void {
   forgetCampaigningLeader(core, from, message.term);
   const exempt = message.transfer && !mutant(core, 'transfer-respects-lease');
-  if (!exempt && core.hearsLeader(core.now) && !mutant(core, 'vote-while-hearing-leader')) return;
+  if (!exempt && core.hasLiveLeader(core.now) && !mutant(core, 'vote-while-hearing-leader')) return;
   if (message.term > core.term) adoptTerm(core, message.term);
   const free = core.votedFor === from || (core.votedFor === '' && core.leader === '');
   const granted =

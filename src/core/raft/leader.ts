@@ -5,7 +5,7 @@ import { isJoint, membersOf } from './config.ts';
 import { entryBytes } from './limits.ts';
 import { Progress } from './progress.ts';
 import { quorumReached } from './quorum.ts';
-import type { Core, Leading } from './state.ts';
+import type { Core, LeaderState } from './state.ts';
 import type { Config, Entry, EntryKind } from './types.ts';
 
 const NO_DATA = new Uint8Array(0);
@@ -13,7 +13,7 @@ const NO_DATA = new Uint8Array(0);
 /** Transitions from candidate to leader and appends the Noop entry of the new term. */
 export function becomeLeader(core: Core): void {
   const { lastIndex } = core.log;
-  const leading: Leading = {
+  const leading: LeaderState = {
     role: 'leader',
     since: core.now,
     noopIndex: mutant(core, 'noop-skipped') ? core.commitIndex : lastIndex + 1,
@@ -44,7 +44,7 @@ export function becomeLeader(core: Core): void {
  * configuration that removes it, for at most one election timeout. Otherwise it would consider
  * itself a voter and campaign forever.
  */
-function followMembers(core: Core, leading: Leading): void {
+function followMembers(core: Core, leading: LeaderState): void {
   const members = new Set(membersOf(core.config));
   members.delete(core.self);
   for (const progress of leading.progress.values()) {
@@ -62,7 +62,7 @@ function followMembers(core: Core, leading: Leading): void {
  * Stops replicating to removed members once they have learned of their removal or their deadline
  * has passed.
  */
-export function dropLeft(core: Core, leading: Leading): void {
+export function dropRemovedMembers(core: Core, leading: LeaderState): void {
   for (const { member, leaves, matchIndex, sentCommit } of leading.progress.values()) {
     if (leaves === undefined) continue;
     const knows = matchIndex >= leaves.index && sentCommit >= leaves.index;
@@ -73,7 +73,7 @@ export function dropLeft(core: Core, leading: Leading): void {
 /** Appends entries to the leader's log. They are replicated at the end of the step. */
 export function appendEntries(
   core: Core,
-  leading: Leading,
+  leading: LeaderState,
   kind: EntryKind,
   data: readonly Uint8Array[],
   config?: Config,
@@ -89,7 +89,7 @@ export function appendEntries(
 }
 
 /** Appends a configuration, which takes effect immediately, before it is committed. */
-export function appendConfig(core: Core, leading: Leading, config: Config): void {
+export function appendConfig(core: Core, leading: LeaderState, config: Config): void {
   appendEntries(core, leading, 'config', [NO_DATA], config);
   followMembers(core, leading);
 }
@@ -106,7 +106,7 @@ export function ownMatchIndex(core: Core): LogIndex {
  * Advances the commit index. Only entries of the current term are committed by counting replicas;
  * earlier ones are committed implicitly (rule 6).
  */
-export function maybeCommit(core: Core, leading: Leading): void {
+export function maybeCommit(core: Core, leading: LeaderState): void {
   const config = mutant(core, 'single-majority-in-joint')
     ? { voters: core.config.voters, outgoing: [] }
     : core.config;
@@ -125,7 +125,7 @@ export function maybeCommit(core: Core, leading: Leading): void {
  * that is not in the new voter set must transfer leadership instead (invariant S9 in
  * docs/internals/invariants.md).
  */
-export function maybeFinishJoint(core: Core, leading: Leading): void {
+export function maybeFinishJoint(core: Core, leading: LeaderState): void {
   const { config } = core;
   if (
     !isJoint(config) ||

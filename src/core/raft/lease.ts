@@ -6,13 +6,13 @@
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { quorumReached, quorumVote } from './quorum.ts';
-import type { Core, Leading } from './state.ts';
+import type { Core, LeaderState } from './state.ts';
 
 /**
  * Returns the latest time such that a quorum, including the leader, has acknowledged an Append sent
  * at or after it.
  */
-function quorumContactAt(core: Core, leading: Leading): number {
+function quorumContactAt(core: Core, leading: LeaderState): number {
   return quorumReached(core.config, (member) =>
     member === core.self ? core.now : (leading.progress.get(member)?.lastAckedSentAt ?? -Infinity),
   );

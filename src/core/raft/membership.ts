@@ -6,7 +6,7 @@ import { mutant } from '../lib/mutants.ts';
 import { isJoint, sameMembers } from './config.ts';
 import { appendConfig } from './leader.ts';
 import { REMOVED_MAX, STANDBYS_MAX, VOTER_COUNTS } from './limits.ts';
-import type { Core, Leading } from './state.ts';
+import type { Core, LeaderState } from './state.ts';
 import type { Config } from './types.ts';
 
 export interface ConfigProposal {
@@ -51,7 +51,7 @@ export function onProposeConfig(core: Core, proposal: ConfigProposal): void {
   core.outbox.note({ type: 'appended', first: core.log.lastIndex, count: 1, term: core.term });
 }
 
-function notNow(core: Core, leading: Leading): string | undefined {
+function notNow(core: Core, leading: LeaderState): string | undefined {
   if (leading.transfer !== undefined) return 'leadership is being transferred';
   if (core.commitIndex < leading.noopIndex && !mutant(core, 'config-before-noop'))
     return 'the noop of this term is not committed';
@@ -84,7 +84,7 @@ function malformed(
  */
 function notCaughtUp(
   core: Core,
-  leading: Leading,
+  leading: LeaderState,
   voters: readonly MemberId[],
 ): string | undefined {
   if (mutant(core, 'promote-unsynced')) return undefined;
@@ -94,7 +94,7 @@ function notCaughtUp(
   return late === undefined ? undefined : `${late} has not caught up`;
 }
 
-function isCaughtUp(core: Core, leading: Leading, member: MemberId): boolean {
+function isCaughtUp(core: Core, leading: LeaderState, member: MemberId): boolean {
   const progress = leading.progress.get(member);
   if (progress === undefined) return false;
   const since = core.now - core.timing.electionMs;

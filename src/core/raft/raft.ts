@@ -20,14 +20,20 @@ import {
   onVoteReply,
 } from './election.ts';
 import { onAppend, onSnapshotArrived } from './follower.ts';
-import { appendEntries, becomeLeader, dropLeft, maybeCommit, maybeFinishJoint } from './leader.ts';
+import {
+  appendEntries,
+  becomeLeader,
+  dropRemovedMembers,
+  maybeCommit,
+  maybeFinishJoint,
+} from './leader.ts';
 import { checkQuorum, mayPlan } from './lease.ts';
 import { ENTRY_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from './limits.ts';
 import { onProposeConfig } from './membership.ts';
 import { onReadIndex, settleReads } from './read-index.ts';
 import { neededBy, onAppendReply, replicate } from './replication.ts';
 import { Core } from './state.ts';
-import { expireTransfer, maybeHandOver, onTransfer } from './transfer.ts';
+import { expireTransfer, maybeSendTimeoutNow, onTransfer } from './transfer.ts';
 import type {
   Config,
   Entry,
@@ -84,7 +90,7 @@ export class Raft {
 
   /**
    * The last known leader of this term, possibly this node, or '' if none is known. It may be dead;
-   * see `hearsLeader`.
+   * see `hasLiveLeader`.
    */
   get leader(): MemberId | '' {
     return this.#core.leader;
@@ -182,8 +188,8 @@ export class Raft {
    * Whether this node is the leader or has received a message from the leader within one election
    * timeout.
    */
-  hearsLeader(now: number): boolean {
-    return this.#core.hearsLeader(now);
+  hasLiveLeader(now: number): boolean {
+    return this.#core.hasLiveLeader(now);
   }
 
   /** Current sizes of the bounded structures. Only invariant checks use this. */
@@ -279,7 +285,7 @@ export class Raft {
     const { state } = core;
     if (state.role !== 'leader') return false;
     expireTransfer(core, state);
-    dropLeft(core, state);
+    dropRemovedMembers(core, state);
     if (core.now < state.heartbeatAt) return false;
     state.heartbeatAt = core.now + core.timing.heartbeatMs;
     return true;
@@ -354,6 +360,6 @@ export class Raft {
     maybeFinishJoint(core, state);
     settleReads(core, state);
     replicate(core, state, heartbeat);
-    maybeHandOver(core, state, heartbeat);
+    maybeSendTimeoutNow(core, state, heartbeat);
   }
 }

@@ -6,7 +6,7 @@
 import { mutant } from '../lib/mutants.ts';
 import { READS_PENDING_MAX } from './limits.ts';
 import { quorumReached } from './quorum.ts';
-import type { Core, Leading } from './state.ts';
+import type { Core, LeaderState } from './state.ts';
 
 export function onReadIndex(core: Core, id: number): void {
   const leading = core.state;
@@ -21,7 +21,7 @@ export function onReadIndex(core: Core, id: number): void {
 }
 
 /** Completes the reads that a quorum has confirmed and starts a new round for the rest. */
-export function settleReads(core: Core, leading: Leading): void {
+export function settleReads(core: Core, leading: LeaderState): void {
   if (leading.reads.length === 0) return;
   const answered = quorumReached(core.config, (member) =>
     member === core.self ? Infinity : (leading.progress.get(member)?.ackedRound ?? 0),

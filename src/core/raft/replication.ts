@@ -2,10 +2,10 @@
 import type { LogIndex, MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { isVoter } from './config.ts';
-import { dropLeft } from './leader.ts';
+import { dropRemovedMembers } from './leader.ts';
 import { CATCH_UP_SILENT_FACTOR, entryBytes } from './limits.ts';
 import type { Progress } from './progress.ts';
-import type { Core, Leading } from './state.ts';
+import type { Core, LeaderState } from './state.ts';
 import type { Entry, RaftMessage } from './types.ts';
 
 type AppendReply = Extract<RaftMessage, { readonly type: 'appendReply' }>;
@@ -28,7 +28,7 @@ interface Batch {
  * need the same entries share one array, so that a codec can encode it once.
  * @param force Send at least an empty Append as a heartbeat.
  */
-export function replicate(core: Core, leading: Leading, force: boolean): void {
+export function replicate(core: Core, leading: LeaderState, force: boolean): void {
   let shared: Batch | undefined;
   for (const progress of leading.progress.values()) {
     const ask = force || (leading.askVoters && isVoter(core.config, progress.member));
@@ -39,7 +39,7 @@ export function replicate(core: Core, leading: Leading, force: boolean): void {
 
 function replicateTo(
   core: Core,
-  leading: Leading,
+  leading: LeaderState,
   progress: Progress,
   ask: boolean,
   shared: Batch | undefined,
@@ -47,7 +47,7 @@ function replicateTo(
   let batch = shared;
   const limit = lastIndexFor(core, progress);
   let sent = false;
-  while (hasRoom(core, progress, limit)) {
+  while (canSendEntries(core, progress, limit)) {
     if (core.log.termAt(progress.nextIndex - 1) === undefined) {
       askForSnapshot(core, progress);
       break;
@@ -79,7 +79,7 @@ function lastIndexFor(core: Core, { member, leaves }: Progress): LogIndex {
 }
 
 /** Whether an Append with entries, or the next probe, may be sent now. */
-function hasRoom(core: Core, progress: Progress, limit: LogIndex): boolean {
+function canSendEntries(core: Core, progress: Progress, limit: LogIndex): boolean {
   if (progress.state === 'probe') return !progress.probeSent;
   return (
     progress.state === 'replicate' &&
@@ -95,7 +95,7 @@ function takeBatch(core: Core, from: LogIndex, limit: LogIndex): Batch {
   return { from, limit, entries, bytes };
 }
 
-function sendEmpty(core: Core, leading: Leading, progress: Progress): void {
+function sendEmpty(core: Core, leading: LeaderState, progress: Progress): void {
   let previous = progress.nextIndex - 1;
   // While a snapshot is in transit, use the lowest index whose term is known. The follower accepts
   // it as soon as the snapshot is installed.
@@ -110,7 +110,7 @@ function sendEmpty(core: Core, leading: Leading, progress: Progress): void {
 
 function sendAppend(
   core: Core,
-  leading: Leading,
+  leading: LeaderState,
   progress: Progress,
   prevIndex: LogIndex,
   batch: Batch,
@@ -134,7 +134,7 @@ function sendAppend(
 }
 
 /** Returns the index after which some responding follower still needs entries. */
-export function neededBy(core: Core, leading: Leading): LogIndex {
+export function neededBy(core: Core, leading: LeaderState): LogIndex {
   let needed = core.log.lastIndex;
   for (const { state, snapshotFrom, matchIndex, lastAckedSentAt } of leading.progress.values()) {
     if (core.now - lastAckedSentAt <= CATCH_UP_SILENT_FACTOR * core.timing.electionMs)
@@ -154,7 +154,7 @@ function askForSnapshot(core: Core, progress: Progress): void {
 
 export function onAppendReply(
   core: Core,
-  leading: Leading,
+  leading: LeaderState,
   from: MemberId,
   message: AppendReply,
 ): void {
@@ -164,14 +164,19 @@ export function onAppendReply(
   noteContact(core, leading, progress, message);
   if (message.ok) accepted(core, progress, message);
   else rejected(core, progress, message);
-  if (progress.leaves !== undefined) dropLeft(core, leading);
+  if (progress.leaves !== undefined) dropRemovedMembers(core, leading);
 }
 
 /**
  * Records contact with a follower. Any reply in this term proves that it still followed this leader
  * when the Append arrived.
  */
-function noteContact(core: Core, leading: Leading, progress: Progress, message: AppendReply): void {
+function noteContact(
+  core: Core,
+  leading: LeaderState,
+  progress: Progress,
+  message: AppendReply,
+): void {
   // Round 0 is the reply to a snapshot, which has no send time.
   if (message.round === 0 || message.round > leading.round) return;
   progress.ackedRound = Math.max(progress.ackedRound, message.round);

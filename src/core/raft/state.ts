@@ -25,10 +25,10 @@ export interface Transfer {
   readonly target: MemberId;
   readonly deadline: number;
   /** Whether TimeoutNow has been sent to the target. */
-  told: boolean;
+  timeoutNowSent: boolean;
 }
 
-export interface Leading {
+export interface LeaderState {
   readonly role: 'leader';
   readonly since: number;
   readonly noopIndex: LogIndex;
@@ -66,7 +66,7 @@ export interface Campaign {
   readonly candidacy: Campaign | undefined;
 }
 
-export type RoleState = { readonly role: 'follower' } | Campaign | Leading;
+export type RoleState = { readonly role: 'follower' } | Campaign | LeaderState;
 
 export type PreVote = Extract<RaftMessage, { readonly type: 'preVote' }>;
 
@@ -181,7 +181,7 @@ export class Core {
    * Whether this node is the leader or has received a message from the leader within one election
    * timeout.
    */
-  hearsLeader(now: number): boolean {
+  hasLiveLeader(now: number): boolean {
     if (this.state.role === 'leader') return true;
     if (this.leader === '') return false;
     if (this.leader === this.self) return mutant(this, 'remember-leadership') === true;

@@ -4,7 +4,7 @@
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
-import type { Core, Leading } from './state.ts';
+import type { Core, LeaderState } from './state.ts';
 
 export function onTransfer(core: Core, target: MemberId): void {
   const leading = core.state;
@@ -14,10 +14,15 @@ export function onTransfer(core: Core, target: MemberId): void {
   }
   const reason = whyNot(core, leading, target);
   if (reason !== undefined) core.outbox.note({ type: 'refused', reason });
-  else leading.transfer = { target, deadline: core.now + core.timing.electionMs, told: false };
+  else
+    leading.transfer = {
+      target,
+      deadline: core.now + core.timing.electionMs,
+      timeoutNowSent: false,
+    };
 }
 
-function whyNot(core: Core, leading: Leading, target: MemberId): string | undefined {
+function whyNot(core: Core, leading: LeaderState, target: MemberId): string | undefined {
   if (leading.transfer !== undefined) return 'leadership is being transferred';
   if (target === core.self) return 'the target is already the leader';
   // During joint consensus the target must be in the new voter set, so that it can append the final
@@ -31,7 +36,7 @@ function whyNot(core: Core, leading: Leading, target: MemberId): string | undefi
  * Abandons a transfer that has not completed within one election timeout. This node remains the
  * leader.
  */
-export function expireTransfer(core: Core, leading: Leading): void {
+export function expireTransfer(core: Core, leading: LeaderState): void {
   if (leading.transfer === undefined || core.now < leading.transfer.deadline) return;
   leading.transfer = undefined;
   leading.transferEndedAt = core.now;
@@ -42,13 +47,13 @@ export function expireTransfer(core: Core, leading: Leading): void {
  * heartbeat in case it was lost. The target only campaigns once it has the leader's last entry, so
  * there is no need to wait for its acknowledgement.
  */
-export function maybeHandOver(core: Core, leading: Leading, heartbeat: boolean): void {
+export function maybeSendTimeoutNow(core: Core, leading: LeaderState, heartbeat: boolean): void {
   const { transfer } = leading;
-  if (transfer === undefined || (transfer.told && !heartbeat)) return;
+  if (transfer === undefined || (transfer.timeoutNowSent && !heartbeat)) return;
   const { log } = core;
   const progress = leading.progress.get(transfer.target);
   if (progress?.state !== 'replicate' || progress.nextIndex <= log.lastIndex) return;
-  transfer.told = true;
+  transfer.timeoutNowSent = true;
   core.outbox.send(transfer.target, {
     type: 'timeoutNow',
     term: core.term,

@@ -48,7 +48,7 @@ export async function moveTo(target: string, file: string, sealed = false): Prom
 }
 
 /** Syncs a directory. Windows cannot open directories for syncing, but journals its renames. */
-export async function syncFolder(folder: string): Promise<void> {
+export async function syncDirectory(folder: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await open(folder, 'r');
   try {

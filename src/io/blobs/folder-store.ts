@@ -24,14 +24,14 @@ import type {
   StoredBlob,
   StoredPart,
 } from '../../ports/blobs.ts';
-import type { DiskRoom } from '../../ports/disk.ts';
+import type { DiskSpace } from '../../ports/disk.ts';
 import { needsManifest } from '../../protocol/blob-manifest.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { inParallel } from '../in-parallel.ts';
-import { diskRoomOf } from '../disk/disk-room.ts';
+import { diskSpaceFromStatfs } from '../disk/disk-room.ts';
 import { FileHandles } from '../disk/file-handles.ts';
 import { writeWithHoles } from '../disk/holes.ts';
-import { codeOf, moveTo, readAt, syncFolder } from './folder-files.ts';
+import { codeOf, moveTo, readAt, syncDirectory } from './folder-files.ts';
 import { syncFileSystem } from './sync-file-system.ts';
 import { SyncAhead } from './sync-ahead.ts';
 import { SmallBatches } from './small-batches.ts';
@@ -61,7 +61,7 @@ const HASHED_HERE_BYTES_MAX = 32 * 1024;
 const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
 
 /** A hashed file that is ready to be moved into the store. */
-export interface NamedFile {
+export interface HashedFile {
   readonly file: string;
   readonly cid: Cid;
   /** Undefined for a single-chunk blob. */
@@ -73,7 +73,7 @@ export interface NamedFile {
   readonly sealed?: true;
 }
 
-export class FolderBlobStore implements BlobStore {
+export class DirectoryBlobStore implements BlobStore {
   readonly path: string;
   readonly #parts: FileHandles;
   readonly #whole: FileHandles;
@@ -90,13 +90,13 @@ export class FolderBlobStore implements BlobStore {
   readonly #small: SmallBatches;
   readonly #unsynced = new UnsyncedBlobs(
     (name) => this.fileOf(name),
-    () => syncFolder(path.join(this.path, WHOLE)),
+    () => syncDirectory(path.join(this.path, WHOLE)),
     () => syncFileSystem(this.path),
   );
   #temporary = 0;
   /** Files waiting for the current batch to be moved into the store. */
   readonly #waiting: {
-    readonly file: NamedFile;
+    readonly file: HashedFile;
     readonly resolve: () => void;
     readonly reject: (error: Error) => void;
   }[] = [];
@@ -151,7 +151,7 @@ export class FolderBlobStore implements BlobStore {
     }
     // The new directories have to survive a power loss, like the files that are put into them.
     for (const folder of [this.path, path.dirname(this.path)])
-      syncFolder(folder).catch(() => undefined);
+      syncDirectory(folder).catch(() => undefined);
   }
 
   /** Returns the paths of all files that a stored blob consists of. */
@@ -266,7 +266,7 @@ export class FolderBlobStore implements BlobStore {
       await handle.utimes(new Date(), later ? UNSYNCED : SEAL);
       await rename(temporary, this.fileOf(wholeFile(cid)));
       this.#whole.forget(wholeFile(cid));
-      if (!later) await syncFolder(path.join(this.path, WHOLE));
+      if (!later) await syncDirectory(path.join(this.path, WHOLE));
       await handle.close();
     } catch (error) {
       await handle?.close().catch(() => undefined);
@@ -328,12 +328,12 @@ export class FolderBlobStore implements BlobStore {
     this.ensureDirectories();
     const file = this.fileOf(pinFile(cid));
     const changed = on ? writeFile(file, '', { mode: 0o600 }) : rm(file, { force: true });
-    changed.then(() => syncFolder(path.join(this.path, PINS))).then(() => done(), done);
+    changed.then(() => syncDirectory(path.join(this.path, PINS))).then(() => done(), done);
   }
 
-  room(done: BlobDone<DiskRoom>): void {
+  diskSpace(done: BlobDone<DiskSpace>): void {
     fs.statfs(this.path, (error, disk) =>
-      error === null ? done(undefined, diskRoomOf(disk)) : done(error),
+      error === null ? done(undefined, diskSpaceFromStatfs(disk)) : done(error),
     );
   }
 
@@ -380,7 +380,7 @@ export class FolderBlobStore implements BlobStore {
     const handle = await open(file, syncsLater ? 'r' : 'r+');
     try {
       await handle.datasync();
-      await syncFolder(path.join(this.path, WHOLE));
+      await syncDirectory(path.join(this.path, WHOLE));
       if (isUnsealed(await handle.stat())) await handle.utimes(new Date(), SEAL);
     } finally {
       await handle.close();
@@ -427,7 +427,7 @@ export class FolderBlobStore implements BlobStore {
    * Moves a synced file on the same file system into the store and resolves once the move is
    * durable. Concurrent calls are batched, because syncing the directory is the slowest step.
    */
-  takeIn(file: NamedFile): Promise<void> {
+  takeIn(file: HashedFile): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ file, resolve, reject });
       if (!this.#placing) void this.#placeAll();
@@ -451,14 +451,14 @@ export class FolderBlobStore implements BlobStore {
   }
 
   /** Like `takeIn`, for several files at once. */
-  takeAllIn(files: readonly NamedFile[]): Promise<void> {
+  takeAllIn(files: readonly HashedFile[]): Promise<void> {
     return this.#arrive(
       files.map(({ cid }) => cid),
       () => this.#place(files),
     );
   }
 
-  async #place(files: readonly NamedFile[]): Promise<void> {
+  async #place(files: readonly HashedFile[]): Promise<void> {
     this.ensureDirectories();
     const manifests = files.filter(({ manifest }) => manifest !== undefined);
     for (const { cid, manifest } of manifests) {
@@ -472,13 +472,13 @@ export class FolderBlobStore implements BlobStore {
       }
     }
     // Manifests must be durable first, because content without its manifest is not a valid blob.
-    if (manifests.length > 0) await syncFolder(path.join(this.path, MANIFESTS));
+    if (manifests.length > 0) await syncDirectory(path.join(this.path, MANIFESTS));
     await inParallel(files, async ({ file, cid, sealed }) => {
       await moveTo(this.fileOf(wholeFile(cid)), file, sealed);
       // A cached handle may still point to the replaced file, which may be damaged.
       this.#whole.forget(wholeFile(cid));
     });
-    await syncFolder(path.join(this.path, WHOLE));
+    await syncDirectory(path.join(this.path, WHOLE));
   }
 
   /**

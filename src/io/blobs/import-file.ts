@@ -11,7 +11,7 @@ import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 import { writeParts } from '../disk/holes.ts';
 import { inParallel } from '../in-parallel.ts';
-import { sha256, type FolderBlobStore, type NamedFile } from './folder-store.ts';
+import { sha256, type DirectoryBlobStore, type HashedFile } from './folder-store.ts';
 import { isSealed, SEAL } from './layout.ts';
 
 export interface Imported {
@@ -26,7 +26,7 @@ export interface Imported {
  * passed through.
  */
 export async function importFile(
-  store: FolderBlobStore,
+  store: DirectoryBlobStore,
   source: AsyncIterable<Uint8Array>,
 ): Promise<Imported> {
   const incoming = new IncomingFile(store);
@@ -40,7 +40,7 @@ export async function importFile(
 
 /** A file being imported. If its source fails early, another source can resume at `received`. */
 export class IncomingFile {
-  readonly #store: FolderBlobStore;
+  readonly #store: DirectoryBlobStore;
   readonly #file: string;
   readonly #digests: Uint8Array[] = [];
   #exists = false;
@@ -49,7 +49,7 @@ export class IncomingFile {
   /** Whether all data has arrived and is being synced. */
   finishing = false;
 
-  constructor(store: FolderBlobStore) {
+  constructor(store: DirectoryBlobStore) {
     this.#store = store;
     this.#file = store.temporary();
   }
@@ -105,11 +105,11 @@ export class IncomingFile {
  * if a file is still being written.
  */
 export async function moveFilesIn(
-  store: FolderBlobStore,
+  store: DirectoryBlobStore,
   files: readonly string[],
 ): Promise<Imported[]> {
-  const read: (Imported & NamedFile)[] = [];
-  const taken = new Map<Cid, NamedFile>();
+  const read: (Imported & HashedFile)[] = [];
+  const taken = new Map<Cid, HashedFile>();
   await inParallel([...files.entries()], async ([at, file]) => {
     // The module may have removed permissions. Hashing needs read access, and on some systems
     // syncing needs write access.
@@ -149,13 +149,13 @@ export async function moveFilesIn(
  * Returns the CID and size of a file without storing it.
  * @throws SkeinError BLOB_TOO_LARGE, BLOB_STORE_FAILED
  */
-export async function nameOfFile(file: string): Promise<Imported> {
+export async function hashFile(file: string): Promise<Imported> {
   const { cid, size } = await readFile(file);
   return { cid, size };
 }
 
 /** Returns the CID and size of `bytes` without storing them. */
-export async function nameOfBytes(bytes: Uint8Array): Promise<Imported> {
+export async function hashBytes(bytes: Uint8Array): Promise<Imported> {
   const digests: Uint8Array[] = [];
   for (let at = 0; at === 0 || at < bytes.byteLength; at += BLOB_CHUNK_BYTES)
     digests.push(await sha256(bytes.subarray(at, at + BLOB_CHUNK_BYTES)));
@@ -163,7 +163,7 @@ export async function nameOfBytes(bytes: Uint8Array): Promise<Imported> {
   return { cid, size: bytes.byteLength };
 }
 
-async function readFile(file: string): Promise<Imported & NamedFile> {
+async function readFile(file: string): Promise<Imported & HashedFile> {
   const handle = await stored(open(file, 'r'));
   try {
     const read = await digestChunks(handle);
@@ -182,7 +182,7 @@ async function syncFile(file: string): Promise<void> {
   }
 }
 
-async function nameOf({ size, digests }: Written): Promise<Pick<NamedFile, 'cid' | 'manifest'>> {
+async function nameOf({ size, digests }: Written): Promise<Pick<HashedFile, 'cid' | 'manifest'>> {
   if (!needsManifest(size)) return { cid: cidOf('raw', digests), manifest: undefined };
   const manifest = encodeManifest(size, digests);
   return { cid: cidOf('manifest', await sha256(manifest)), manifest };

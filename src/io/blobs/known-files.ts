@@ -21,7 +21,7 @@ const COARSE_TICK_MS = 2100;
 /** Size, mtime, ctime, inode and CID. */
 type Seen = readonly [number, number, number, number, Cid];
 
-export class KnownFiles {
+export class FileHashCache {
   readonly #file: string;
   #seen = new Map<string, Seen>();
   #changed = false;
@@ -34,9 +34,9 @@ export class KnownFiles {
    * @param cache The directory of all cache files.
    * @param folder The source directory.
    */
-  static async of(cache: string, folder: string): Promise<KnownFiles> {
+  static async of(cache: string, folder: string): Promise<FileHashCache> {
     const name = createHash('sha256').update(folder).digest('hex').slice(0, 32);
-    const known = new KnownFiles(path.join(cache, `${name}.json`));
+    const known = new FileHashCache(path.join(cache, `${name}.json`));
     await known.#load();
     return known;
   }

@@ -8,7 +8,7 @@ import type { Observer } from '../../ports/observer.ts';
 import type { Blobs } from '../../runtime/blobs/blobs.ts';
 import { inParallel } from '../in-parallel.ts';
 import { codeOf } from './folder-files.ts';
-import type { FolderBlobStore } from './folder-store.ts';
+import type { DirectoryBlobStore } from './folder-store.ts';
 
 /** The time between two calls of `check`. */
 export const MISSING_FILES_EVERY_MS = 2000;
@@ -18,14 +18,14 @@ const SAMPLE_SIZE = 32;
 type HeldBlobs = Pick<Blobs, 'list' | 'get' | 'discard'>;
 
 export class MissingFiles {
-  readonly #store: FolderBlobStore;
+  readonly #store: DirectoryBlobStore;
   readonly #blobs: HeldBlobs;
   readonly #observer: Observer;
   /** The blobs that the current rotation has not reached yet. */
   #unchecked: Cid[] = [];
   #isChecking = false;
 
-  constructor(store: FolderBlobStore, blobs: HeldBlobs, observer: Observer) {
+  constructor(store: DirectoryBlobStore, blobs: HeldBlobs, observer: Observer) {
     this.#store = store;
     this.#blobs = blobs;
     this.#observer = observer;

@@ -23,12 +23,12 @@ import { run } from '../../runtime/flow.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
-import type { Housekeeper, StandingWord, SweepReport } from '../../runtime/blobs/housekeeper.ts';
-import type { FolderBlobStore } from './folder-store.ts';
+import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/blobs/housekeeper.ts';
+import type { DirectoryBlobStore } from './folder-store.ts';
 import { importFile, type Imported } from './import-file.ts';
 import { wholeFile } from './layout.ts';
-import { KnownFiles } from './known-files.ts';
-import { putKnown, type KnownPlace } from './put-known.ts';
+import { FileHashCache } from './known-files.ts';
+import { putKnown, type UploadTarget } from './put-known.ts';
 import { UploadSessions } from './upload-sessions.ts';
 import { importPack, PACK_BYTES_MAX, PACKED_BYTES_MAX, SmallFiles } from './pack.ts';
 
@@ -49,12 +49,12 @@ export interface BlobProgress {
 
 export class NodeBlobs implements BlobPlace {
   readonly #blobs: Blobs;
-  readonly #store: FolderBlobStore;
+  readonly #store: DirectoryBlobStore;
   readonly #housekeeper: Housekeeper;
   /** Resumable uploads. */
   readonly uploads: UploadSessions;
 
-  constructor(blobs: Blobs, store: FolderBlobStore, housekeeper: Housekeeper) {
+  constructor(blobs: Blobs, store: DirectoryBlobStore, housekeeper: Housekeeper) {
     this.#blobs = blobs;
     this.#store = store;
     this.#housekeeper = housekeeper;
@@ -80,14 +80,17 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /** Returns why each blob is retained, or an empty map if the cell does not respond in time. */
-  standings(): Promise<ReadonlyMap<Cid, StandingWord>> {
+  standings(): Promise<ReadonlyMap<Cid, RetentionStatus>> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(new Map()), STANDINGS_WAIT_MS);
-      this.#housekeeper.standings((_error, standings = []) => {
+      this.#housekeeper.usages((_error, standings = []) => {
         clearTimeout(timer);
         resolve(
           new Map(
-            standings.map((standing) => [standing.blob.cid, this.#housekeeper.wordOf(standing)]),
+            standings.map((standing) => [
+              standing.blob.cid,
+              this.#housekeeper.retentionStatusOf(standing),
+            ]),
           ),
         );
       });
@@ -155,7 +158,7 @@ export class NodeBlobs implements BlobPlace {
     files: readonly LocalFile[],
     tell: (done: number) => void,
   ): Promise<readonly (Imported | undefined)[]> {
-    const place: KnownPlace = {
+    const place: UploadTarget = {
       missing: (cids) => Promise.resolve(this.missing(cids)),
       putSmall: async (small) => {
         const writer = new SmallFiles(this.#store);
@@ -166,7 +169,7 @@ export class NodeBlobs implements BlobPlace {
       },
       putLarge: (file) => this.put(createReadStream(file)),
     };
-    return putKnown(files, await KnownFiles.of(join(cacheRoot(), 'files'), folder), place, tell);
+    return putKnown(files, await FileHashCache.of(join(cacheRoot(), 'files'), folder), place, tell);
   }
 
   /**

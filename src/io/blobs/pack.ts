@@ -8,7 +8,7 @@ import { SkeinError } from '../../errors.ts';
 import { isDiskFull } from '../../ports/disk.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/pack-codec.ts';
-import type { FolderBlobStore } from './folder-store.ts';
+import type { DirectoryBlobStore } from './folder-store.ts';
 import type { Imported } from './import-file.ts';
 
 /** The largest file that a pack may contain. Larger files are sent separately. */
@@ -27,7 +27,7 @@ const WRITERS_MAX = 16;
  * of `source` are passed through.
  */
 export async function importPack(
-  store: FolderBlobStore,
+  store: DirectoryBlobStore,
   source: AsyncIterable<Uint8Array>,
 ): Promise<Imported[]> {
   const writer = new SmallFiles(store);
@@ -71,12 +71,12 @@ export async function* unpacked(source: AsyncIterable<Uint8Array>): AsyncGenerat
 
 /** Writes small files to the store concurrently and syncs them together. */
 export class SmallFiles {
-  readonly #store: FolderBlobStore;
+  readonly #store: DirectoryBlobStore;
   readonly #writing = new Set<Promise<void>>();
   readonly #added = new Set<Cid>();
   #failure: Error | undefined;
 
-  constructor(store: FolderBlobStore) {
+  constructor(store: DirectoryBlobStore) {
     this.#store = store;
   }
 

@@ -13,12 +13,12 @@ import type { LocalFile } from '../../pipeline/files/find-source.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { packedBytes } from '../../protocol/pack-codec.ts';
-import { nameOfFile } from './import-file.ts';
-import type { KnownFiles } from './known-files.ts';
+import { hashFile } from './import-file.ts';
+import type { FileHashCache } from './known-files.ts';
 import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 
 /** The destination of an incremental upload. */
-export interface KnownPlace {
+export interface UploadTarget {
   /** Returns the CIDs that the destination lacks. Accepts at most `PACK_FILES_MAX`. */
   missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
   /** Stores small files and returns their blobs in order. */
@@ -45,8 +45,8 @@ interface Batch {
  */
 export async function putKnown(
   files: readonly LocalFile[],
-  known: KnownFiles,
-  place: KnownPlace,
+  known: FileHashCache,
+  place: UploadTarget,
   tell: (done: number) => void,
 ): Promise<readonly (NamedBlob | undefined)[]> {
   const put = new KnownPut(files, known, place, tell);
@@ -66,8 +66,8 @@ export async function putKnown(
 
 class KnownPut {
   readonly #files: readonly LocalFile[];
-  readonly #known: KnownFiles;
-  readonly #place: KnownPlace;
+  readonly #known: FileHashCache;
+  readonly #place: UploadTarget;
   readonly #tell: (done: number) => void;
   readonly named: (NamedBlob | undefined)[] = [];
   readonly #asked = new Set<Cid>();
@@ -75,8 +75,8 @@ class KnownPut {
 
   constructor(
     files: readonly LocalFile[],
-    known: KnownFiles,
-    place: KnownPlace,
+    known: FileHashCache,
+    place: UploadTarget,
     tell: (done: number) => void,
   ) {
     this.#files = files;
@@ -115,7 +115,7 @@ class KnownPut {
     }
     const readAt = Date.now();
     if (file.size > PACKED_BYTES_MAX) {
-      this.named[at] = await nameOfFile(file.file);
+      this.named[at] = await hashFile(file.file);
       this.#known.note(file, this.named[at].cid, readAt);
       return 0;
     }

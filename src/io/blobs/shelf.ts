@@ -1,11 +1,11 @@
 /** Adapts the blob store to the interface that the executor uses. */
 import { Readable } from 'node:stream';
-import type { FileShelf } from '../executor/node/files.ts';
-import type { FolderBlobStore } from './folder-store.ts';
+import type { BlobFileStore } from '../executor/node/files.ts';
+import type { DirectoryBlobStore } from './folder-store.ts';
 import { importFile, moveFilesIn } from './import-file.ts';
 import { wholeFile } from './layout.ts';
 
-export function shelfOf(store: FolderBlobStore): FileShelf {
+export function executorFileStore(store: DirectoryBlobStore): BlobFileStore {
   return {
     pathOf: (cid) => store.fileOf(wholeFile(cid)),
     takeFiles: (files) => moveFilesIn(store, files),

@@ -8,7 +8,7 @@
  */
 import type { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { FolderBlobStore } from './folder-store.ts';
+import type { DirectoryBlobStore } from './folder-store.ts';
 import { IncomingFile, type Imported } from './import-file.ts';
 import { UPLOAD_KEPT_MS, UPLOADS_MAX } from './limits.ts';
 
@@ -34,11 +34,11 @@ interface Session {
 }
 
 export class UploadSessions {
-  readonly #store: FolderBlobStore;
+  readonly #store: DirectoryBlobStore;
   /** The sessions, least recently active first. */
   readonly #sessions = new Map<string, Session>();
 
-  constructor(store: FolderBlobStore) {
+  constructor(store: DirectoryBlobStore) {
     this.#store = store;
   }
 

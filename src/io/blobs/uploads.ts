@@ -16,14 +16,14 @@ import { encodeTree } from '../../protocol/tree-codec.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
 import { sha256 } from './folder-store.ts';
-import { nameOfBytes, nameOfFile } from './import-file.ts';
-import { KnownFiles } from './known-files.ts';
-import { putKnown, type KnownPlace } from './put-known.ts';
+import { hashBytes, hashFile } from './import-file.ts';
+import { FileHashCache } from './known-files.ts';
+import { putKnown, type UploadTarget } from './put-known.ts';
 import { SourceFile } from './source-file.ts';
 import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 
 /** The blob operations of a node's API. */
-export interface BlobDoor {
+export interface BlobClient {
   /** Returns whether the node has the complete blob. */
   has(cid: Cid): Promise<boolean>;
   /** Returns the CIDs that the node lacks. Accepts at most `PACK_FILES_MAX`. */
@@ -38,11 +38,11 @@ export interface BlobDoor {
 }
 
 export class Uploads implements BlobPlace {
-  readonly #door: BlobDoor;
+  readonly #door: BlobClient;
   readonly #cache: string;
 
   /** @param cache The directory in which the CIDs of uploaded files are cached. */
-  constructor(door: BlobDoor, cache: string) {
+  constructor(door: BlobClient, cache: string) {
     this.#door = door;
     this.#cache = cache;
   }
@@ -52,12 +52,12 @@ export class Uploads implements BlobPlace {
     files: readonly LocalFile[],
     tell: (done: number) => void,
   ): Promise<readonly (NamedBlob | undefined)[]> {
-    const place: KnownPlace = {
+    const place: UploadTarget = {
       missing: (cids) => this.#door.missing(cids),
       putSmall: (small) => this.#door.uploadPack(encodePack(small)),
       putLarge: (file) => this.#send(file),
     };
-    return putKnown(files, await KnownFiles.of(this.#cache, folder), place, tell);
+    return putKnown(files, await FileHashCache.of(this.#cache, folder), place, tell);
   }
 
   async putFiles(files: readonly string[]): Promise<readonly NamedBlob[]> {
@@ -83,7 +83,7 @@ export class Uploads implements BlobPlace {
    */
   async #put(file: string): Promise<NamedBlob> {
     if ((await stat(file)).size >= BLOB_CHUNK_BYTES) {
-      const named = await nameOfFile(file);
+      const named = await hashFile(file);
       if (await this.#door.has(named.cid)) return named;
     }
     return this.#send(file);
@@ -109,7 +109,7 @@ export class Uploads implements BlobPlace {
 
   /** Uploads `bytes` unless the node already has them, which is common after an earlier run. */
   async putBytes(bytes: Uint8Array): Promise<NamedBlob> {
-    const named = await nameOfBytes(bytes);
+    const named = await hashBytes(bytes);
     return (await this.#door.has(named.cid)) ? named : await this.#door.upload(bytes);
   }
 
@@ -164,7 +164,7 @@ async function readSmall(file: string): Promise<Uint8Array> {
  * A `BlobPlace` for runs that are planned or drawn but never submitted. Files get their real size
  * and the CID of the empty blob.
  */
-export class NoUploads implements BlobPlace {
+export class DryRunUploads implements BlobPlace {
   async putFiles(files: readonly string[]): Promise<readonly NamedBlob[]> {
     const cid = cidOf('raw', await sha256(new Uint8Array()));
     const named: NamedBlob[] = [];
@@ -190,7 +190,7 @@ export class NoUploads implements BlobPlace {
   }
 
   putBytes(bytes: Uint8Array): Promise<NamedBlob> {
-    return nameOfBytes(bytes);
+    return hashBytes(bytes);
   }
 
   fetch(cid: string): Promise<NamedBlob> {

@@ -1,7 +1,7 @@
 /** Detects the GPUs that modules can use. Detection never fails; it finds no GPUs instead. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ask } from './tools.ts';
+import { runProbe } from './tools.ts';
 
 const GPUS_MAX = 64;
 const NAME_LENGTH_MAX = 100;
@@ -20,15 +20,15 @@ export function probeGpus(): Promise<string[]> {
 
 async function askAll(): Promise<string[]> {
   const nvidia = namesOfNvidiaSmi(
-    (await ask('nvidia-smi', ['--query-gpu=name', '--format=csv,noheader'])) ?? '',
+    (await runProbe('nvidia-smi', ['--query-gpu=name', '--format=csv,noheader'])) ?? '',
   );
   const driver = nvidia.length > 0 ? nvidia : namesOfDriver(NVIDIA_FOLDER);
   if (process.platform === 'darwin')
     return bounded(
-      namesOfMac((await ask('system_profiler', ['SPDisplaysDataType', '-json'])) ?? ''),
+      namesOfMac((await runProbe('system_profiler', ['SPDisplaysDataType', '-json'])) ?? ''),
     );
   const others =
-    process.platform === 'linux' ? namesOfLspci((await ask('lspci', ['-mm'])) ?? '') : [];
+    process.platform === 'linux' ? namesOfLspci((await runProbe('lspci', ['-mm'])) ?? '') : [];
   // Prefer the driver's names for NVIDIA GPUs to those from lspci.
   return bounded([
     ...driver,

@@ -7,7 +7,7 @@ import { statSync } from 'node:fs';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
 import { inParallel } from '../in-parallel.ts';
-import { askTool, findTool, isKnownTool } from './tools.ts';
+import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
 
 /**
  * A tool that failed its probe, such as docker without its daemon, is probed again after this long.
@@ -65,7 +65,7 @@ export class PathToolFinder implements ToolFinder {
       return known.version;
     const isNamed = this.#init.named.includes(name);
     if (!withVersion && !isNamed && !isKnownTool(name)) return '';
-    const version = await askTool(name, path, isNamed);
+    const version = await probeToolVersion(name, path, isNamed);
     if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear();
     this.#answers.set(name, { identity, version, askedAt: now });
     return version;

@@ -74,7 +74,7 @@ export async function probeTools(names: Iterable<string>): Promise<Record<string
 function probeTool(name: string): Promise<string | undefined> {
   let answer = probed.get(name);
   if (answer === undefined) {
-    answer = askTool(name, process.env['PATH'] ?? '');
+    answer = probeToolVersion(name, process.env['PATH'] ?? '');
     if (probed.size < TOOLS_MAX) probed.set(name, answer);
   }
   return answer;
@@ -86,7 +86,7 @@ function probeTool(name: string): Promise<string | undefined> {
  * @param isNamed Whether the tool was named with `--tool`.
  * @returns Undefined if the tool is not on the path, fails or times out.
  */
-export async function askTool(
+export async function probeToolVersion(
   name: string,
   path: string,
   isNamed = true,
@@ -97,14 +97,14 @@ export async function askTool(
     process.platform === 'darwin' &&
     file.startsWith('/usr/bin/') &&
     appleStubs.has(name) &&
-    (await ask('/usr/bin/xcode-select', ['-p'])) === undefined
+    (await runProbe('/usr/bin/xcode-select', ['-p'])) === undefined
   )
     return undefined;
   for (const question of questions[name] ?? [
     ...usualQuestions,
     ...(isNamed ? [['version']] : []),
   ]) {
-    const answer = await ask(file, question);
+    const answer = await runProbe(file, question);
     if (answer !== undefined) return parseVersion(answer);
   }
   // An unknown tool counts as available even if it has no version option.
@@ -148,7 +148,7 @@ export function findTool(name: string, path: string): string | undefined {
 }
 
 /** Runs a program and returns its captured output, or undefined if it fails or times out. */
-export function ask(file: string, args: readonly string[]): Promise<string | undefined> {
+export function runProbe(file: string, args: readonly string[]): Promise<string | undefined> {
   return new Promise((resolve) => {
     const options = {
       cwd: tmpdir(),

@@ -1,13 +1,13 @@
 /** Measures the current memory and disk usage of this host. */
 import { statfs } from 'node:fs';
-import type { MachineRoom } from '../../protocol/messages.ts';
+import type { HostResources } from '../../protocol/messages.ts';
 import { usableMemory } from './capabilities.ts';
 
 /**
  * @param folder A directory on the disk to measure.
  * @param done Not called if the disk cannot be queried.
  */
-export function roomOfMachine(folder: string, done: (room: MachineRoom) => void): void {
+export function measureHostUsage(folder: string, done: (room: HostResources) => void): void {
   statfs(folder, (error, disk) => {
     if (error !== null) return;
     const { bavail, blocks, bsize } = disk;

@@ -19,10 +19,16 @@ import type { Server } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '../../errors.ts';
-import { dataRoot, SLOT_FOLDERS_MAX, slotFolder, SOCKET_NAME, socketPathOf } from '../paths.ts';
-import { LockFolder, type BoundLock } from './lock-folder.ts';
-import { isSharedFolder, thisHost, type LockHost } from './lock-host.ts';
-import { makePrivateFolder, openFolderWarnings } from './ownership.ts';
+import {
+  dataRoot,
+  DEFAULT_DATA_DIRS_MAX,
+  defaultDataDir,
+  SOCKET_NAME,
+  socketPathOf,
+} from '../paths.ts';
+import { LockDirectory, type BoundLock } from './lock-folder.ts';
+import { isOnSharedFileSystem, thisHost, type LockHost } from './lock-host.ts';
+import { makePrivateDirectory, dataDirPermissionWarnings } from './ownership.ts';
 
 /** How long processes that block each other keep retrying. */
 export const LOCK_WAIT_MS = 5_000;
@@ -77,13 +83,13 @@ export async function acquireDataDir(options: DataDirOptions = {}): Promise<Data
       { path },
     );
   }
-  for (let slot = 0; slot < SLOT_FOLDERS_MAX; slot++) {
-    const held = await tryAcquire(slotFolder(env, slot), slot, env, options.host);
+  for (let slot = 0; slot < DEFAULT_DATA_DIRS_MAX; slot++) {
+    const held = await tryAcquire(defaultDataDir(env, slot), slot, env, options.host);
     if (typeof held === 'object') return held;
   }
   throw new SkeinError(
     'DATA_DIR_LOCKED',
-    `All ${SLOT_FOLDERS_MAX} data directories under ${dataRoot(env)} are in use; choose another one with --data-dir`,
+    `All ${DEFAULT_DATA_DIRS_MAX} data directories under ${dataRoot(env)} are in use; choose another one with --data-dir`,
     { path: dataRoot(env) },
   );
 }
@@ -101,8 +107,8 @@ async function tryAcquire(
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     const { socketPath, warnings } = socketPlace(path, env);
-    const own = host ?? (isSharedFolder(path) ? thisHost() : undefined);
-    const locks = new LockFolder(path, socketPath, own);
+    const own = host ?? (isOnSharedFileSystem(path) ? thisHost() : undefined);
+    const locks = new LockDirectory(path, socketPath, own);
     try {
       const lock = await lockFolder(locks);
       if (lock !== undefined) return held(locks, lock, { path, slot, socketPath, warnings });
@@ -131,10 +137,10 @@ async function tryAcquire(
 function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath' | 'warnings'> {
   const socketPath = socketPathOf(path, env);
   if (process.platform === 'win32') return { socketPath, warnings: [] };
-  const warnings = openFolderWarnings(path);
+  const warnings = dataDirPermissionWarnings(path);
   const folder = dirname(socketPath);
   if (folder === path) return { socketPath, warnings };
-  const problem = makePrivateFolder(folder);
+  const problem = makePrivateDirectory(folder);
   if (problem === '') return { socketPath, warnings };
   if (process.platform !== 'linux')
     throw new Error(`${problem}: remove it, or choose a data directory with a shorter path`);
@@ -147,7 +153,7 @@ function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath'
   };
 }
 
-async function lockFolder(locks: LockFolder): Promise<BoundLock | undefined> {
+async function lockFolder(locks: LockDirectory): Promise<BoundLock | undefined> {
   const giveUpAt = performance.now() + LOCK_WAIT_MS;
   for (;;) {
     const lock = await locks.bind();
@@ -172,7 +178,7 @@ function holderOf(link: string): string {
 }
 
 function held(
-  locks: LockFolder,
+  locks: LockDirectory,
   lock: BoundLock,
   place: Pick<DataDir, 'path' | 'slot' | 'socketPath' | 'warnings'>,
 ): DataDir {

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
-import { dataRoot, slotNames } from '../paths.ts';
+import { dataRoot, defaultDataDirNames } from '../paths.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -25,7 +25,7 @@ const NOTES_MAX = 64;
 /** Returns the default directories by number, then the explicit ones, most recently used first. */
 export function knownDataDirs(env: Environment = process.env): string[] {
   const root = dataRoot(env);
-  const usual = slotNames(root).map((name) => join(root, name));
+  const usual = defaultDataDirNames(root).map((name) => join(root, name));
   return [...new Set([...usual, ...notesIn(join(root, NOTES_FOLDER)).map(({ dir }) => dir)])];
 }
 

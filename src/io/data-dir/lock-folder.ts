@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import { forgetHost, holderElsewhere, tellHost, type LockHost } from './lock-host.ts';
+import { removeHostFile, remoteLockHolder, writeHostFile, type LockHost } from './lock-host.ts';
 
 /** The longest Unix socket path that every system accepts (macOS 103, Linux 107). */
 const SOCKET_PATH_BYTES_MAX = 103;
@@ -18,7 +18,7 @@ export interface BoundLock {
   readonly server: Server;
 }
 
-export class LockFolder {
+export class LockDirectory {
   /**
    * A symbolic link to the held lock. It is in the same directory as the locks, so every starting
    * process sees it.
@@ -70,7 +70,7 @@ export class LockFolder {
         : `${this.#prefix}${randomBytes(8).toString('hex')}`;
     const server = createServer();
     const path = this.#pathTo(name);
-    if (this.#host !== undefined) tellHost(path, this.#host);
+    if (this.#host !== undefined) writeHostFile(path, this.#host);
     const error = await new Promise<NodeJS.ErrnoException | undefined>((resolve) => {
       server.once('error', resolve);
       server.listen(path, () => resolve(undefined));
@@ -95,7 +95,7 @@ export class LockFolder {
   #remove(name: string): void {
     const path = this.#pathTo(name);
     rmSync(path, { force: true });
-    if (this.#host !== undefined) forgetHost(path);
+    if (this.#host !== undefined) removeHostFile(path);
   }
 
   /** Returns the names of the other live locks and deletes the stale ones. */
@@ -108,8 +108,8 @@ export class LockFolder {
     this.elsewhere = '';
     for (const name of others) {
       const path = this.#pathTo(name);
-      const state = await LockFolder.probe(path);
-      const host = state === 'dead' && this.#host ? holderElsewhere(path, this.#host) : '';
+      const state = await LockDirectory.probe(path);
+      const host = state === 'dead' && this.#host ? remoteLockHolder(path, this.#host) : '';
       if (host !== '')
         this.elsewhere = `it is locked by a node on host ${host}. If that host is permanently gone, remove ${join(this.#folder, name)}`;
       if (state === 'alive' || host !== '') alive.push(name);

@@ -40,7 +40,7 @@ const sharedKinds: ReadonlySet<number> = new Set([
   0x01021997, // 9p
 ]);
 
-export function isSharedFolder(folder: string): boolean {
+export function isOnSharedFileSystem(folder: string): boolean {
   if (process.platform !== 'linux') return false;
   return sharedKinds.has(Number(statfsSync(folder, { bigint: true }).type & 0xffffffffn));
 }
@@ -60,11 +60,11 @@ export function thisHost(): LockHost {
  * @param lock The path of the socket. It must not exist yet, so that it is never visible without
  * its host file.
  */
-export function tellHost(lock: string, host: LockHost): void {
+export function writeHostFile(lock: string, host: LockHost): void {
   writeFileSync(fileOf(lock), JSON.stringify(host), { mode: 0o600 });
 }
 
-export function forgetHost(lock: string): void {
+export function removeHostFile(lock: string): void {
   rmSync(fileOf(lock), { force: true });
 }
 
@@ -72,7 +72,7 @@ export function forgetHost(lock: string): void {
  * Returns the name of the other host that holds the lock, or '' if the lock is local and its socket
  * is reliable.
  */
-export function holderElsewhere(lock: string, own: LockHost): string {
+export function remoteLockHolder(lock: string, own: LockHost): string {
   const holder = readHost(lock);
   if (holder === undefined || holder.boot === own.boot) return '';
   return holder.name === own.name && holder.machine === own.machine ? '' : holder.name;

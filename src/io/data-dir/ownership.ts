@@ -4,7 +4,7 @@
  */
 import { chmodSync, lstatSync, mkdirSync, realpathSync, statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
-import { shellFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-word.ts';
 
 const STICKY = 0o1000;
 const OTHERS_WRITE = 0o002;
@@ -13,7 +13,7 @@ const OTHERS_WRITE = 0o002;
  * Creates a directory that only this user can write to, even under a shared parent such as /tmp.
  * @returns A description of the problem, or '' on success.
  */
-export function makePrivateFolder(path: string): string {
+export function makePrivateDirectory(path: string): string {
   const own = process.geteuid?.();
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
@@ -29,7 +29,7 @@ export function makePrivateFolder(path: string): string {
 }
 
 /** Returns warnings if other users can modify or replace the data directory. */
-export function openFolderWarnings(dataDir: string): string[] {
+export function dataDirPermissionWarnings(dataDir: string): string[] {
   const own = process.geteuid?.();
   if (own === undefined) return [];
   const isOwn = ({ uid }: Stats): boolean => uid === own || uid === 0;
@@ -40,7 +40,7 @@ export function openFolderWarnings(dataDir: string): string[] {
     return [`the data directory ${path} belongs to another user (uid ${found.uid}): ${rule}`];
   if ((found.mode & OTHERS_WRITE) !== 0)
     return [
-      `the data directory ${path} is world-writable: ${rule}; fix it with: chmod 700 ${shellFile(path)}`,
+      `the data directory ${path} is world-writable: ${rule}; fix it with: chmod 700 ${shellQuoteFile(path)}`,
     ];
   for (let above = dirname(path); above !== dirname(above); above = dirname(above)) {
     const folder = statSync(above);

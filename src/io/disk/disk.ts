@@ -4,11 +4,11 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { storeInSteps, type Disk, type DiskDone, type DiskRoom } from '../../ports/disk.ts';
-import { diskRoomOf } from './disk-room.ts';
+import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../ports/disk.ts';
+import { diskSpaceFromStatfs } from './disk-room.ts';
 import { FileHandles } from './file-handles.ts';
 
-export class FolderDisk implements Disk {
+export class DirectoryDisk implements Disk {
   readonly path: string;
   readonly #handles: FileHandles;
   /**
@@ -98,9 +98,9 @@ export class FolderDisk implements Disk {
     });
   }
 
-  room(done: (error?: Error, room?: DiskRoom) => void): void {
+  space(done: (error?: Error, room?: DiskSpace) => void): void {
     fs.statfs(this.path, (error, disk) =>
-      error === null ? done(undefined, diskRoomOf(disk)) : done(error),
+      error === null ? done(undefined, diskSpaceFromStatfs(disk)) : done(error),
     );
   }
 

@@ -11,7 +11,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { shellFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-word.ts';
 
 /**
  * Writes a temporary file and hard-links it to `path`. `link` fails if the name exists, so exactly
@@ -54,7 +54,7 @@ export function secretFileWarnings(path: string, what: string): string[] {
   const warnings: string[] = [];
   if ((mode & 0o077) !== 0)
     warnings.push(
-      `the ${what} ${path} is readable by other users (mode 0${(mode & 0o777).toString(8)}); fix it with: chmod 600 ${shellFile(path)}`,
+      `the ${what} ${path} is readable by other users (mode 0${(mode & 0o777).toString(8)}); fix it with: chmod 600 ${shellQuoteFile(path)}`,
     );
   if (own !== undefined && uid !== own && uid !== 0)
     warnings.push(

@@ -23,7 +23,7 @@ export function hostPort(address: string): HostPort | undefined {
 /**
  * Like `hostPort`, but in the form for a socket: a link-local address (fe80::…) includes its zone.
  */
-export function socketPlace(address: string): HostPort | undefined {
+export function socketAddress(address: string): HostPort | undefined {
   const place = placeOf(address);
   if (place === undefined) return undefined;
   const { host, port, zone } = place;
@@ -61,7 +61,7 @@ export function peerOf(address: string): string {
  * Returns `/ip4/…/tcp/…` without the peer ID, or undefined if this node cannot dial the address.
  */
 export function bareAddress(address: string): string | undefined {
-  const place = socketPlace(address);
+  const place = socketAddress(address);
   return place === undefined ? undefined : addressAt(place);
 }
 

@@ -2,7 +2,7 @@
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { DIAL_TIMEOUT_MS } from './limits.ts';
-import type { Notes } from './notes.ts';
+import type { TransportLog } from './notes.ts';
 import { dialFailure, type DialFailure } from './outcome.ts';
 
 export type DialResult = { readonly connection: Connection } | { readonly failure: DialFailure };
@@ -15,11 +15,11 @@ export interface DialOptions {
 
 export class Connector {
   readonly #node: Pick<Libp2p, 'dial'>;
-  readonly #notes: Notes;
+  readonly #notes: TransportLog;
   /** The addresses whose last handshake timed out. */
   readonly #stuck = new Set<string>();
 
-  constructor(node: Pick<Libp2p, 'dial'>, notes: Notes) {
+  constructor(node: Pick<Libp2p, 'dial'>, notes: TransportLog) {
     this.#node = node;
     this.#notes = notes;
   }
@@ -47,7 +47,7 @@ export class Connector {
       return { connection };
     } catch (error) {
       const failure = dialFailure(error, encrypting);
-      this.#notes.tell(
+      this.#notes.log(
         'debug',
         'dial-failed',
         `dialling ${address} failed: ${(error as Error).message}`,

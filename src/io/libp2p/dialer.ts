@@ -3,7 +3,12 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import { mergedAddresses } from './addresses.ts';
 import { backoffMs } from './backoff.ts';
-import { DIAL_COURTESY_MS, KNOWN_PEERS_MAX, REFUSED_BACKOFF_MS, SEEN_FORGET_MS } from './limits.ts';
+import {
+  DIAL_TIE_BREAK_MS,
+  KNOWN_PEERS_MAX,
+  REFUSED_BACKOFF_MS,
+  SEEN_FORGET_MS,
+} from './limits.ts';
 import type { DialFailure } from './outcome.ts';
 
 export interface DialerInit {
@@ -184,6 +189,6 @@ export class Dialer {
   }
 
   #courtesyMs(peer: NodeId): number {
-    return this.#init.self < peer ? 0 : DIAL_COURTESY_MS;
+    return this.#init.self < peer ? 0 : DIAL_TIE_BREAK_MS;
   }
 }

@@ -8,7 +8,7 @@ import {
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
-import type { Notes } from './notes.ts';
+import type { TransportLog } from './notes.ts';
 import { GOSSIP_FLOOD_PEERS_MAX, WIRE_VERSION } from './limits.ts';
 
 /** The size limit of one RPC, in beacons, including gossipsub's control data. */
@@ -47,10 +47,10 @@ interface PublishWithOptions {
 export class Gossip {
   readonly #service: GossipSub;
   readonly #topic: string;
-  readonly #notes: Notes;
+  readonly #notes: TransportLog;
   #listener: ((event: CustomEvent<Message>) => void) | undefined;
 
-  constructor(service: GossipSub, clusterName: string, notes: Notes) {
+  constructor(service: GossipSub, clusterName: string, notes: TransportLog) {
     this.#service = service;
     this.#topic = beaconTopic(clusterName);
     this.#notes = notes;
@@ -90,7 +90,7 @@ export class Gossip {
     const floodPublish = this.#service.getSubscribers(this.#topic).length <= GOSSIP_FLOOD_PEERS_MAX;
     (this.#service as PublishWithOptions)
       .publish(this.#topic, bytes, { floodPublish })
-      .catch((error: Error) => this.#notes.tell('debug', 'publish-failed', error.message));
+      .catch((error: Error) => this.#notes.log('debug', 'publish-failed', error.message));
   }
 
   stop(): void {

@@ -23,7 +23,7 @@ export const WRITE_BYTES = 32 * 1024;
  * The largest frame that takes the fast path (fast-path.ts). It is far below the socket's
  * backpressure threshold.
  */
-export const SHORT_PATH_BYTES_MAX = 4 * 1024;
+export const FAST_PATH_BYTES_MAX = 4 * 1024;
 /**
  * The maximum number of messages in a frame, so that a frame of empty messages cannot cause
  * millions of callbacks.
@@ -93,7 +93,7 @@ export const REFUSED_BACKOFF_MS = 60_000;
  * The peer with the higher ID delays dialling by this long, so that two peers do not dial each
  * other at once.
  */
-export const DIAL_COURTESY_MS = 100;
+export const DIAL_TIE_BREAK_MS = 100;
 /**
  * A peer that was only seen (by mDNS or an inbound connection) is forgotten after dials have failed
  * for this long.
@@ -113,11 +113,11 @@ export const REDIAL_TIMEOUT_MS = 500;
  */
 export const LISTENS_TIMEOUT_MS = 1000;
 /** The first delay after an inconclusive attempt of `redial`. Each further delay doubles. */
-export const REDIAL_AGAIN_MS = 5;
+export const REDIAL_RETRY_MS = 5;
 /** The delay before reopening a stream that closed while its connection is still alive. */
 export const STREAM_REOPEN_MS = 100;
 /** How long this node's own addresses are cached. */
-export const ADDRESSES_KEPT_MS = 2000;
+export const ADDRESS_CACHE_MS = 2000;
 /** libp2p pings each peer at this interval and closes the connection if there is no response. */
 export const PING_INTERVAL_MS = 5000;
 /**
@@ -128,7 +128,7 @@ export const PINGS_PARALLEL_MAX = 32;
 export const PING_TIMEOUT_MS = 5000;
 export const PING_TIMEOUT_MS_MAX = 10_000;
 /** The minimum interval between identical warnings about the same peer or address. */
-export const WARN_AGAIN_MS = 60_000;
+export const WARN_INTERVAL_MS = 60_000;
 export const WARN_KEYS_MAX = 1024;
 
 /**
@@ -141,7 +141,7 @@ export const MDNS_PORT = 5353;
 export const MDNS_SEEKING_MS = 1000;
 export const MDNS_INTERVAL_MS = 10_000;
 /** The minimum interval between a node's mDNS responses (RFC 6762, section 6). */
-export const MDNS_ANSWER_AGAIN_MS = 1000;
+export const MDNS_RESPONSE_INTERVAL_MS = 1000;
 export const MDNS_TTL_S = 120;
 /** The maximum size of the addresses in a response, which must fit in one packet on any network. */
 export const MDNS_TEXT_BYTES_MAX = 1000;
@@ -149,13 +149,13 @@ export const MDNS_TEXT_BYTES_MAX = 1000;
  * The maximum number of interfaces on which queries are sent. A host with many containers has
  * hundreds.
  */
-export const MDNS_CARDS_MAX = 32;
+export const MDNS_INTERFACES_MAX = 32;
 /** The maximum number of interfaces to try for a link-local address whose zone is unknown. */
 export const ZONES_TRIED_MAX = 8;
 
 /** How long a process with this node's own key has to send its boot ID. */
 export const CLONE_CHECK_MS = 2000;
 /** The time before an address at which this node was reported is checked for a clone again. */
-export const CLONE_PROBE_AGAIN_MS = 60_000;
+export const CLONE_PROBE_INTERVAL_MS = 60_000;
 /** The most addresses that are checked for a clone within that time. */
 export const CLONE_PROBES_MAX = 64;

@@ -3,7 +3,7 @@
  * process could not respond.
  */
 import { connect } from 'node:net';
-import { socketPlace } from './addresses.ts';
+import { socketAddress } from './addresses.ts';
 import { LISTENS_TIMEOUT_MS } from './limits.ts';
 
 /**
@@ -11,7 +11,7 @@ import { LISTENS_TIMEOUT_MS } from './limits.ts';
  * @returns True as soon as one of them accepts a connection.
  */
 export async function listensAt(addresses: readonly string[]): Promise<boolean> {
-  const places = addresses.map(socketPlace).filter((place) => place !== undefined);
+  const places = addresses.map(socketAddress).filter((place) => place !== undefined);
   return Promise.any(places.map(connected)).then(
     () => true,
     () => false,

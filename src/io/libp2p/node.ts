@@ -20,7 +20,7 @@ import {
   withoutZone,
   type Listening,
 } from './addresses.ts';
-import { networkCards } from './discovery/interfaces.ts';
+import { listInterfaces } from './discovery/interfaces.ts';
 import { withCloneCheck, type CloneCheckInit } from './discovery/clone-check.ts';
 import { gossipService } from './gossip.ts';
 import {
@@ -39,9 +39,9 @@ import {
 import { libp2pLogger } from './logger.ts';
 import { noiseCipher } from './noise-cipher.ts';
 import { privateNetwork } from './protector.ts';
-import { withShortPath } from './channels/fast-path.ts';
-import { tcpByCard } from './tcp-by-card.ts';
-import { cheapShortBuffers } from './tuning.ts';
+import { withFastPath } from './channels/fast-path.ts';
+import { linkLocalTcp } from './tcp-by-card.ts';
+import { avoidDecoderExceptions } from './tuning.ts';
 
 export type SkeinLibp2p = Libp2p<{
   identify: Identify;
@@ -133,7 +133,7 @@ async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLi
         init.announce.length === 0 ? reachable(addresses, listening) : addresses,
     },
     transports: [
-      tcpByCard({
+      linkLocalTcp({
         outboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
         inboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
       }),
@@ -143,7 +143,7 @@ async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLi
       (components: Parameters<typeof encrypter>[0]) =>
         withCloneCheck(encrypter(components), components.peerId, init.clones),
     ],
-    streamMuxers: [() => withShortPath(cheapShortBuffers(muxer()))],
+    streamMuxers: [() => withFastPath(avoidDecoderExceptions(muxer()))],
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: {
       maxConnections: CONNECTIONS_MAX,
@@ -180,7 +180,7 @@ function reachable(found: Multiaddr[], listening: Listening): Multiaddr[] {
   const [first] = addresses;
   if (first === undefined) return addresses;
   const peer = peerOf(first.toString());
-  const hosts = networkCards().flatMap(({ ip4, ip6 }) => [...ip4, ...ip6]);
+  const hosts = listInterfaces().flatMap(({ ip4, ip6 }) => [...ip4, ...ip6]);
   return [
     ...addresses,
     ...linkLocalAddresses(hosts, listening).map((address) => multiaddr(`${address}/p2p/${peer}`)),

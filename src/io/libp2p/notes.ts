@@ -4,9 +4,9 @@
  */
 import type { Clock } from '../../ports/clock.ts';
 import type { Note, NoteLevel, Observer } from '../../ports/observer.ts';
-import { WARN_AGAIN_MS, WARN_KEYS_MAX } from './limits.ts';
+import { WARN_INTERVAL_MS, WARN_KEYS_MAX } from './limits.ts';
 
-export class Notes {
+export class TransportLog {
   readonly #observer: Observer;
   readonly #clock: Clock;
   readonly #lastMs = new Map<string, number>();
@@ -16,7 +16,7 @@ export class Notes {
     this.#clock = clock;
   }
 
-  tell(level: NoteLevel, event: string, message: string, data?: Note['data']): void {
+  log(level: NoteLevel, event: string, message: string, data?: Note['data']): void {
     this.#observer.notify(
       data === undefined ? { level, event, message } : { level, event, message, data },
     );
@@ -27,10 +27,10 @@ export class Notes {
     const key = `${event} ${subject}`;
     const now = this.#clock.now();
     const last = this.#lastMs.get(key);
-    if (last !== undefined && now - last < WARN_AGAIN_MS) return;
+    if (last !== undefined && now - last < WARN_INTERVAL_MS) return;
     this.#lastMs.delete(key);
     if (this.#lastMs.size >= WARN_KEYS_MAX) this.#lastMs.delete(this.#lastMs.keys().next().value!);
     this.#lastMs.set(key, now);
-    this.tell('warn', event, message, data);
+    this.log('warn', event, message, data);
   }
 }

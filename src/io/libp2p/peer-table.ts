@@ -18,13 +18,13 @@ import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.
 import { readChannel } from './channels/in-channel.ts';
 import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
 import { Link } from './channels/link.ts';
-import type { Notes } from './notes.ts';
-import { sparingWindowUpdates } from './tuning.ts';
+import type { TransportLog } from './notes.ts';
+import { batchWindowUpdates } from './tuning.ts';
 
 export interface PeerTableInit {
   readonly hello: Hello;
   readonly clock: Clock;
-  readonly notes: Notes;
+  readonly notes: TransportLog;
   readonly events: TransportEvents;
   readonly up: (peer: NodeId) => void;
   /**
@@ -136,7 +136,7 @@ export class PeerTable {
     const link = this.#links.get(connection.id);
     if (link === undefined || link.isRefused)
       return stream.abort(new Error('the connection is not in use'));
-    sparingWindowUpdates(stream);
+    batchWindowUpdates(stream);
     readChannel(channel, stream, {
       hello: (bytes) => this.#greeted(link, decodeHello(bytes)),
       message: (bytes) => {

@@ -6,7 +6,7 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import type { RedialOutcome } from '../../ports/transport.ts';
 import type { DialResult } from './connect.ts';
-import { REDIAL_AGAIN_MS, REDIAL_TIMEOUT_MS } from './limits.ts';
+import { REDIAL_RETRY_MS, REDIAL_TIMEOUT_MS } from './limits.ts';
 import type { PeerTable } from './peer-table.ts';
 
 export interface RedialInit {
@@ -79,6 +79,6 @@ function dialledOrGreeted(
       else timers.add(init.clock.setTimer(againMs, () => void dial(2 * againMs)));
     };
     timers.add(init.clock.setTimer(REDIAL_TIMEOUT_MS, () => settle('unreachable')));
-    void dial(REDIAL_AGAIN_MS);
+    void dial(REDIAL_RETRY_MS);
   });
 }

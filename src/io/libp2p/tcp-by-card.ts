@@ -6,9 +6,9 @@ import type { Server, Socket } from 'node:net';
 import type { Transport } from '@libp2p/interface';
 import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
-import { socketPlace } from './addresses.ts';
+import { socketAddress } from './addresses.ts';
 
-export function tcpByCard(options: TCPOptions): (components: TCPComponents) => Transport {
+export function linkLocalTcp(options: TCPOptions): (components: TCPComponents) => Transport {
   return (components) => {
     const transport = tcp(options)(components);
     const dial = transport.dial.bind(transport);
@@ -43,7 +43,7 @@ interface Inside {
 }
 
 function hostByCard(address: Multiaddr): { readonly host?: string } {
-  const host = socketPlace(address.toString())?.host ?? '';
+  const host = socketAddress(address.toString())?.host ?? '';
   return host.includes('%') ? { host } : {};
 }
 

@@ -24,7 +24,7 @@ import {
   type Listening,
 } from './addresses.ts';
 import { Bootstrap } from './discovery/bootstrap.ts';
-import { networkCards, type Card } from './discovery/interfaces.ts';
+import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';
 import { isLaterBoot, type CloneCheckInit } from './discovery/clone-check.ts';
 import { CloneProbe } from './discovery/clone-probe.ts';
 import { Connector, type DialResult } from './connect.ts';
@@ -32,7 +32,7 @@ import { Dialer } from './dialer.ts';
 import { Discovery } from './discovery/discovery.ts';
 import { Gossip } from './gossip.ts';
 import {
-  ADDRESSES_KEPT_MS,
+  ADDRESS_CACHE_MS,
   CONFIRM_TIMEOUT_MS,
   IDENTIFIED_MS,
   KNOWN_PEERS_MAX,
@@ -41,10 +41,10 @@ import {
   ZONES_TRIED_MAX,
 } from './limits.ts';
 import { versionAdvice } from './channels/hello.ts';
-import { channels, protocolOf, spokenBy } from './channels/link.ts';
+import { channels, protocolOf, versionsFromIdentify } from './channels/link.ts';
 import { startLibp2p, type ListenOptions, type SkeinLibp2p } from './node.ts';
 import type { Family } from './discovery/multicast.ts';
-import { Notes } from './notes.ts';
+import { TransportLog } from './notes.ts';
 import { PeerTable } from './peer-table.ts';
 import { listensAt } from './listens.ts';
 import { redial } from './redial.ts';
@@ -133,7 +133,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
 /** If two processes share a key, the later one stops and the earlier one logs a warning. */
 function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): CloneCheckInit {
   const boot = { bootId, startedAt: Math.max(0, Math.round(clock.wall())) };
-  const notes = new Notes(observer, clock);
+  const notes = new TransportLog(observer, clock);
   return {
     boot,
     found: (other, multiaddr) => {
@@ -168,7 +168,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly #listening: Listening;
   readonly #init: Libp2pTransportInit;
   readonly #node: SkeinLibp2p;
-  readonly #notes: Notes;
+  readonly #notes: TransportLog;
   readonly #connector: Connector;
   readonly #gossip: Gossip;
   readonly #clones: CloneProbe;
@@ -194,11 +194,11 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.bootId = init.bootId;
     this.port = listening.port;
     this.#listening = listening;
-    this.#notes = new Notes(init.observer, init.clock);
+    this.#notes = new TransportLog(init.observer, init.clock);
     this.#connector = new Connector(node, this.#notes);
     // An outdated address of this node may now belong to any host, so failures to dial it are not
     // logged.
-    const quiet = new Connector(node, new Notes({ notify: () => undefined }, init.clock));
+    const quiet = new Connector(node, new TransportLog({ notify: () => undefined }, init.clock));
     this.#clones = new CloneProbe({
       clock: init.clock,
       isOwn: (address) => this.#isOwn(address),
@@ -246,7 +246,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       this.#node.stop(),
     ]).then(
       () => undefined,
-      (error: Error) => this.#notes.tell('debug', 'stop-failed', error.message),
+      (error: Error) => this.#notes.log('debug', 'stop-failed', error.message),
     );
   }
 
@@ -303,7 +303,7 @@ class TransportOnLibp2p implements Libp2pTransport {
     if (now >= this.#addressesUntil) {
       this.#tellPublic();
       this.#addresses = this.#node.getMultiaddrs().map(String);
-      this.#addressesUntil = now + ADDRESSES_KEPT_MS;
+      this.#addressesUntil = now + ADDRESS_CACHE_MS;
     }
     return this.#addresses;
   }
@@ -401,7 +401,7 @@ class TransportOnLibp2p implements Libp2pTransport {
         const address = bareAddress(remote) ?? remote;
         const tell = (known: typeof other): void => {
           if (this.#running?.table === table)
-            events.foreign(peer, versionAdvice(hello, address, known));
+            events.incompatiblePeer(peer, versionAdvice(hello, address, known));
         };
         if (other === undefined) void this.#softwareOf(peer).then(tell);
         else queueMicrotask(() => tell(other));
@@ -458,12 +458,12 @@ class TransportOnLibp2p implements Libp2pTransport {
     });
     const known = await this.#node.peerStore.get(peerIdFromString(peer)).catch(() => undefined);
     const agent = new TextDecoder().decode(known?.metadata.get('AgentVersion'));
-    return spokenBy(known?.protocols ?? [], agent);
+    return versionsFromIdentify(known?.protocols ?? [], agent);
   }
 
   #isOwn(address: string): boolean {
     const place = hostPort(withoutZone(address));
-    const hosts = networkCards().flatMap(({ ip4, ip6 }) => [...ip4, ...ip6]);
+    const hosts = listInterfaces().flatMap(({ ip4, ip6 }) => [...ip4, ...ip6]);
     const isListening = place?.port === this.port && hosts.includes(place.host);
     return isListening || this.addresses().includes(`${address}/p2p/${this.self}`);
   }
@@ -477,7 +477,7 @@ class TransportOnLibp2p implements Libp2pTransport {
    * Returns the addresses to announce on an interface. The interface's own addresses come first,
    * including link-local ones.
    */
-  #addressesBehind(card: Card, family: Family): string[] {
+  #addressesBehind(card: NetworkInterface, family: Family): string[] {
     const hosts = family === 4 ? card.ip4 : card.ip6;
     const own = this.addresses();
     const onLink =
@@ -529,7 +529,7 @@ function failureOf(
 
 /** Returns the zones through which a link-local address might be reachable. */
 function zonesToTry(): string[] {
-  return networkCards()
+  return listInterfaces()
     .filter(({ internal, zone }) => !internal && zone !== '')
     .map(({ zone }) => zone)
     .slice(0, ZONES_TRIED_MAX);

@@ -16,7 +16,7 @@ interface YamuxStreamFields {
  * data frame, which doubles the socket writes. The window is first widened, as the protocol allows,
  * so that half of it is still enough data in flight.
  */
-export function sparingWindowUpdates(stream: Stream): void {
+export function batchWindowUpdates(stream: Stream): void {
   const fields = stream as unknown as Partial<YamuxStreamFields>;
   if (
     typeof fields.recvWindow !== 'number' ||
@@ -45,7 +45,7 @@ interface NoiseStreamFields {
  * RangeError, which costs more than decrypting a small frame. This patch reports a frame longer
  * than the buffer instead, which also makes the decoder wait.
  */
-export function cheapShortBuffers(factory: StreamMuxerFactory): StreamMuxerFactory {
+export function avoidDecoderExceptions(factory: StreamMuxerFactory): StreamMuxerFactory {
   return {
     protocol: factory.protocol,
     createStreamMuxer(connection) {

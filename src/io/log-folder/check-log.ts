@@ -6,7 +6,7 @@ import { membersOf } from '../../core/raft/config.ts';
 import { salvageLog, type Salvaged } from '../../runtime/member/salvage.ts';
 import { inspectStorage, type Inspected } from '../../runtime/storage/inspect.ts';
 import { listStorage } from '../../runtime/storage/names.ts';
-import { FolderDisk } from '../disk/disk.ts';
+import { DirectoryDisk } from '../disk/disk.ts';
 
 export interface CheckedLog {
   readonly folder: string;
@@ -30,7 +30,7 @@ export interface CheckedLog {
  * @throws SkeinError LOG_NEWER, DISK_FAILED
  */
 export function checkLog(folder: string, node: NodeId): CheckedLog {
-  const disk = new FolderDisk(folder);
+  const disk = new DirectoryDisk(folder);
   const inspected = inspectStorage(node, disk);
   const named = inspected.type === 'whole' ? inspected.identity.cellId : '';
   const known = inspected.type === 'damaged' ? inspected.cellId : named;
@@ -67,6 +67,6 @@ function nameOf(state: CellState, node: NodeId): string {
 }
 
 export function hasLog(folder: string): boolean {
-  const { segments, snapshots } = listStorage(new FolderDisk(folder));
+  const { segments, snapshots } = listStorage(new DirectoryDisk(folder));
   return segments.length + snapshots.length > 0;
 }

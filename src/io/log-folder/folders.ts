@@ -19,15 +19,15 @@ const NEXT_FOLDER = 'log-next';
 const ASIDE_PREFIX = 'log-set-aside-';
 
 /** Returns the log directory, creating it on the first start. Completes an interrupted `useLog`. */
-export function openLogFolder(dataDir: string): string {
-  const folder = logFolder(dataDir);
+export function openLogDirectory(dataDir: string): string {
+  const folder = logDirectory(dataDir);
   const next = join(dataDir, NEXT_FOLDER);
   if (!existsSync(folder) && existsSync(next)) renameSync(next, folder);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   return folder;
 }
 
-export function logFolder(dataDir: string): string {
+export function logDirectory(dataDir: string): string {
   return join(dataDir, LOG_FOLDER);
 }
 
@@ -36,7 +36,7 @@ export function isAside(folder: string): boolean {
 }
 
 /** Returns the log directories that were set aside, oldest first. */
-export function foldersAside(dataDir: string): readonly string[] {
+export function setAsideLogs(dataDir: string): readonly string[] {
   return readdirSync(dataDir)
     .filter((name) => name.startsWith(ASIDE_PREFIX))
     .toSorted()
@@ -49,7 +49,7 @@ export function foldersAside(dataDir: string): readonly string[] {
  * @returns The new path of the previous log, or '' if there was none.
  */
 export function useLog(dataDir: string, folder: string, now: number): string {
-  const present = logFolder(dataDir);
+  const present = logDirectory(dataDir);
   const next = join(dataDir, NEXT_FOLDER);
   // An earlier process was interrupted between these steps.
   if (existsSync(next)) renameSync(next, asideName(dataDir, now));

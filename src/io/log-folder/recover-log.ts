@@ -16,13 +16,13 @@ import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/stat
 import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import { encodePlain } from '../../protocol/plain-codec.ts';
+import { encodeSnapshotValue } from '../../protocol/plain-codec.ts';
 import { DiskGuard } from '../../runtime/storage/disk-guard.ts';
 import { writeIdentity } from '../../runtime/storage/identity.ts';
 import { LogStore } from '../../runtime/storage/log-store.ts';
 import { recoverLog } from '../../runtime/storage/recover.ts';
 import { realClock } from '../clock.ts';
-import { FolderDisk } from '../disk/disk.ts';
+import { DirectoryDisk } from '../disk/disk.ts';
 import type { CheckedLog } from './check-log.ts';
 
 /**
@@ -118,8 +118,8 @@ async function write(
   identity: Parameters<typeof writeIdentity>[2],
 ): Promise<void> {
   const { header, runs } = toSections(state);
-  const sections = [header, ...runs.map((run) => run.plain())].map(encodePlain);
-  const disk = new FolderDisk(folder);
+  const sections = [header, ...runs.map((run) => run.encode())].map(encodeSnapshotValue);
+  const disk = new DirectoryDisk(folder);
   const clock = realClock();
   await new Promise<void>((resolve, reject) => {
     const log = new LogStore({ disk, clock, recovered: recoverLog(disk), fatal: reject });
@@ -145,7 +145,7 @@ export async function renewIdentity(checked: CheckedLog, node: NodeId): Promise<
   const { config } = checked.salvaged;
   const member = config && membersOf(config).find((one) => isMemberOf(one, node));
   if (member === undefined || checked.cellId === '') return false;
-  const disk = new FolderDisk(checked.folder);
+  const disk = new DirectoryDisk(checked.folder);
   const storageId = member.slice(node.length + 1);
   const identity = { nodeId: node, storageId, cellId: checked.cellId };
   await new Promise<void>((resolve, reject) =>

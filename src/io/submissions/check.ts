@@ -2,9 +2,9 @@
  * Validates the text of a pipeline without submitting it, and reports its problems, parameters and
  * predicted placement.
  */
-import { termsOf } from '../../core/cell/state/conditions.ts';
+import { conditionFieldsOf } from '../../core/cell/state/conditions.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
+import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { unplaceable, type OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { planWaves } from '../../core/plan/preview/waves.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
@@ -12,7 +12,7 @@ import { compileRun } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
-import { wordsOf } from '../../records/module.ts';
+import { passthroughFieldsOf } from '../../records/module.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
 import type {
   PipelineCheckJson,
@@ -22,9 +22,9 @@ import type {
 import { checked } from '../http/server/problem.ts';
 import { pipelineBodySchema } from '../http/server/schemas.ts';
 import { checkSize } from './check-size.ts';
-import { loadText, type SubmissionPlace } from './compile-text.ts';
-import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLAYED_MAX } from './limits.ts';
-import { playedOn } from './played.ts';
+import { loadText, type SubmissionStore } from './compile-text.ts';
+import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLANNED_MAX } from './limits.ts';
+import { planOnCluster } from './played.ts';
 import { parseSubmission } from './read.ts';
 
 const unread: PipelineCheckJson = {
@@ -47,7 +47,7 @@ const unread: PipelineCheckJson = {
 export async function checkPipelineText(
   body: Uint8Array,
   nodes: readonly OfferedNode[],
-  place: SubmissionPlace,
+  place: SubmissionStore,
 ): Promise<PipelineCheckJson> {
   const submission = checked(pipelineBodySchema, parseSubmission(body), 'The body');
   const { pipeline: text, file = 'pipeline.yaml', params = {}, from } = submission;
@@ -58,7 +58,7 @@ export async function checkPipelineText(
     known = { ...unread, name: pipeline.name, params: paramsOf(pipeline) };
     const spec = await compileRun(pipeline, params, { ...loaded.options, isOnlySeen: true });
     checkSize(withOverrides(spec, submission));
-    const skipped = skippedAhead(spec.modules);
+    const skipped = predictedSkips(spec.modules);
     const { concurrency } = spec;
     return {
       ...known,
@@ -108,7 +108,7 @@ function stepsOf(
 ): Pick<PipelineCheckJson, 'modules' | 'waves' | 'steps'> {
   const { modules } = spec;
   const played =
-    modules.length > CHECKED_PLAYED_MAX ? [] : playedOn(spec, nodes, undefined).modules;
+    modules.length > CHECKED_PLANNED_MAX ? [] : planOnCluster(spec, nodes, undefined).modules;
   const waves = planWaves(modules);
   const steps: PipelineCheckJson['steps'] = [];
   for (const [wave, positions] of waves.entries())
@@ -121,8 +121,8 @@ function stepsOf(
         name: module.name,
         needs,
         wave: wave + 1,
-        ...wordsOf(module),
-        ...termsOf(module),
+        ...passthroughFieldsOf(module),
+        ...conditionFieldsOf(module),
         ...(skipped.has(position) ? { skipped: true } : {}),
         ...(source === undefined
           ? {}

@@ -22,7 +22,7 @@ export type CompileText = (
 ) => RunSpec | Promise<RunSpec>;
 
 /** The node operations that compiling a submission needs. */
-export interface SubmissionPlace extends BlobPlace {
+export interface SubmissionStore extends BlobPlace {
   /**
    * Returns the source files of an earlier run.
    * @throws SkeinError RUN_NOT_FOUND, RUN_SPEC_GONE
@@ -30,7 +30,7 @@ export interface SubmissionPlace extends BlobPlace {
   beside?(run: string): Promise<Beside>;
 }
 
-export function compileTextWith(place: SubmissionPlace): CompileText {
+export function compileTextWith(place: SubmissionStore): CompileText {
   return async (text, file, params, from) => {
     const { pipeline, options } = await loadText(text, file, from, place);
     return withOrigin(await compileRun(pipeline, params, options), pipeline, params, place);
@@ -41,7 +41,7 @@ export async function loadText(
   text: string,
   file: string,
   from: string | undefined,
-  place: SubmissionPlace,
+  place: SubmissionStore,
 ): Promise<{ readonly pipeline: Pipeline; readonly options: CompileOptions }> {
   const beside = from === undefined ? undefined : await place.beside?.(from);
   if (from !== undefined && beside === undefined)

@@ -23,12 +23,12 @@ export const UPLOAD_CHECK_MS = 2000;
  * A larger body is parsed on a worker thread. A smaller one takes only a few milliseconds on the
  * main thread.
  */
-export const SUBMISSION_HERE_BYTES_MAX = 16 * 1024;
+export const SUBMISSION_INLINE_BYTES_MAX = 16 * 1024;
 /**
  * A longer pipeline text is compiled on a worker thread. Text takes ten times as long to process as
  * a compiled run.
  */
-export const PIPELINE_HERE_LENGTH_MAX = 2 * 1024;
+export const PIPELINE_INLINE_LENGTH_MAX = 2 * 1024;
 /** The number of submissions that are parsed concurrently. Further ones are queued. */
 export const SUBMISSION_THREADS_MAX = 2;
 /** The maximum number of submissions that wait for a thread. */
@@ -51,4 +51,4 @@ export const CHECKED_NAMES_MAX = 10;
  * Validation skips placement prediction for larger pipelines, because the web UI validates on every
  * keystroke.
  */
-export const CHECKED_PLAYED_MAX = 2000;
+export const CHECKED_PLANNED_MAX = 2000;

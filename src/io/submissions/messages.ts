@@ -3,7 +3,7 @@ import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { PipelineCheckJson } from '../http/views/pipelines.ts';
-import type { SubmissionPlace } from './compile-text.ts';
+import type { SubmissionStore } from './compile-text.ts';
 
 export type ToThread =
   | { readonly type: 'read'; readonly body: Uint8Array }
@@ -17,7 +17,7 @@ export type FromThread =
   | {
       readonly type: 'place';
       readonly id: number;
-      readonly method: PlaceMethod;
+      readonly method: StoreMethod;
       readonly argument: unknown;
     };
 
@@ -25,7 +25,7 @@ export type FromThread =
  * `putKnown` is excluded, because a pipeline submitted over the network has no local source
  * directory.
  */
-export type PlaceMethod = Exclude<keyof SubmissionPlace, 'putKnown'>;
+export type StoreMethod = Exclude<keyof SubmissionStore, 'putKnown'>;
 
 export type Result<T> =
   | { readonly ok: true; readonly value: T }

@@ -2,9 +2,9 @@
 import { besideOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
-import type { SubmissionPlace } from './compile-text.ts';
+import type { SubmissionStore } from './compile-text.ts';
 
-export function submissionPlace(api: NodeApi, blobs: NodeBlobs): SubmissionPlace {
+export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore {
   return {
     putFiles: (files) => blobs.putFiles(files),
     putTree: (files) => blobs.putTree(files),

@@ -2,21 +2,21 @@
  * Predicts the schedule of a run on the cluster's current nodes, assuming that they are otherwise
  * idle.
  */
-import { takenFiles } from '../../core/cell/state/copies.ts';
+import { consumedFiles } from '../../core/cell/state/copies.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { anyRequires, lacking, requirementOf } from '../../core/cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import type { Carried } from '../../core/plan/preview/simulated-files.ts';
+import type { SimulatedFile } from '../../core/plan/preview/simulated-files.ts';
 import { expectedDurations } from '../../core/plan/durations.ts';
 import { knownSpeed } from '../../core/plan/estimates.ts';
 import {
-  rehearse,
-  type Rehearsal,
-  type Rehearsed,
+  dryRunModules,
+  type DryRunResult,
+  type DryRunModule,
   type Worker,
 } from '../../core/plan/preview/dry-run.ts';
-import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
+import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
 import type { RunJson } from '../http/views/runs.ts';
 
@@ -70,7 +70,7 @@ export interface PlannedModule {
 }
 
 /** @param earlier A run of the same pipeline, which supplies file sizes and durations. */
-export function playedOn(
+export function planOnCluster(
   spec: RunSpec,
   known: readonly PlayedNode[],
   earlier: RunJson | undefined,
@@ -79,7 +79,7 @@ export function playedOn(
   const nodes = known.filter(
     ({ state, capabilities }) => state === 'alive' && capabilities.slots > 0,
   );
-  const skipped = skippedAhead(spec.modules);
+  const skipped = predictedSkips(spec.modules);
   const assumed = assumedTools(spec.modules, nodes);
   const modules = spec.modules.map((module) => withoutTools(module, assumed));
   const predicted = modules.map((module): Known =>
@@ -107,7 +107,7 @@ export function playedOn(
   const { startsMs, workerOf, movedBytes, moveMs, makespanMs, unplaced } =
     workers.length === 0
       ? nowhere(modules.length)
-      : rehearse(played, durations, workers, { policy, files });
+      : dryRunModules(played, durations, workers, { policy, files });
   const inputBytes = new Float64Array(modules.length);
   for (const { bytes, takers } of files) for (const taker of takers) inputBytes[taker]! += bytes;
   return {
@@ -141,7 +141,7 @@ export function playedOn(
 }
 
 /** Returns a stand-in for a skipped module, which needs no resources and fits any node. */
-function passedOver({ needs }: ModuleSpec): Rehearsed {
+function passedOver({ needs }: ModuleSpec): DryRunModule {
   return { needs, requires: { ...anyRequires, cpu: 0 } };
 }
 
@@ -149,7 +149,7 @@ function passedOver({ needs }: ModuleSpec): Rehearsed {
  * Models a `foreach` as one module. If any item fits no node, the module gets that item's
  * requirements and stays unplaced.
  */
-function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): Rehearsed {
+function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): DryRunModule {
   if (module.foreach === undefined) return module;
   const unfit = requiresOf(module).find((requires) => {
     const requirement = requirementOf({ action: module.action, requires });
@@ -159,7 +159,7 @@ function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): Rehear
 }
 
 /** Returns the result for a cluster in which no node accepts modules. */
-function nowhere(count: number): Rehearsal {
+function nowhere(count: number): DryRunResult {
   const zeros = new Float64Array(count);
   return {
     startsMs: zeros,
@@ -192,7 +192,7 @@ function filesOfRun(
   { modules, params }: RunSpec,
   earlier: RunJson | undefined,
   skipped: ReadonlySet<number>,
-): { readonly files: readonly Carried[]; readonly unknown: readonly number[] } {
+): { readonly files: readonly SimulatedFile[]; readonly unknown: readonly number[] } {
   const files = new Map<string, { from: number; bytes: number; takers: number[] }>();
   const unknown = modules.map(() => 0);
   const sizes = modules.map((module) => {
@@ -212,7 +212,7 @@ function filesOfRun(
   };
   for (const [taker, module] of modules.entries()) {
     if (skipped.has(taker)) continue;
-    for (const { module: from, output } of takenFiles(module)) {
+    for (const { module: from, output } of consumedFiles(module)) {
       if (skipped.has(from)) continue;
       const bytes = sizes[from]!(output);
       if (bytes === undefined) unknown[taker]!++;

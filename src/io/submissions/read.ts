@@ -10,10 +10,10 @@ import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { checked } from '../http/server/problem.ts';
 import { submitBodySchema } from '../http/server/schemas.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
-import { PIPELINE_HERE_LENGTH_MAX, SUBMISSION_HERE_BYTES_MAX } from './limits.ts';
+import { PIPELINE_INLINE_LENGTH_MAX, SUBMISSION_INLINE_BYTES_MAX } from './limits.ts';
 import type { CompileText } from './compile-text.ts';
 
-export interface ReadHere {
+export interface SubmissionParsers {
   readonly compile: CompileText;
   readonly readElsewhere?: ((body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>) | undefined;
 }
@@ -31,15 +31,15 @@ const mayExpand = /matrix|foreach|json|format|join|[*\\]/i;
  */
 export async function readSubmission(
   bytes: Uint8Array<ArrayBuffer>,
-  { compile, readElsewhere }: ReadHere,
+  { compile, readElsewhere }: SubmissionParsers,
 ): Promise<RunSpec | EncodedSpec> {
-  if (readElsewhere !== undefined && bytes.byteLength > SUBMISSION_HERE_BYTES_MAX)
+  if (readElsewhere !== undefined && bytes.byteLength > SUBMISSION_INLINE_BYTES_MAX)
     return readElsewhere(bytes);
   const body = parseSubmission(bytes);
   const { pipeline } = (body ?? {}) as { readonly pipeline?: unknown };
   return readElsewhere !== undefined &&
     typeof pipeline === 'string' &&
-    (pipeline.length > PIPELINE_HERE_LENGTH_MAX || mayExpand.test(pipeline))
+    (pipeline.length > PIPELINE_INLINE_LENGTH_MAX || mayExpand.test(pipeline))
     ? readElsewhere(bytes)
     : specOfSubmission(body, compile);
 }

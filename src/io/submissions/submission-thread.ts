@@ -6,12 +6,12 @@ import { parentPort } from 'node:worker_threads';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { encodedSpec } from '../../protocol/spec-codec.ts';
 import { checkPipelineText } from './check.ts';
-import { compileTextWith, type SubmissionPlace } from './compile-text.ts';
+import { compileTextWith, type SubmissionStore } from './compile-text.ts';
 import {
   failed,
   valueOf,
   type FromThread,
-  type PlaceMethod,
+  type StoreMethod,
   type Result,
   type ToThread,
 } from './messages.ts';
@@ -21,7 +21,7 @@ const port = parentPort!;
 const asked = new Map<number, (result: Result<unknown>) => void>();
 let lastId = 0;
 
-function ask<T>(method: PlaceMethod, argument: unknown): Promise<T> {
+function ask<T>(method: StoreMethod, argument: unknown): Promise<T> {
   const id = ++lastId;
   tell({ type: 'place', id, method, argument });
   return new Promise<Result<unknown>>((resolve) => asked.set(id, resolve)).then((result) =>
@@ -29,7 +29,7 @@ function ask<T>(method: PlaceMethod, argument: unknown): Promise<T> {
   );
 }
 
-const place: SubmissionPlace = {
+const place: SubmissionStore = {
   putFiles: (files) => ask('putFiles', files),
   putTree: (files) => ask('putTree', files),
   putDetails: (tree) => ask('putDetails', tree),

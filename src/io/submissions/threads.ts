@@ -9,7 +9,7 @@ import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
 import type { PipelineCheckJson } from '../http/views/pipelines.ts';
 import { TOO_LARGE_HINT } from './check-size.ts';
-import type { SubmissionPlace } from './compile-text.ts';
+import type { SubmissionStore } from './compile-text.ts';
 import {
   SMALL_SUBMISSION_BYTES_MAX,
   SUBMISSION_MEMORY_MIB_MAX,
@@ -33,7 +33,7 @@ interface Job {
 }
 
 export interface SubmissionThreadsInit {
-  readonly place: SubmissionPlace;
+  readonly place: SubmissionStore;
   /** @default SUBMISSION_READ_MS_MAX */
   readonly readMsMax?: number;
   /** @default SUBMISSION_MEMORY_MIB_MAX */

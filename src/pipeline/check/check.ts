@@ -1,5 +1,5 @@
 /** From what was written to a checked pipeline: reads every key, then what only the whole can tell (names, cycles). */
-import { shellFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-word.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import { checkEnvCircles } from '../fields/module/env.ts';
@@ -152,7 +152,7 @@ function moduleOf({ module, foreach }: ModuleDraft): PipelineModule {
 
 /** Text without a folder, as sent over HTTP, must not make a node read its own files. */
 function refuseFiles(fields: Fields, drafts: readonly ModuleDraft[], problems: Problems): void {
-  const command = `\`skein run ${shellFile(problems.file)}\``;
+  const command = `\`skein run ${shellQuoteFile(problems.file)}\``;
   if (fields.get('source') !== undefined)
     problems.add(
       fields.keySpan('source'),

@@ -1,7 +1,7 @@
 /** `if` of a module: which of it is settled when the run is submitted, and what is evaluated when the needs have ended. */
 import { type Expr } from '@actions/expressions';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
-import { UNDER_ALL } from '../../core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../core/cell/spec/limits.ts';
 import type { Condition, Json } from '../../core/cell/spec/types.ts';
 import type { EvaluateCondition } from '../../ports/conditions.ts';
 import { functionsOf, parseCondition, referencesOf, standingFunctions } from './syntax.ts';
@@ -62,7 +62,7 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
       );
   }
   // Where the list is empty, or none, that is for the module to say.
-  return { under: list.length === 0 ? UNDER_ALL : sum([...ofItems]), items: ofItems };
+  return { under: list.length === 0 ? ALL_STATUSES_MASK : sum([...ofItems]), items: ofItems };
 };
 
 function sum(bits: readonly number[]): number {

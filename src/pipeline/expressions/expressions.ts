@@ -7,7 +7,7 @@ import { Binary } from '@actions/expressions/ast';
 import { FilteredArray } from '@actions/expressions/filtered_array';
 import { truthy } from '@actions/expressions/result';
 import type { Json } from '../../core/cell/spec/types.ts';
-import type { Noted } from '../../core/lib/written.ts';
+import type { SpelledValue } from '../../core/lib/written.ts';
 import { SkeinError } from '../../errors.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { meteredFunctions, type Functions } from './functions.ts';
@@ -47,7 +47,7 @@ export interface ExpressionContext {
   readonly env?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
   /** Of an item of a `foreach`: a value, or a file by its path. */
-  readonly item?: { readonly index: number; readonly path?: string } & Noted;
+  readonly item?: { readonly index: number; readonly path?: string } & SpelledValue;
   /** In the keys of caches: a digest of the files that fit these patterns, '' for none. */
   readonly hashFiles?: (patterns: readonly string[]) => string;
 }
@@ -265,7 +265,7 @@ export function evaluateOverParams(
   text: string,
   params: Readonly<Record<string, Json>>,
   item?: ExpressionContext['item'],
-): Noted {
+): SpelledValue {
   const meter = new Meter();
   meter.charge(parsingSteps(text));
   const scope = new Scope(meter, { params, ...(item === undefined ? {} : { item }) });

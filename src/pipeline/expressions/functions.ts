@@ -2,7 +2,7 @@
 import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
-import { parseNoted, type Noted } from '../../core/lib/written.ts';
+import { parseSpelled, type SpelledValue } from '../../core/lib/written.ts';
 import type { Meter } from './meter.ts';
 import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
 import { FROM_JSON_DEPTH_MAX } from '../limits.ts';
@@ -21,7 +21,7 @@ export type Functions = Readonly<Record<string, (...args: Value[]) => Value>>;
 /** @param more adds functions by their lower-case names. The parser has already checked the number of arguments. */
 export function meteredFunctions(meter: Meter, more: Functions): Map<string, FunctionDefinition> {
   // A condition often parses the same list for each of its items.
-  let parsed: { readonly text: string; readonly noted: Noted } | undefined;
+  let parsed: { readonly text: string; readonly noted: SpelledValue } | undefined;
   const comparing =
     (name: string) =>
     (...operands: Value[]): Value => {
@@ -99,10 +99,10 @@ function contains(meter: Meter, whole: Value, part: Value): boolean {
   return false;
 }
 
-function parseJson(meter: Meter, text: string): Noted {
+function parseJson(meter: Meter, text: string): SpelledValue {
   const isClosed = chargeJson(meter, text);
   try {
-    if (isClosed) return parseNoted(text);
+    if (isClosed) return parseSpelled(text);
   } catch {
     // The error below shows the text, which says more than the parser's message.
   }

@@ -4,7 +4,7 @@
  */
 import { data } from '@actions/expressions';
 import type { Json } from '../../core/cell/spec/types.ts';
-import { notedList, notedMap, rawNumber, type Noted } from '../../core/lib/written.ts';
+import { spelledList, spelledMap, rawNumber, type SpelledValue } from '../../core/lib/written.ts';
 import type { Meter } from './meter.ts';
 
 export type Value = data.ExpressionData;
@@ -121,12 +121,12 @@ export function chargeCaseFolding(meter: Meter, value: Value): void {
     meter.charge(value.value.length * (value.value.includes('ı') ? 4 : 1));
 }
 
-export function notedOf(meter: Meter, value: Value): Noted {
+export function notedOf(meter: Meter, value: Value): SpelledValue {
   meter.charge(STEPS_PER_VALUE);
   if (value instanceof data.Dictionary)
-    return notedMap(value.pairs().map((pair) => [pair.key, notedOf(meter, pair.value)]));
+    return spelledMap(value.pairs().map((pair) => [pair.key, notedOf(meter, pair.value)]));
   if (value instanceof data.Array) {
-    const { values, written } = notedList(value.values().map((item) => notedOf(meter, item)));
+    const { values, written } = spelledList(value.values().map((item) => notedOf(meter, item)));
     return written === undefined ? { value: values } : { value: values, written };
   }
   return value instanceof WrittenNumber

@@ -9,7 +9,7 @@ import {
   type Schedule,
   type Workers,
 } from '../../core/plan/preview/schedule.ts';
-import { skippedAhead } from '../../core/plan/preview/predicted-skips.ts';
+import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { formatDuration } from '../text/units.ts';
 
 /** Names written out in one wave, one list of needs, one path. */
@@ -44,7 +44,7 @@ export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOpti
       `Wave ${index + 1}: ${listNames(namesOf(spec, wave), shownMax)}${wave.length > 1 ? ' run in parallel' : ''}${after}`,
     );
   });
-  const skipped = skippedAhead(modules);
+  const skipped = predictedSkips(modules);
   const conditional = modules.flatMap((module, position) => {
     const text = conditionText(module);
     const fate = skipped.has(position) ? ' (skipped when nothing fails)' : '';

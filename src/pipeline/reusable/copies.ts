@@ -5,7 +5,7 @@
 import type { Json } from '../../core/cell/spec/types.ts';
 import { valueName } from '../../core/cell/state/item-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
-import { rawNumber, type Noted } from '../../core/lib/written.ts';
+import { rawNumber, type SpelledValue } from '../../core/lib/written.ts';
 import { isSkeinError } from '../../errors.ts';
 import { evaluateEnv } from '../expressions/expressions.ts';
 import {
@@ -126,8 +126,8 @@ function itemsOf(
   { params }: Pipeline,
   known: KnownParams,
   problems: Problems,
-): readonly Noted[] {
-  const refuse = (why: string): readonly Noted[] => {
+): readonly SpelledValue[] {
+  const refuse = (why: string): readonly SpelledValue[] => {
     problems.add(
       span,
       `module ${quote(module)}: ${quote(file)} cannot be used once for each ${why}`,
@@ -172,7 +172,7 @@ function itemsOf(
 function namesOfCopies(
   module: string,
   { modules }: Pipeline,
-  items: readonly Noted[],
+  items: readonly SpelledValue[],
 ): readonly string[] {
   const inner = modules.reduce((longest, { name }) => Math.max(longest, name.length), 0);
   const room = NAME_LENGTH_MAX - `${module} ()/`.length - inner;
@@ -192,12 +192,12 @@ function namesOfCopies(
 }
 
 /** `item` and its fields, as `expressions.ts` has them, with their values in their place. */
-function itemAsValue({ value, written = value }: Noted, index: number): Rename {
+function itemAsValue({ value, written = value }: SpelledValue, index: number): Rename {
   const own = typeof value === 'object' && value !== null ? Object.keys(value) : [];
-  const fields = new Map<string, Noted>([
+  const fields = new Map<string, SpelledValue>([
     ['index', { value: index }],
     ['value', { value, written }],
-    ...own.map((key): [string, Noted] => [
+    ...own.map((key): [string, SpelledValue] => [
       key,
       {
         value: (value as Readonly<Record<string, Json>>)[key]!,
@@ -214,7 +214,7 @@ function itemAsValue({ value, written = value }: Noted, index: number): Rename {
 }
 
 /** @param isRead fields of it follow. */
-function valueText({ value, written = value }: Noted, isRead: boolean): string {
+function valueText({ value, written = value }: SpelledValue, isRead: boolean): string {
   if (typeof value === 'string' && typeof written === 'string' && !isRead) return literal(value);
   const isPlain = typeof value !== 'object' && value === written;
   if (isPlain && !isRead) return literal(value);

@@ -7,20 +7,20 @@ import type { BlobMessage, CacheMessage } from '../../protocol/blob-codec.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
-import { Asks } from './transfer/chunk-requests.ts';
+import { ChunkRequests } from './transfer/chunk-requests.ts';
 import { CopyRequests } from './copy-requests.ts';
 import { Fetch } from './transfer/fetch.ts';
 import { InventoryRequests } from './inventory-requests.ts';
 import { Inventory } from './inventory.ts';
-import { Keeper } from './keeper.ts';
-import { COMPARED_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
+import { CopyReceiver } from './keeper.ts';
+import { VERIFY_ATTEMPTS_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
 import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
-import { recentMsOf, type BlobRoom } from './quota.ts';
+import { recentMsOf, type BlobSpace } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
 import { BlobServer } from './transfer/server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
-import { Wishes, type FetchDone, type Memory, type Urgency } from './transfer/wanted-blobs.ts';
+import { FetchQueue, type FetchDone, type Memory, type Urgency } from './transfer/wanted-blobs.ts';
 
 export type { FetchDone, Urgency };
 
@@ -31,11 +31,11 @@ const TOUCHED_AT_ONCE = 500;
 export class Blobs implements LocalBlobs {
   readonly #context: NodeContext;
   readonly #store: BlobStore;
-  readonly #asks: Asks;
+  readonly #asks: ChunkRequests;
   readonly #server: BlobServer;
   /** Sends requests for other nodes to store copies. */
   readonly requests: CopyRequests;
-  readonly #keeper: Keeper;
+  readonly #keeper: CopyReceiver;
   /** Sends requests for other nodes to report which blobs they have. */
   readonly inventories: InventoryRequests;
   readonly #inventory: Inventory;
@@ -50,7 +50,7 @@ export class Blobs implements LocalBlobs {
   losses = 0;
   readonly #here = new Map<Cid, StoredBlob>();
   readonly #packs: Packs;
-  readonly #wishes: Wishes;
+  readonly #wishes: FetchQueue;
   readonly #verifier: Verifier;
   /** Blobs that were stored again while they were being verified. */
   readonly #renewed = new Set<Cid>();
@@ -74,7 +74,7 @@ export class Blobs implements LocalBlobs {
    */
   #startedWall: number;
   /** Frees disk space. The housekeeper replaces this default. */
-  room: BlobRoom = {
+  room: BlobSpace = {
     make: (_bytes, _written, done) => done(),
     squeeze: (_bytes, done) => done(false),
     spare: (done) => done(Infinity),
@@ -90,7 +90,7 @@ export class Blobs implements LocalBlobs {
     this.#context = context;
     this.#store = store;
     this.#startedWall = context.ports.clock.wall();
-    this.#asks = new Asks(context, store, this.#send);
+    this.#asks = new ChunkRequests(context, store, this.#send);
     this.#verifier = new Verifier(store);
     this.#packs = new Packs({
       context,
@@ -102,7 +102,7 @@ export class Blobs implements LocalBlobs {
       added: (cid, size) => this.#arrived(cid, size),
       ended: (node, rest) => this.#wishes.unpacked(node, rest),
     });
-    this.#wishes = new Wishes(context, this.#packs, (cid, holders, memory) => {
+    this.#wishes = new FetchQueue(context, this.#packs, (cid, holders, memory) => {
       const done = (error: SkeinError | undefined, size: number): void =>
         error === undefined ? this.#arrived(cid, size) : this.#wishes.end(cid, error);
       return new Fetch({
@@ -123,7 +123,7 @@ export class Blobs implements LocalBlobs {
       });
     });
     this.requests = new CopyRequests(context);
-    this.#keeper = new Keeper(context, this);
+    this.#keeper = new CopyReceiver(context, this);
     this.inventories = new InventoryRequests(context);
     this.#inventory = new Inventory(context, this);
     this.#server = new BlobServer({
@@ -376,7 +376,7 @@ export class Blobs implements LocalBlobs {
       else if (comparing !== undefined) comparing.push(again);
       else if (this.isVerifying(cid)) this.verify(cid, (_fits, error) => again(error));
       else if (seal === 'whole') done(true);
-      else if (looks === COMPARED_MAX)
+      else if (looks === VERIFY_ATTEMPTS_MAX)
         done(
           false,
           new Error(
@@ -471,7 +471,7 @@ export class Blobs implements LocalBlobs {
   verify(cid: Cid, done: VerifyDone): void {
     const blob = this.#here.get(cid);
     if (blob === undefined) return done(false);
-    this.#verifier.verify(blob, done, ({ fits, error, tell, again }) => {
+    this.#verifier.verify(blob, done, ({ fits, error, report: tell, again }) => {
       const renewed = this.#renewed.delete(cid);
       const now = this.#here.get(cid);
       if (fits || error !== undefined || now === undefined)

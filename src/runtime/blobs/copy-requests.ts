@@ -7,13 +7,13 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
-import { COPY_ANSWER_MS, COPY_ASK_AGAIN_MS, COPY_STALL_MS } from './limits.ts';
+import { COPY_RESPONSE_MS, COPY_RESEND_MS, COPY_STALL_MS } from './limits.ts';
 
 /**
  * The outcome of a copy request. `whole`: the node has synced everything to disk. `full`: it has no
  * space. `missing`: it found no source. `silent`: it is disconnected or makes no progress.
  */
-export type CopyEnd = 'whole' | 'full' | 'missing' | 'silent';
+export type CopyOutcome = 'whole' | 'full' | 'missing' | 'silent';
 
 export interface CopyRequest {
   readonly node: NodeId;
@@ -24,7 +24,7 @@ export interface CopyRequest {
   readonly check: boolean;
   /** Whether other work is blocked on the copy. */
   readonly urgent: boolean;
-  readonly done: (end: CopyEnd) => void;
+  readonly done: (end: CopyOutcome) => void;
 }
 
 interface Open {
@@ -48,7 +48,7 @@ export class CopyRequests {
   constructor(context: NodeContext) {
     this.#context = context;
     this.#repeats = context.routine(
-      () => COPY_ASK_AGAIN_MS / 4,
+      () => COPY_RESEND_MS / 4,
       () => this.#repeat(),
     );
   }
@@ -112,7 +112,7 @@ export class CopyRequests {
     return true;
   }
 
-  #end(open: Open, end: CopyEnd): void {
+  #end(open: Open, end: CopyOutcome): void {
     if (this.#open.delete(open)) open.request.done(end);
   }
 
@@ -123,9 +123,9 @@ export class CopyRequests {
   #repeat(): boolean {
     const now = this.#context.now();
     for (const open of this.#open) {
-      if (now - open.movedAt >= COPY_STALL_MS || now - open.heardAt >= COPY_ANSWER_MS)
+      if (now - open.movedAt >= COPY_STALL_MS || now - open.heardAt >= COPY_RESPONSE_MS)
         this.#end(open, 'silent');
-      else if (now - open.askedAt >= COPY_ASK_AGAIN_MS) {
+      else if (now - open.askedAt >= COPY_RESEND_MS) {
         open.askedAt = now;
         if (!this.#send(open)) this.#end(open, 'silent');
       }

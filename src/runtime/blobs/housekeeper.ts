@@ -7,23 +7,30 @@ import { mutant } from '../../core/lib/mutants.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
-import type { DiskRoom } from '../../ports/disk.ts';
+import type { DiskSpace } from '../../ports/disk.ts';
 import { attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
 import {
   DISK_RESERVE_BYTES_MAX,
   DISK_RESERVE_SHARE,
-  JUDGED_AGAIN_MS,
-  NO_ROOM_MS,
+  EXPIRY_RECHECK_MS,
+  DISK_FULL_BACKOFF_MS,
   PART_KEPT_MS,
-  ROOM_KNOWN_MS,
+  DISK_SPACE_TTL_MS,
   SLACK_BYTES_MAX,
   SWEEP_EVERY_MS,
 } from './limits.ts';
 import { recentMsOf, type BlobQuota } from './quota.ts';
-import { standingsOf, type StandingsInit } from './standings.ts';
-import { expiresAt, isPinned, victims, type Standing, type Times, type Victim } from './victims.ts';
+import { blobUsages, type BlobUsageInit } from './standings.ts';
+import {
+  expiresAt,
+  isPinned,
+  selectEvictions,
+  type BlobUsage,
+  type RetentionTimes,
+  type Eviction,
+} from './victims.ts';
 
-export interface HousekeeperInit extends StandingsInit {
+export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;
   readonly retentionMs: number;
   readonly quota: BlobQuota;
@@ -37,7 +44,7 @@ export interface Sweep {
 }
 
 export interface SweepReport {
-  readonly removed: readonly Victim[];
+  readonly removed: readonly Eviction[];
   /** The total size of the removed blobs and partial downloads. */
   readonly bytes: number;
   /** The number of abandoned partial downloads that were removed. */
@@ -50,7 +57,7 @@ export interface SweepReport {
  * The retention status of a blob. `pinned`: a user pinned it. `live`: an unfinished run refers to
  * it. `kept`: it has not expired. `expired`: the next sweep will remove it.
  */
-export type StandingWord = 'pinned' | 'live' | 'kept' | 'expired';
+export type RetentionStatus = 'pinned' | 'live' | 'kept' | 'expired';
 
 export type SweepDone = (error: Error | undefined, report?: SweepReport) => void;
 
@@ -86,7 +93,7 @@ export class Housekeeper {
     };
   }
 
-  get #times(): Times {
+  get #times(): RetentionTimes {
     const { context, retentionMs } = this.#init;
     return { retentionMs, recentMs: recentMsOf(context) };
   }
@@ -137,7 +144,7 @@ export class Housekeeper {
 
   *#makeRoom(bytes: number, written: number): Flow<SkeinError | undefined> {
     const now = this.#init.context.now();
-    const isKnown = this.#room !== undefined && now - this.#room.at < ROOM_KNOWN_MS;
+    const isKnown = this.#room !== undefined && now - this.#room.at < DISK_SPACE_TTL_MS;
     if (isKnown && this.#missing(bytes, written) <= 0) return undefined;
     if (this.#refused !== undefined && now < this.#refused.until && bytes >= this.#refused.bytes)
       return this.#refused.error;
@@ -156,7 +163,7 @@ export class Housekeeper {
     if (!(report instanceof Error) && report.enough)
       cause = new Error('the freed space was used again immediately');
     const error = this.#noRoom(bytes + written, cause);
-    this.#refused = { bytes, until: this.#init.context.now() + NO_ROOM_MS, error };
+    this.#refused = { bytes, until: this.#init.context.now() + DISK_FULL_BACKOFF_MS, error };
     return error;
   }
 
@@ -220,8 +227,8 @@ export class Housekeeper {
   /** Measures the free disk space. The flow is never resumed if the node has stopped. */
   *#lookAtRoom(): Flow {
     const { context, store, quota } = this.#init;
-    const disk = yield* wait<DiskRoom>((done) =>
-      store.room((error, room) => {
+    const disk = yield* wait<DiskSpace>((done) =>
+      store.diskSpace((error, room) => {
         // If the query fails, assume unlimited space: the disk will reject writes that do not fit.
         const unknown = { free: Infinity, total: Infinity };
         if (!context.stopped) done(error === undefined && room !== undefined ? room : unknown);
@@ -244,12 +251,12 @@ export class Housekeeper {
   }
 
   /** Reports whether each local blob is needed or pinned. */
-  standings(done: (error: Error | undefined, standings?: readonly Standing[]) => void): void {
-    run(standingsOf(this.#init), { done: errorFirst(done) });
+  usages(done: (error: Error | undefined, standings?: readonly BlobUsage[]) => void): void {
+    run(blobUsages(this.#init), { done: errorFirst(done) });
   }
 
   /** Returns the retention status of a blob as shown to users. */
-  wordOf(standing: Standing): StandingWord {
+  retentionStatusOf(standing: BlobUsage): RetentionStatus {
     if (standing.blob.pinned) return 'pinned';
     if (isPinned(standing)) return 'live';
     return expiresAt(standing, this.#times) > this.#init.context.ports.clock.wall()
@@ -273,10 +280,10 @@ export class Housekeeper {
     const { pinned } = blobs;
     const parts = yield* this.#dropParts(dryRun);
     context.init.probe?.sweeping?.(context.self);
-    const standings = yield* standingsOf(this.#init);
+    const standings = yield* blobUsages(this.#init);
     if (standings instanceof Error) return standings;
     const chosen = this.#choose(standings, bytes, parts.bytes);
-    const report = (removed: readonly Victim[]): SweepReport => {
+    const report = (removed: readonly Eviction[]): SweepReport => {
       const freed = removed.reduce((sum, { blob }) => sum + blob.size, parts.bytes);
       return { removed, bytes: freed, parts: parts.count, enough: freed >= bytes };
     };
@@ -296,12 +303,12 @@ export class Housekeeper {
    * Selects the blobs to remove.
    * @param freed The part of `bytes` that has already been freed.
    */
-  #choose(standings: readonly Standing[], bytes: number, freed: number): readonly Victim[] {
+  #choose(standings: readonly BlobUsage[], bytes: number, freed: number): readonly Eviction[] {
     const { context } = this.#init;
     const judged = mutant(context.init, 'needs-ignored')
       ? standings.map((standing) => ({ ...standing, need: undefined }))
       : standings;
-    return victims(judged, {
+    return selectEvictions(judged, {
       now: context.ports.clock.wall(),
       ...this.#times,
       bytes: Math.max(0, bytes - freed),
@@ -314,9 +321,9 @@ export class Housekeeper {
    * in the meantime, because the selection may then be wrong.
    * @param pinned The pin counter at the time of the selection.
    */
-  *#remove(chosen: readonly Victim[], pinned: number): Flow<readonly Victim[]> {
+  *#remove(chosen: readonly Eviction[], pinned: number): Flow<readonly Eviction[]> {
     const { blobs, context } = this.#init;
-    const removed: Victim[] = [];
+    const removed: Eviction[] = [];
     for (const victim of chosen) {
       if (blobs.pinned !== pinned) break;
       const { cid, usedAt } = victim.blob;
@@ -338,10 +345,10 @@ export class Housekeeper {
   }
 
   /** Returns when the next blob expires. Blobs that arrive later cannot expire sooner. */
-  #nextExpiry(standings: readonly Standing[]): number {
+  #nextExpiry(standings: readonly BlobUsage[]): number {
     const { context, retentionMs } = this.#init;
     const now = context.ports.clock.wall();
-    let next = now + Math.min(retentionMs, JUDGED_AGAIN_MS);
+    let next = now + Math.min(retentionMs, EXPIRY_RECHECK_MS);
     for (const standing of standings) {
       const at = expiresAt(standing, this.#times);
       if (at > now && !isPinned(standing)) next = Math.min(next, at);

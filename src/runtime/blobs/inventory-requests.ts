@@ -9,14 +9,14 @@ import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { Routine } from '../routine.ts';
-import { COPY_ANSWER_MS, COPY_ASK_AGAIN_MS, INVENTORY_STALL_MS } from './limits.ts';
+import { COPY_RESPONSE_MS, COPY_RESEND_MS, INVENTORY_STALL_MS } from './limits.ts';
 
 export type InventoryRequest = Extract<BlobMessage, { type: 'inventory' }>;
 export type InventoryReply = Extract<BlobMessage, { type: 'inventoryReply' }>;
 export type InventoryBlob = InventoryRequest['blobs'][number];
 
 /** A node's inventory: which of the queried blobs it has, and how much more it can store. */
-export interface Stock extends Pick<InventoryReply, 'spareBytes' | 'retentionMs'> {
+export interface NodeInventory extends Pick<InventoryReply, 'spareBytes' | 'retentionMs'> {
   /** The blobs that are complete and durable on the node, keyed by `keyOf`. */
   readonly has: ReadonlySet<string>;
 }
@@ -48,7 +48,7 @@ export class InventoryRequests {
   constructor(context: NodeContext) {
     this.#context = context;
     this.#repeats = context.routine(
-      () => COPY_ASK_AGAIN_MS / 2,
+      () => COPY_RESEND_MS / 2,
       () => this.#repeat(),
     );
   }
@@ -69,7 +69,7 @@ export class InventoryRequests {
     node: NodeId,
     blobs: readonly InventoryBlob[],
     source: NodeId | '' = '',
-  ): Flow<Stock | undefined> {
+  ): Flow<NodeInventory | undefined> {
     const has = new Set<string>();
     for (let from = 0; ; from += INVENTORY_BLOBS_MAX) {
       const part = blobs.slice(from, from + INVENTORY_BLOBS_MAX);
@@ -154,9 +154,9 @@ export class InventoryRequests {
   #repeat(): boolean {
     const now = this.#context.now();
     for (const pending of this.#pending.values()) {
-      if (now - pending.heardAt >= COPY_ANSWER_MS || now - pending.movedAt >= INVENTORY_STALL_MS)
+      if (now - pending.heardAt >= COPY_RESPONSE_MS || now - pending.movedAt >= INVENTORY_STALL_MS)
         this.#end(pending);
-      else if (now - pending.sentAt >= COPY_ASK_AGAIN_MS) {
+      else if (now - pending.sentAt >= COPY_RESEND_MS) {
         pending.sentAt = now;
         if (!this.#send(pending)) this.#end(pending);
       }

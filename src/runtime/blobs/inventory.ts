@@ -12,7 +12,7 @@ import type { Routine } from '../routine.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { InventoryBlob, InventoryRequest } from './inventory-requests.ts';
 import {
-  COPY_ANSWER_MS,
+  COPY_RESPONSE_MS,
   INVENTORY_CACHED_MS,
   INVENTORY_JOBS_MAX,
   REPAIR_FAILURES_MAX,
@@ -48,7 +48,7 @@ export class Inventory {
     this.#context = context;
     this.#blobs = blobs;
     this.#expiry = context.routine(
-      () => COPY_ANSWER_MS,
+      () => COPY_RESPONSE_MS,
       () => this.#dropAbandoned(),
     );
   }
@@ -95,7 +95,7 @@ export class Inventory {
    */
   #dropAbandoned(): boolean {
     for (const [key, { askedAt, fetching }] of this.#jobs) {
-      if (this.#context.now() - askedAt < 2 * COPY_ANSWER_MS) continue;
+      if (this.#context.now() - askedAt < 2 * COPY_RESPONSE_MS) continue;
       this.#jobs.delete(key);
       for (const cancel of fetching.values()) cancel();
     }

@@ -11,7 +11,7 @@ import type { NodeContext } from '../context.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 import type { Urgency } from './transfer/wanted-blobs.ts';
 import { fetchAll } from './transfer/fetch-all.ts';
-import { KEEPS_MAX } from './limits.ts';
+import { INCOMING_COPIES_MAX } from './limits.ts';
 import { recentMsOf } from './quota.ts';
 import { readTree } from './read-tree.ts';
 
@@ -36,7 +36,7 @@ interface Keeping {
  */
 const SUMMED_MAX = 128;
 
-export class Keeper {
+export class CopyReceiver {
   readonly #context: NodeContext;
   readonly #blobs: Pick<LocalBlobs, 'fetch' | 'get' | 'progress' | 'readWhole' | 'verify'>;
   /**
@@ -65,7 +65,7 @@ export class Keeper {
       if (urgent) this.#hurry(present, holders);
       return this.#answer(from, asked, 'coming', this.#bytesOf(present));
     }
-    if (this.#keeping.size >= KEEPS_MAX) return this.#answer(from, asked, 'coming', 0);
+    if (this.#keeping.size >= INCOMING_COPIES_MAX) return this.#answer(from, asked, 'coming', 0);
     const nothing = (): void => undefined;
     const keeping: Keeping = {
       asked,
@@ -99,7 +99,7 @@ export class Keeper {
   #forgetOld(): void {
     const now = this.#context.now();
     for (const [key, { until }] of this.#recent) {
-      if (until > now && this.#recent.size <= KEEPS_MAX) return;
+      if (until > now && this.#recent.size <= INCOMING_COPIES_MAX) return;
       this.#recent.delete(key);
     }
   }

@@ -22,12 +22,12 @@ export const FETCHES_RESERVED = 16;
  * How many files of one list are queued for fetching at once. This is far more than are fetched
  * concurrently, so the queue never runs empty.
  */
-export const WISHED_AT_ONCE = 1024;
+export const FETCHES_QUEUED_AT_ONCE = 1024;
 /**
  * How many times a blob that keeps being modified during verification is checked before the read
  * fails.
  */
-export const COMPARED_MAX = 3;
+export const VERIFY_ATTEMPTS_MAX = 3;
 /** The maximum number of blobs queued for fetching. */
 export const FETCHES_WAITING_MAX = 200_000;
 /** The memory limit for chunks in transit, across all fetches. */
@@ -38,14 +38,14 @@ export const SPARE_CHUNKS_MAX = 8;
  * If a holder sends nothing for this long, its requests are abandoned and the chunks are requested
  * elsewhere.
  */
-export const ANSWER_STALL_MS = 5000;
+export const RESPONSE_STALL_MS = 5000;
 /**
  * A request is abandoned after this long without data, even if the holder is serving other
  * requests, because it may have been lost.
  */
-export const ANSWER_TURN_MS = 60_000;
+export const RESPONSE_WAIT_MS_MAX = 60_000;
 /** How long a stalled or busy holder receives no requests. */
-export const HOLDER_REST_MS = 1000;
+export const HOLDER_BACKOFF_MS = 1000;
 /** How long to wait before querying a peer again that did not respond or did not have the blob. */
 export const FIND_AGAIN_MS = 2000;
 /** How long only the expected holders of a blob are queried, before all peers are. */
@@ -53,13 +53,13 @@ export const HINT_MS = 200;
 /** How long a fetch searches for a holder before it fails. */
 export const FIND_TIMEOUT_MS = 10_000;
 /** The minimum number of queued small blobs that justifies a pack. */
-export const PACK_ASKED_MIN = 8;
+export const PACK_BLOBS_MIN = 8;
 /** How many queued blobs are scanned to fill the next pack. */
-export const PACK_LOOKED_MAX = 1024;
+export const PACK_SCAN_MAX = 1024;
 /** The maximum size of a blob in a pack. Larger blobs are fetched individually. */
 export const PACK_FILE_BYTES_MAX = 128 * 1024;
 /** The maximum total size of the blobs in a pack. */
-export const PACK_ANSWER_BYTES_MAX = 1024 * 1024;
+export const PACK_RESPONSE_BYTES_MAX = 1024 * 1024;
 /**
  * The maximum number of packs being received or stored at once, so one can be stored while the next
  * arrives.
@@ -68,7 +68,7 @@ export const PACKS_MAX = 3;
 /** How many of the PACKS_MAX slots are reserved for urgent fetches. */
 export const PACKS_RESERVED = 1;
 /** How long a peer that ignored a pack request is sent only single-blob requests. */
-export const PACK_REST_MS = 60_000;
+export const PACK_BACKOFF_MS = 60_000;
 /** The maximum number of responses in progress to one peer. */
 export const SERVED_PER_PEER_MAX = 256;
 /** The maximum number of peers that are notified of each new chunk of one blob. */
@@ -91,13 +91,13 @@ export const SEND_AGAIN_MS = 5;
  * A link's speed is measured only while at least this much is queued, because a shorter queue could
  * drain between samples.
  */
-export const LINE_STANDING_BYTES = 256 * 1024;
+export const LINK_BACKLOG_BYTES_MIN = 256 * 1024;
 /** The minimum duration of a link speed sample. */
-export const LINE_SAMPLE_MS = 50;
+export const LINK_SAMPLE_MS = 50;
 /** The minimum number of bytes in a link speed sample. */
-export const LINE_SAMPLE_BYTES = 256 * 1024;
+export const LINK_SAMPLE_BYTES = 256 * 1024;
 /** How long a link speed measurement stays valid. */
-export const LINE_KNOWN_MS = 30_000;
+export const LINK_RATE_TTL_MS = 30_000;
 /** The fixed cost of compressing a piece on an idle node. */
 export const COMPRESS_CALL_MS = 0.15;
 /** The expected compression throughput, excluding the fixed cost. */
@@ -106,7 +106,7 @@ export const COMPRESS_BYTES_PER_MS = 200_000;
  * How long a measurement of slower-than-expected compression stays valid. After that, compression
  * is tried again.
  */
-export const SLOWNESS_KNOWN_MS = 1000;
+export const COMPRESS_SLOWDOWN_TTL_MS = 1000;
 /**
  * The maximum number of pieces compressed concurrently, across all peers. Each one occupies a
  * thread that disk I/O also needs.
@@ -118,11 +118,11 @@ export const COMPRESS_AGAIN_BYTES = 2 * 1024 * 1024;
  * After this many consecutive incompressible pieces, COMPRESS_AGAIN_BYTES of the blob are sent
  * uncompressed. The amount doubles with each further failure.
  */
-export const COMPRESS_IN_VAIN_MAX = 8;
+export const COMPRESS_FAILURES_MAX = 8;
 /** The maximum number of bytes of a blob sent uncompressed before compression is tried again. */
 export const COMPRESS_AGAIN_BYTES_MAX = 256 * 1024 * 1024;
 /** The maximum number of blobs remembered as incompressible. */
-export const PLAIN_REMEMBERED_MAX = 1000;
+export const INCOMPRESSIBLE_BLOBS_MAX = 1000;
 /**
  * The limit for pieces awaiting decompression, across all peers. Further pieces are dropped and
  * requested again.
@@ -131,7 +131,7 @@ export const PIECES_WAITING_BYTES_MAX = 16 * 1024 * 1024;
 /** The overhead counted for each queued piece, in addition to its bytes. */
 export const PIECE_COST_BYTES = 256;
 /** The maximum number of blobs in one `blobNeeds` query. */
-export const NEEDS_ASKED_MAX = 1024;
+export const NEEDS_PER_QUERY_MAX = 1024;
 /** How often a node checks for expired blobs and for an exceeded quota. */
 export const SWEEP_EVERY_MS = 10 * 60_000;
 /**
@@ -148,7 +148,7 @@ export const LEFTOVERS_KEPT_MS = 24 * 60 * 60_000;
  * The maximum interval between expiry checks of all blobs, even if none is expected to expire
  * sooner.
  */
-export const JUDGED_AGAIN_MS = 60 * 60_000;
+export const EXPIRY_RECHECK_MS = 60 * 60_000;
 /** How long an abandoned partial download is kept. */
 export const PART_KEPT_MS = 24 * 60 * 60_000;
 /** The share of the disk that blobs never use, regardless of the quota. */
@@ -156,20 +156,20 @@ export const DISK_RESERVE_SHARE = 0.05;
 /** The upper bound of the disk space that DISK_RESERVE_SHARE reserves. */
 export const DISK_RESERVE_BYTES_MAX = 10 * 1024 * 1024 * 1024;
 /** How long a measurement of free disk space stays valid. */
-export const ROOM_KNOWN_MS = 1000;
+export const DISK_SPACE_TTL_MS = 1000;
 /**
  * After a request fails for lack of space, requests of at least that size fail immediately for this
  * long.
  */
-export const NO_ROOM_MS = 5000;
+export const DISK_FULL_BACKOFF_MS = 5000;
 /** Eviction frees an extra 5% of the quota beyond what is needed, up to this many bytes. */
 export const SLACK_BYTES_MAX = 1024 * 1024 * 1024;
 /** The maximum number of copies that this node makes for other nodes at once. */
-export const KEEPS_MAX = 10_000;
+export const INCOMING_COPIES_MAX = 10_000;
 /** The interval at which a copy request is resent. */
-export const COPY_ASK_AGAIN_MS = 2000;
+export const COPY_RESEND_MS = 2000;
 /** A copy request fails if the node has not responded for this long. */
-export const COPY_ANSWER_MS = 5000;
+export const COPY_RESPONSE_MS = 5000;
 /**
  * A copy request fails if the node receives no data for this long. The search for a holder alone
  * can take half of this.
@@ -184,7 +184,7 @@ export const COPY_WAIT_MS = 60_000;
  * If replicating a result takes longer than this, the leader is notified without waiting for the
  * next keepalive, so that it can reuse the module's slots.
  */
-export const COPY_TOLD_MS = 200;
+export const COPY_REPORT_MS = 200;
 /**
  * The delay before resending a result that was rejected for too few copies, when no other node is
  * available or none responded.
@@ -193,22 +193,22 @@ export const COMMIT_AGAIN_MS = 2000;
 /** How often the leader checks replication while any files lack copies. */
 export const COPIES_TICK_MS = 200;
 /** The number of modules checked per tick. The next tick continues with the rest. */
-export const COPIES_LOOKED_MAX = 5000;
+export const COPIES_SCAN_MAX = 5000;
 /**
  * A leaving node repeats its request to leave. After this long without one, it is assumed to have
  * left or to be staying.
  */
-export const LEAVING_KNOWN_MS = 5000;
+export const LEAVE_REQUEST_TTL_MS = 5000;
 /** The maximum number of modules whose files the leader replicates at once. */
-export const COPIES_ASKED_MAX = 64;
+export const COPY_REQUESTS_MAX = 64;
 /**
  * The maximum number of concurrent checks that the holders of reused results still have the files.
  */
-export const CONFIRMATIONS_ASKED_MAX = 64;
+export const CONFIRMATION_REQUESTS_MAX = 64;
 /** The minimum delay before the leader repeats a copy request to the same node. */
-export const COPY_REST_MS = 5000;
+export const COPY_BACKOFF_MS = 5000;
 /** How long a node without disk space is avoided as a target for copies. */
-export const FULL_REST_MS = 60_000;
+export const FULL_NODE_BACKOFF_MS = 60_000;
 /** The maximum number of holder changes or lost modules in one log entry. */
 export const HOLDERS_PER_ENTRY_MAX = 1000;
 /**
@@ -226,25 +226,25 @@ export const HAND_OVER_NOW_MS = 5000;
  * The maximum number of concurrent requests for copies that the Raft log does not track: module
  * logs, checkpoints and submitted files.
  */
-export const LOOSE_ASKED_MAX = 64;
+export const UNTRACKED_REQUESTS_MAX = 64;
 /** The number of modules scanned per step for logs, checkpoints and submitted files to copy. */
-export const LOOSE_LOOKED_MAX = 5000;
+export const UNTRACKED_SCAN_MAX = 5000;
 /**
  * The maximum number of queued untracked copies. If the queue overflows, all modules are scanned
  * again.
  */
-export const LOOSE_QUEUE_MAX = 10_000;
+export const UNTRACKED_QUEUE_MAX = 10_000;
 /** The delay before a failed request for an untracked copy is retried. */
-export const LOOSE_AGAIN_MS = 30_000;
+export const UNTRACKED_RETRY_MS = 30_000;
 /**
  * The maximum number of attempts for the same untracked copy. The count is reset when a node is
  * lost.
  */
-export const LOOSE_TRIES_MAX = 10;
+export const UNTRACKED_ATTEMPTS_MAX = 10;
 /** How long after a run finishes its logs are still replicated like those of a running one. */
 export const LOGS_SETTLE_MS = 10 * 60_000;
 /** Responses smaller than this are too short to measure the download rate. */
-export const RATE_ANSWER_BYTES_MIN = 256 * 1024;
+export const RATE_RESPONSE_BYTES_MIN = 256 * 1024;
 /** The number of bytes in one download rate sample. */
 export const RATE_SAMPLE_BYTES = 2 * BLOB_CHUNK_BYTES;
 /** The weight of a new sample in the moving average of the download rate. */
@@ -264,7 +264,7 @@ export const AUDIT_MISSING_MS = 30_000;
 /** New results are audited after this time, when their regular copies have usually been made. */
 export const AUDIT_SETTLE_MS = 1000;
 /** The number of modules or blobs that an audit or a copy round examines between pauses. */
-export const AUDIT_LOOKED_MAX = 2000;
+export const AUDIT_SCAN_MAX = 2000;
 /** The pause between two batches of an audit. */
 export const AUDIT_PAUSE_MS = 10;
 /**

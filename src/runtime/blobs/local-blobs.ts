@@ -1,7 +1,7 @@
 /** The operations on a node's blobs that the components of `Blobs` use. */
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
-import type { BlobRoom } from './quota.ts';
+import type { BlobSpace } from './quota.ts';
 import type { RateLimit } from './transfer/rate-limit.ts';
 import type { FetchDone, Urgency } from './transfer/wanted-blobs.ts';
 import type { VerifyDone } from './verifier.ts';
@@ -23,7 +23,7 @@ export interface BlobProgress {
 
 /** Implemented by `Blobs`, where each member is documented. */
 export interface LocalBlobs {
-  readonly room: BlobRoom;
+  readonly room: BlobSpace;
   readonly repairRate: RateLimit;
   readonly removals: number;
   get(cid: Cid): StoredBlob | undefined;

@@ -8,7 +8,7 @@ import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
-import { NEEDS_ASKED_MAX } from './limits.ts';
+import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 
 export interface Need {
   /** Whether an unfinished run refers to the blob. */
@@ -60,12 +60,12 @@ export function answerNeeds(
 ): Json | SkeinError {
   if (
     !Array.isArray(argument) ||
-    argument.length > NEEDS_ASKED_MAX ||
+    argument.length > NEEDS_PER_QUERY_MAX ||
     !argument.every((cid) => typeof cid === 'string')
   ) {
     return new SkeinError(
       'REQUEST_INVALID',
-      `a blobNeeds query must be a list of at most ${NEEDS_ASKED_MAX} CIDs`,
+      `a blobNeeds query must be a list of at most ${NEEDS_PER_QUERY_MAX} CIDs`,
     );
   }
   const index = indexOf(state);
@@ -156,7 +156,7 @@ class NeedsIndex {
       tree === undefined ? undefined : { live: false, finishedAt: 0, tree, removed: true };
     for (const number of this.#byCid.get(cid) ?? []) {
       const live = !this.#state.finished.has(number);
-      need = joined(need, {
+      need = mergeNeeds(need, {
         live,
         finishedAt: this.#state.runs.get(number)!.finishedAt,
         tree: this.#runs.get(number)!.refs.get(cid)!,
@@ -186,7 +186,7 @@ class NeedsIndex {
   }
 }
 
-export function joined(a: Need | undefined, b: Need): Need {
+export function mergeNeeds(a: Need | undefined, b: Need): Need {
   return a === undefined
     ? b
     : {

@@ -3,7 +3,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import { listed, nodeName } from '../../core/plan/explain/format.ts';
+import { formatList, nodeName } from '../../core/plan/explain/format.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeContext } from '../context.ts';
 import { OTHER_NODES_LISTED_MAX } from './limits.ts';
@@ -78,7 +78,7 @@ export function nameOfflineHolders(
 
 function describe(holders: readonly string[], others: readonly string[]): string {
   const nodes = (names: readonly string[]): string =>
-    `${names.length === 1 ? 'node' : 'nodes'} ${listed(names)}`;
+    `${names.length === 1 ? 'node' : 'nodes'} ${formatList(names)}`;
   const sentences: string[] = [];
   if (holders.length > 0)
     sentences.push(

@@ -37,7 +37,7 @@ export function isWithinRetention(ageMs: number, retentionMs: number): boolean {
 }
 
 /** Frees disk space for incoming blobs. */
-export interface BlobRoom {
+export interface BlobSpace {
   /**
    * Frees space for `bytes` more bytes of a blob that already has `written` bytes on disk.
    * @param done Receives BLOB_DISK_FULL if that is not possible.

@@ -2,7 +2,7 @@
  * Lists the blobs that a retained run needs so that its results can be downloaded and it can be
  * rerun.
  */
-import { blobsOf, broughtFiles, type BlobRef } from '../../core/cell/spec/files.ts';
+import { blobsOf, submittedBlobs, type BlobRef } from '../../core/cell/spec/files.ts';
 import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import type { FilesRef, LogRef } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
@@ -26,7 +26,7 @@ export interface RetainedBlob extends BlobRef {
  * resumes from; or SUBMITTED, to list source files, file parameters and bundles.
  */
 export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
-  if (index === SUBMITTED) return [...broughtFiles(run.spec)].flatMap((ref) => ofFiles(ref, []));
+  if (index === SUBMITTED) return [...submittedBlobs(run.spec)].flatMap((ref) => ofFiles(ref, []));
   const module = run.modules[index];
   if (module === undefined) return [];
   const { outcome, executions, checkpoint, holders, nodeId, phase } = module;

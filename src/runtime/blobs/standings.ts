@@ -12,12 +12,12 @@ import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, type Flow } from '../flow.ts';
 import type { Blobs } from './blobs.ts';
-import { NEEDS_ASKED_MAX } from './limits.ts';
-import { joined, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
+import { NEEDS_PER_QUERY_MAX } from './limits.ts';
+import { mergeNeeds, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
 import { readTree } from './read-tree.ts';
-import type { Standing } from './victims.ts';
+import type { BlobUsage } from './victims.ts';
 
-export interface StandingsInit {
+export interface BlobUsageInit {
   readonly context: NodeContext;
   readonly blobs: Blobs;
   /** Sends a query to the leader. */
@@ -41,7 +41,7 @@ type Needs = Map<Cid, Need>;
 /** The result used when there are no blobs to query. */
 const NOBODY_ASKED: NeedsAnswer = { cell: '', founded: 0, now: 0, leaptMs: 0, needs: [] };
 
-export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Error> {
+export function* blobUsages(init: BlobUsageInit): Flow<readonly BlobUsage[] | Error> {
   const { context, blobs } = init;
   const list = blobs.list();
   const lost = [...blobs.lost];
@@ -57,7 +57,7 @@ export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Er
   // These blobs may have been recorded during the query, in which case the response includes them
   // too.
   for (const { cid, tree } of unrecorded)
-    needs.set(cid, joined(needs.get(cid), { live: true, finishedAt: 0, tree }));
+    needs.set(cid, mergeNeeds(needs.get(cid), { live: true, finishedAt: 0, tree }));
   for (const cid of lost) {
     const need = needs.get(cid);
     if (need?.tree === true && need.live) return listGone(blobs, cid, 'it was corrupt');
@@ -78,13 +78,13 @@ export function* standingsOf(init: StandingsInit): Flow<readonly Standing[] | Er
  * Queries the leader about these blobs and adds the results to `needs`. Returns the last response.
  */
 function* askNeeds(
-  { context, read }: StandingsInit,
+  { context, read }: BlobUsageInit,
   names: readonly Cid[],
   needs: Needs,
 ): Flow<NeedsAnswer | Error> {
   let last: NeedsAnswer | undefined;
-  for (let from = 0; from < names.length; from += NEEDS_ASKED_MAX) {
-    const cids = names.slice(from, from + NEEDS_ASKED_MAX);
+  for (let from = 0; from < names.length; from += NEEDS_PER_QUERY_MAX) {
+    const cids = names.slice(from, from + NEEDS_PER_QUERY_MAX);
     const answer = yield* attempt<Json | undefined>((done) => read('blobNeeds', cids, done));
     if (answer instanceof Error)
       return new SkeinError(
@@ -119,7 +119,7 @@ function understood(cids: readonly Cid[], answer: Json): NeedsAnswer | SkeinErro
 
 /** Marks the files in needed file lists as needed. Returns the files in pinned lists. */
 function* readTrees(
-  { context, blobs }: StandingsInit,
+  { context, blobs }: BlobUsageInit,
   list: readonly StoredBlob[],
   needs: Needs,
 ): Flow<ReadonlySet<Cid> | Error> {
@@ -140,7 +140,7 @@ function* readTrees(
     const need = needs.get(tree.cid);
     for (const { cid } of files) {
       if (!here.has(cid)) continue;
-      if (need !== undefined) needs.set(cid, joined(needs.get(cid), { ...need, tree: false }));
+      if (need !== undefined) needs.set(cid, mergeNeeds(needs.get(cid), { ...need, tree: false }));
       if (tree.pinned) pinned.add(cid);
     }
   }

@@ -2,7 +2,7 @@
 import { equalBytes } from '../../core/lib/bytes.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
-import { isPassing, type BlobStore, type StoredBlob } from '../../ports/blobs.ts';
+import { isTransientError, type BlobStore, type StoredBlob } from '../../ports/blobs.ts';
 import {
   chunkDigest,
   chunkLength,
@@ -24,7 +24,7 @@ export interface Verdict {
   readonly fits: boolean;
   readonly error: Error | undefined;
   /** Reports the result to all waiting callers. */
-  readonly tell: VerifyDone;
+  readonly report: VerifyDone;
   /** Repeats the check before any caller is notified. */
   readonly again: (blob: StoredBlob) => void;
 }
@@ -54,7 +54,7 @@ export class Verifier {
       for (const each of told) each(fits, error);
     };
     const look = (looked: StoredBlob): void => {
-      const end: VerifyDone = (fits, error) => settle({ fits, error, tell, again: look });
+      const end: VerifyDone = (fits, error) => settle({ fits, error, report: tell, again: look });
       this.#layoutOf(looked, (layout, error) =>
         layout === undefined ? end(false, error) : this.#chunk(layout, 0, end),
       );
@@ -70,7 +70,7 @@ export class Verifier {
     this.#layoutOf(blob, (layout, unknown) => {
       if (layout === undefined) return done(unknown);
       this.#store.read(blob.cid, 0, blob.size + 1, (error, bytes) => {
-        if (error !== undefined && isPassing(error)) done(error);
+        if (error !== undefined && isTransientError(error)) done(error);
         else if (error !== undefined || bytes?.byteLength !== blob.size) done(undefined);
         else this.#fit(layout, bytes, 0, (fits) => done(undefined, fits ? bytes : undefined));
       });
@@ -94,7 +94,7 @@ export class Verifier {
       return done(readCid(cid)?.kind === 'raw' ? layoutOfRaw(cid, size) : undefined);
     this.#store.manifest(cid, (error, bytes) => {
       if (error !== undefined || bytes === undefined)
-        return done(undefined, error !== undefined && isPassing(error) ? error : undefined);
+        return done(undefined, error !== undefined && isTransientError(error) ? error : undefined);
       this.#store.digest(bytes, (digest) =>
         done(equalBytes(digest, readCid(cid)!.digest) ? layoutOfSize(cid, bytes, size) : undefined),
       );
@@ -110,7 +110,7 @@ export class Verifier {
       chunk * BLOB_CHUNK_BYTES,
       chunkLength(layout, chunk) + more,
       (error, bytes) => {
-        if (error !== undefined && isPassing(error)) return done(false, error);
+        if (error !== undefined && isTransientError(error)) return done(false, error);
         if (
           error !== undefined ||
           bytes === undefined ||

@@ -3,7 +3,7 @@ import type { StoredBlob } from '../../ports/blobs.ts';
 import { LEFTOVERS_KEPT_MS } from './limits.ts';
 import type { Need } from './needs.ts';
 
-export interface Standing {
+export interface BlobUsage {
   readonly blob: StoredBlob;
   readonly need: Need | undefined;
   /** Whether the blob is a dependency cache (`runtime/caches`). Caches are evicted first. */
@@ -20,7 +20,7 @@ export interface Standing {
   readonly aheadMs: number;
 }
 
-export interface Times {
+export interface RetentionTimes {
   readonly retentionMs: number;
   /**
    * A blob used within this time is kept however short the retention is, because its purpose may
@@ -29,7 +29,7 @@ export interface Times {
   readonly recentMs: number;
 }
 
-export interface Wanted extends Times {
+export interface EvictionGoal extends RetentionTimes {
   /** The current wall time in milliseconds. */
   readonly now: number;
   /** The bytes to free. If that is impossible, only expired blobs are removed. */
@@ -38,7 +38,7 @@ export interface Wanted extends Times {
   readonly slack: number;
 }
 
-export interface Victim {
+export interface Eviction {
   readonly blob: StoredBlob;
   readonly why: 'expired' | 'quota';
 }
@@ -46,7 +46,7 @@ export interface Victim {
 /**
  * Whether a user pinned the blob or an unfinished run refers to it. Such a blob is never removed.
  */
-export function isPinned({ blob, need }: Standing): boolean {
+export function isPinned({ blob, need }: BlobUsage): boolean {
   return blob.pinned || need?.live === true;
 }
 
@@ -55,12 +55,12 @@ export function isPinned({ blob, need }: Standing): boolean {
  * refers to it. A blob that predates the cell may belong to another cell that this node will
  * rejoin, so its period starts with this cell. A fast or adjusted clock does not age a blob.
  */
-function keptSince({ blob, need, founded, aheadMs }: Standing): number {
+function keptSince({ blob, need, founded, aheadMs }: BlobUsage): number {
   return Math.max(blob.usedAt + aheadMs, need?.finishedAt ?? 0, founded);
 }
 
 /** Returns the wall time at which the blob expires, in milliseconds. */
-export function expiresAt(standing: Standing, { retentionMs, recentMs }: Times): number {
+export function expiresAt(standing: BlobUsage, { retentionMs, recentMs }: RetentionTimes): number {
   if (standing.need?.removed === true) return standing.blob.usedAt + recentMs;
   return Math.max(keptSince(standing) + retentionMs, standing.blob.usedAt + recentMs);
 }
@@ -69,11 +69,11 @@ export function expiresAt(standing: Standing, { retentionMs, recentMs }: Times):
  * Whether the blob may belong to another cell that is temporarily unreachable. Such a blob is not
  * evicted.
  */
-function isLeftover({ blob, need, founded }: Standing, now: number): boolean {
+function isLeftover({ blob, need, founded }: BlobUsage, now: number): boolean {
   return need === undefined && blob.usedAt < founded && now < founded + LEFTOVERS_KEPT_MS;
 }
 
-function byWorth(a: Standing, b: Standing): number {
+function byWorth(a: BlobUsage, b: BlobUsage): number {
   return Number(b.isCache === true) - Number(a.isCache === true) || a.blob.usedAt - b.blob.usedAt;
 }
 
@@ -81,17 +81,17 @@ function byWorth(a: Standing, b: Standing): number {
  * Selects all expired blobs. If that frees too little, adds unpinned blobs: caches first, then the
  * least recently used.
  */
-export function victims(
-  standings: readonly Standing[],
-  { now, bytes, slack, ...times }: Wanted,
-): Victim[] {
+export function selectEvictions(
+  standings: readonly BlobUsage[],
+  { now, bytes, slack, ...times }: EvictionGoal,
+): Eviction[] {
   const loose = standings.filter((standing) => !isPinned(standing));
   const expired = loose.filter((standing) => expiresAt(standing, times) <= now);
   const gone = new Set(expired);
   let freed = expired.reduce((sum, { blob }) => sum + blob.size, 0);
-  const chosen: Victim[] = expired.map(({ blob }) => ({ blob, why: 'expired' }));
+  const chosen: Eviction[] = expired.map(({ blob }) => ({ blob, why: 'expired' }));
   if (freed >= bytes) return chosen;
-  const others: Victim[] = [];
+  const others: Eviction[] = [];
   for (const standing of loose.toSorted(byWorth)) {
     if (freed >= bytes + slack) break;
     if (

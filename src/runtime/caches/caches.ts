@@ -9,8 +9,8 @@ import type { Timer } from '../../ports/clock.ts';
 import type { CacheMessage } from '../../protocol/blob-codec.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
-import { chooseCache, livingOf, type ChosenCache, type SeenCache } from './choose.ts';
-import { ANSWER_MS } from './limits.ts';
+import { chooseCache, withoutDeleted, type ChosenCache, type SeenCache } from './choose.ts';
+import { CACHE_QUERY_TIMEOUT_MS } from './limits.ts';
 import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
 
 /** The first protocol level that supports the cache messages. */
@@ -140,11 +140,13 @@ export class Caches {
       seen: [],
       removed: [],
       done: () =>
-        done(question.type === 'dropCaches' ? asked.seen : livingOf(asked.seen, asked.removed)),
+        done(
+          question.type === 'dropCaches' ? asked.seen : withoutDeleted(asked.seen, asked.removed),
+        ),
       timer: undefined,
     };
     this.#asked.set(id, asked);
-    asked.timer = this.#context.after(ANSWER_MS, () => {
+    asked.timer = this.#context.after(CACHE_QUERY_TIMEOUT_MS, () => {
       asked.waiting.clear();
       this.#endOf(id, asked);
     });

@@ -20,7 +20,7 @@ export interface ChosenCache {
  * Filters out caches that were deleted after they were saved. A node that was offline may still
  * report them.
  */
-export function livingOf<T extends CacheEntry>(
+export function withoutDeleted<T extends CacheEntry>(
   seen: readonly T[],
   removed: readonly RemovedKey[],
 ): readonly T[] {

@@ -1,6 +1,6 @@
 /** Limits for dependency caches. */
 
 /** How long a cache query waits for other nodes to respond. */
-export const ANSWER_MS = 1_000;
+export const CACHE_QUERY_TIMEOUT_MS = 1_000;
 /** The default maximum total size of the caches on a node. */
 export const CACHE_QUOTA_BYTES = 10 * 1024 ** 3;

@@ -8,7 +8,7 @@ import { sizeText } from '../../core/lib/size-text.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Execution, ExecutionCache } from '../../ports/executor.ts';
-import { ABOUT_LENGTH_MAX } from '../../protocol/limits.ts';
+import { CACHE_DESCRIPTION_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { KeyedCache } from '../../records/module.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
@@ -19,22 +19,22 @@ import type { CacheEntry } from './table.ts';
 /** Fetches a cache's blob, and returns whether it is now stored locally. */
 export type FetchCache = (cid: Cid, holders: readonly NodeId[]) => Flow<boolean>;
 
-export interface TakenCaches {
+export interface RestoredCaches {
   readonly caches: readonly ExecutionCache[];
   /** Returns a status line for each cache. Call this after the execution has ended. */
-  readonly told: () => readonly string[];
+  readonly statusLines: () => readonly string[];
 }
 
 /**
  * Looks up and fetches the caches of an execution.
  * @throws Error if an expression in a key cannot be evaluated.
  */
-export function* takeCaches(
+export function* restoreCaches(
   context: NodeContext,
   caches: Caches,
   execution: Execution,
   fetch: FetchCache,
-): Flow<TakenCaches> {
+): Flow<RestoredCaches> {
   const { spec } = execution;
   const own = spec.caches ?? [];
   const keys =
@@ -67,7 +67,7 @@ export function* takeCaches(
       },
     });
   }
-  return { caches: taken, told: () => [...told] };
+  return { caches: taken, statusLines: () => [...told] };
 }
 
 function foundText(
@@ -111,6 +111,6 @@ function scopeOf(
   const named = paths.toSorted().join(', ');
   return {
     scope: new Hasher().text(platform).text(named).hex(),
-    about: `${platform}: ${named}`.slice(0, ABOUT_LENGTH_MAX).toWellFormed(),
+    about: `${platform}: ${named}`.slice(0, CACHE_DESCRIPTION_LENGTH_MAX).toWellFormed(),
   };
 }

@@ -22,7 +22,7 @@ import { inTurns } from '../turns.ts';
 import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
-import { levelOf, RequestDesk, tooOld, type DeskHooks } from './request-desk.ts';
+import { levelOf, RequestHandler, tooOld, type RequestHandlerHooks } from './request-desk.ts';
 import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
 
@@ -34,7 +34,7 @@ const RETRY_MS = 100;
 
 const decoder = new TextDecoder();
 
-export interface GatewayHooks extends DeskHooks {
+export interface GatewayHooks extends RequestHandlerHooks {
   /** Returns this node's cell and its last known leader. */
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' };
   hinted(hint: LeaderHint): void;
@@ -72,7 +72,7 @@ export class Gateway {
   readonly #answering = new Set<string>();
   readonly #retries: Routine;
   /** Handles the requests that other nodes forward to this one. */
-  readonly desk: RequestDesk;
+  readonly desk: RequestHandler;
   #id: number;
   #stopped = false;
 
@@ -80,7 +80,7 @@ export class Gateway {
     this.#context = context;
     this.#hooks = hooks;
     this.#id = context.firstId();
-    this.desk = new RequestDesk(context, hooks);
+    this.desk = new RequestHandler(context, hooks);
     this.#retries = context.routine(
       () => RETRY_MS,
       () => this.#retry(),

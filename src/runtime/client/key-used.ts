@@ -27,7 +27,7 @@ export function replyAt(level: number, reply: Reply | null): Reply | null {
  * is retained to compare.
  * @param bytes The encoded specification, for a submit request.
  */
-export function* asksFor(
+export function* matchesRequest(
   request: ClientRequest,
   bytes: Uint8Array,
   run: RunRecord | undefined,
@@ -45,7 +45,7 @@ export function* asksFor(
 
 function isEqual(a: Comparable, b: Comparable): boolean {
   return (
-    a.words === b.words &&
+    a.newerFields === b.newerFields &&
     a.bytes.length === b.bytes.length &&
     a.bytes.every((byte, at) => byte === b.bytes[at])
   );

@@ -12,7 +12,7 @@ import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
-import { drained, type Slice } from '../../core/lib/slice.ts';
+import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import type { Json, RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { answerNeeds } from '../blobs/needs.ts';
@@ -20,7 +20,7 @@ import { blobHolders } from '../blobs/offline-holders.ts';
 import { queueExplanation } from './views/queue-groups.ts';
 import { queueView } from './views/queue-view.ts';
 import { activity, type Leaders } from './views/activity.ts';
-import { begunOf, moduleExecutions } from './views/executions.ts';
+import { startTimesOf, moduleExecutions } from './views/executions.ts';
 import { moduleExplanation, runExplanation } from './views/explanations.ts';
 import { placeClaims, type CarriedClaim } from '../../core/cell/rules/carried-claims.ts';
 import { NAMES_LISTED_MAX } from '../limits.ts';
@@ -127,7 +127,7 @@ export function answerQuery(
   query: string,
   argument: Json,
 ): Json | SkeinError {
-  return drained((slice) => answerInSlices(state, context, query, argument, slice));
+  return runToCompletion((slice) => answerInSlices(state, context, query, argument, slice));
 }
 
 function placedClaims(state: CellState, argument: Json): Json | SkeinError {
@@ -166,12 +166,12 @@ function answerAtOnce(
     case 'executions':
       return withModule(state, argument, (module) => {
         const { now = state.now, outlook } = context();
-        return plain(moduleExecutions(state, module, begunOf(now, outlook)));
+        return plain(moduleExecutions(state, module, startTimesOf(now, outlook)));
       });
     case 'progress':
       return withRun(state, argument, (run) => {
         const { now = state.now, progress = () => undefined, outlook } = context();
-        return plain(runProgress(state, run, now, progress, begunOf(now, outlook)));
+        return plain(runProgress(state, run, now, progress, startTimesOf(now, outlook)));
       });
     case 'moduleLogs':
       return withModule(state, argument, (module) => plain(moduleLogs(state, module)));

@@ -14,7 +14,7 @@ import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
 import { SLICE_BYTES } from '../paced-sender.ts';
 import { inTurns } from '../turns.ts';
-import { asksFor, keyUsed, replyAt } from './key-used.ts';
+import { matchesRequest, keyUsed, replyAt } from './key-used.ts';
 import { LargeRequests } from './large-requests.ts';
 import { PartQueue } from './part-queue.ts';
 import { commandsOf } from './request-commands.ts';
@@ -23,7 +23,7 @@ import { specBytesAt } from './spec-bytes.ts';
 
 const encoder = new TextEncoder();
 
-export interface DeskHooks {
+export interface RequestHandlerHooks {
   leader(): Leader | undefined;
   hint(): LeaderHint;
   /** Answers a read from the local state. A strong read first waits for a ReadIndex. */
@@ -41,9 +41,9 @@ export interface ReadAnswer {
   readonly value: Json | SkeinError;
 }
 
-export class RequestDesk {
+export class RequestHandler {
   readonly #context: NodeContext;
-  readonly #hooks: DeskHooks;
+  readonly #hooks: RequestHandlerHooks;
   readonly #intake: RequestIntake;
   readonly #large: LargeRequests;
   /** Submissions have their own queue, so that they do not wait behind a merge. */
@@ -52,7 +52,7 @@ export class RequestDesk {
   /** Reads in progress, by requester and ID, so that a retry does not restart a long read. */
   readonly #answering = new Set<string>();
 
-  constructor(context: NodeContext, hooks: DeskHooks) {
+  constructor(context: NodeContext, hooks: RequestHandlerHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#intake = new RequestIntake(context);
@@ -140,7 +140,7 @@ export class RequestDesk {
       const run = leader.run(reply.run);
       inTurns(
         this.#context,
-        (slice) => asksFor(request, bytes, run, slice),
+        (slice) => matchesRequest(request, bytes, run, slice),
         (isSame) => done(isSame ? reply : keyUsed),
       );
     });

@@ -2,7 +2,7 @@
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import {
   needsNewer,
-  newerWords,
+  versionedFingerprint,
   reducedTo,
   unknownAt,
 } from '../../core/cell/spec/versioned-fields.ts';
@@ -46,7 +46,7 @@ export interface Comparable {
    */
   readonly bytes: Uint8Array;
   /** The newer fields that are never dropped. */
-  readonly words: string;
+  readonly newerFields: string;
 }
 
 /** Normalizes a specification for comparison. Returns undefined if it cannot be decoded. */
@@ -57,7 +57,7 @@ export function* comparableSpec(
   try {
     const spec = yield* decodeSpecInSlices(bytes, slice);
     const known = yield* encodeSpecInSlices(reducedTo(0, spec), slice);
-    return { bytes: known, words: newerWords(spec) };
+    return { bytes: known, newerFields: versionedFingerprint(spec) };
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     return undefined;

@@ -7,12 +7,12 @@ import type { WorkMessage } from '../../protocol/messages.ts';
 
 type Answer = Extract<WorkMessage, { type: 'keepaliveReply' }>;
 
-export class ToldCell {
+export class LeaderReport {
   #answer: Answer | undefined;
   #at = -Infinity;
 
   /** @param now Monotonic ms, as in the other methods. */
-  hear(answer: Answer, now: number): void {
+  update(answer: Answer, now: number): void {
     this.#answer = answer;
     this.#at = now;
   }

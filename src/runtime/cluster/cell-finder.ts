@@ -6,17 +6,17 @@
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
-import { isSenior } from '../../core/cell/merge/rank.ts';
+import { outranks } from '../../core/cell/merge/rank.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { FORMER_TOLD_MAX } from '../../protocol/limits.ts';
+import { BEACON_FORMER_CELLS_MAX } from '../../protocol/limits.ts';
 import type { Beacon, CellSighting, Contact, LeaderHint } from '../../protocol/messages.ts';
 import type { CellPhase } from '../api.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Discovery } from './discovery.ts';
 import { KnownCell } from './known-cell.ts';
-import { MOVING_LEVEL, type Mover } from './mover.ts';
-import { Transit } from './transit.ts';
+import { MERGE_LEVEL, type MergeSource } from './mover.ts';
+import { LogTransition } from './transit.ts';
 import type { Worker } from '../worker/worker.ts';
 
 /**
@@ -35,7 +35,7 @@ export interface CellFinderParts {
   readonly host: CellHost;
   readonly worker: Worker;
   readonly discovery: Discovery;
-  readonly mover: Mover;
+  readonly mergeSource: MergeSource;
 }
 
 export class CellFinder {
@@ -64,7 +64,7 @@ export class CellFinder {
   /** Peers with an incompatible version, and when each was last seen. */
   readonly #foreign = new Map<NodeId, number>();
   readonly #known: KnownCell;
-  readonly #transit: Transit;
+  readonly #transit: LogTransition;
 
   /**
    * @param parts Resolved lazily, because the host and the worker are constructed with hooks that
@@ -74,7 +74,7 @@ export class CellFinder {
     this.#context = context;
     this.#parts = parts;
     this.#known = new KnownCell(context);
-    this.#transit = new Transit(context, parts);
+    this.#transit = new LogTransition(context, parts);
     this.#seekingSince = context.now();
     this.#leaderSeenAt = context.now();
     this.#awakeSince = context.now();
@@ -118,7 +118,7 @@ export class CellFinder {
     // Prefer Raft's view of the leader while it is fresh. A member that was removed from the
     // configuration has only hints.
     const leader = host.replica?.raft.leader ?? '';
-    if (leader !== '' && host.hearsLeader())
+    if (leader !== '' && host.hasLiveLeader())
       return { cell: this.#cell, node: nodeOfMember(leader) };
     if (this.#hint.cell === this.#cell && this.#hint.node !== this.#context.self)
       return { cell: this.#cell, node: this.#hint.node };
@@ -155,10 +155,10 @@ export class CellFinder {
         ...(known?.former === undefined ? {} : { former: known.former }),
       };
     }
-    const { createdAt, established, closedFor, kin, level } = replica.state;
+    const { createdAt, established, closedFor, lineage, level } = replica.state;
     // A closed cell accepts no new nodes, so it does not advertise its leader.
     const { node, addresses } =
-      host.hearsLeader() && closedFor === ''
+      host.hasLiveLeader() && closedFor === ''
         ? this.leaderHint()
         : { node: '' as const, addresses: [] };
     return {
@@ -168,8 +168,10 @@ export class CellFinder {
       term: replica.raft.term,
       leader: node,
       leaderAddresses: addresses,
-      ...(kin.generation === 0 ? {} : { generation: kin.generation }),
-      ...(kin.former.length === 0 ? {} : { former: kin.former.slice(-FORMER_TOLD_MAX) }),
+      ...(lineage.generation === 0 ? {} : { generation: lineage.generation }),
+      ...(lineage.former.length === 0
+        ? {}
+        : { former: lineage.former.slice(-BEACON_FORMER_CELLS_MAX) }),
       ...(level < TABLES_LEVEL ? {} : { level }),
     };
   }
@@ -200,11 +202,11 @@ export class CellFinder {
 
   // ── Joining ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  heard(beacon: Beacon): void {
+  beaconReceived(beacon: Beacon): void {
     const { host, discovery } = this.#parts();
     const { cell } = beacon;
     if (cell === null) return;
-    if (cell.id === this.#cell && cell.leader !== '' && !host.hearsLeader()) {
+    if (cell.id === this.#cell && cell.leader !== '' && !host.hasLiveLeader()) {
       const known = discovery.leaderOf(cell.id);
       if (known !== undefined) this.#hintedBy(known);
     }
@@ -216,7 +218,7 @@ export class CellFinder {
     this.hinted({ cell: id, node: leader, addresses: leaderAddresses });
   }
 
-  adopt(cell: CellId | ''): void {
+  setCell(cell: CellId | ''): void {
     this.#cell = cell;
     this.#hint = { cell: '', node: '', addresses: [] };
     this.#seekingSince = this.#context.now();
@@ -228,11 +230,11 @@ export class CellFinder {
   }
 
   /** Switches to the new cell that continues the log of `before` after a takeover. */
-  succeeded(cell: CellId, before: CellId): void {
+  tookOver(cell: CellId, before: CellId): void {
     // If the previous log was restored instead, the worker's run numbers belong to a different
     // cell.
     if (before === this.#cell) this.#parts().worker.renamed(cell);
-    this.adopt(cell);
+    this.setCell(cell);
   }
 
   /** Continues from the previous log. @param yields whether to leave its unfinished runs to the unreachable cell. */
@@ -260,7 +262,7 @@ export class CellFinder {
       `joining the cluster led by ${this.#context.nameOf(sighting.leader)}`,
       { cell: sighting.id },
     );
-    this.adopt(sighting.id);
+    this.setCell(sighting.id);
     this.#hintedBy(sighting);
   }
 
@@ -282,10 +284,10 @@ export class CellFinder {
       !replica.mayPlan()
     )
       return;
-    const { createdAt, established, kin } = state;
-    const { generation } = kin;
-    if (!isSenior(other, { id: replica.cell, createdAt, established, generation })) return;
-    if (established) return this.#parts().mover.sighted(other);
+    const { createdAt, established, lineage } = state;
+    const { generation } = lineage;
+    if (!outranks(other, { id: replica.cell, createdAt, established, generation })) return;
+    if (established) return this.#parts().mergeSource.sighted(other);
     this.#closing = true;
     this.#context.note(
       'info',
@@ -332,7 +334,8 @@ export class CellFinder {
   #leaveClosedCell(): void {
     const { host, discovery } = this.#parts();
     const state = host.replica?.state;
-    const senior = state?.closedFor || state?.kin.movingTo || discovery.bestCell(this.#cell)?.id;
+    const senior =
+      state?.closedFor || state?.lineage.mergingInto || discovery.bestCell(this.#cell)?.id;
     if (senior !== undefined) this.#goOver(senior);
     else if (!host.holdsRuns && host.previous === undefined) this.#goOver('');
   }
@@ -341,11 +344,11 @@ export class CellFinder {
   #goOver(to: CellId | ''): void {
     const { host, discovery } = this.#parts();
     this.#transit.leave(to, () => {
-      this.adopt('');
+      this.setCell('');
       const sighting = to === '' ? undefined : discovery.leaderOf(to);
       if (sighting !== undefined) this.#join(sighting);
       // No other cell is known to have the runs in the previous log, so wait for the target.
-      else if (host.restorable !== undefined) this.adopt(to);
+      else if (host.restorable !== undefined) this.setCell(to);
       else this.#maybeJoin();
     });
   }
@@ -358,7 +361,7 @@ export class CellFinder {
     const wasHeldUp = now - this.#tickedAt > this.#context.timing.electionMs;
     if (wasHeldUp && !mutant(this.#context.init, 'held-up-goes-on')) this.#awakeSince = now;
     this.#tickedAt = now;
-    if (host.hearsLeader()) {
+    if (host.hasLiveLeader()) {
       this.#leaderSeenAt = now;
       this.#hasHeardLeader = true;
     }
@@ -413,7 +416,7 @@ export class CellFinder {
         .filter((voter) => !anew.has(voter) && this.#isThere(voter));
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
-    return lacksMajority && replica.levelInLog >= MOVING_LEVEL;
+    return lacksMajority && replica.levelInLog >= MERGE_LEVEL;
   }
 
   /** Returns how long this node has been running without contact with a leader. */
@@ -439,14 +442,14 @@ export class CellFinder {
     const wasThere =
       this.#hasHeardLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
     const isSecond = host.isSecondOfTwo && wasThere;
-    host.succeed(this.#context.init.takeover !== 'always' && !isSecond);
+    host.takeOver(this.#context.init.takeover !== 'always' && !isSecond);
   }
 
   /**
    * Records a peer with an incompatible version. It may belong to the cluster that this node is
    * searching for.
    */
-  foreign(peer: NodeId, why: string): void {
+  incompatiblePeer(peer: NodeId, why: string): void {
     this.#foreign.set(peer, this.#context.now());
     this.#context.troubles.report('version-mismatch', why, FOREIGN_MS);
   }
@@ -514,7 +517,7 @@ export class CellFinder {
     );
     // The other cell is this one's successor, so running executions continue for it.
     if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {
-      this.succeeded(other.id, this.#cell);
+      this.tookOver(other.id, this.#cell);
       this.#hintedBy(other);
     } else this.#goOver(other.id);
   }

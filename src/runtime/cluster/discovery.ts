@@ -4,11 +4,16 @@
  * using the rules in `cells`.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
-import { isSenior } from '../../core/cell/merge/rank.ts';
+import { outranks } from '../../core/cell/merge/rank.ts';
 import { isSkeinError } from '../../errors.ts';
 import { decodeBeacon, encodeBeacon } from '../../protocol/bulk-codec.ts';
-import { TROUBLES_TOLD_MAX } from '../../protocol/limits.ts';
-import type { Beacon, CellSighting, MachineRoom, ToldTrouble } from '../../protocol/messages.ts';
+import { BEACON_CONDITIONS_MAX } from '../../protocol/limits.ts';
+import type {
+  Beacon,
+  CellSighting,
+  HostResources,
+  ReportedCondition,
+} from '../../protocol/messages.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 
@@ -49,10 +54,10 @@ export interface DiscoveryHooks {
     readonly load: number;
     readonly receiveBytesPerSecond: number;
     readonly slotsUsed: number;
-    readonly room: MachineRoom | undefined;
-    readonly troubles: readonly ToldTrouble[];
+    readonly room: HostResources | undefined;
+    readonly troubles: readonly ReportedCondition[];
   };
-  heard(beacon: Beacon): void;
+  beaconReceived(beacon: Beacon): void;
 }
 
 export class Discovery {
@@ -159,7 +164,9 @@ export class Discovery {
     this.#sequence += 1;
     for (const addressesMax of [16, 2]) {
       try {
-        return encodeBeacon(this.#beacon(addressesMax, addressesMax === 2 ? 0 : TROUBLES_TOLD_MAX));
+        return encodeBeacon(
+          this.#beacon(addressesMax, addressesMax === 2 ? 0 : BEACON_CONDITIONS_MAX),
+        );
       } catch (error) {
         if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
         if (addressesMax === 2 && !this.#tooLarge)
@@ -240,7 +247,7 @@ export class Discovery {
     if (this.#nodes.size > NODES_MAX) this.#dropOldest();
     if (!ports.transport.isConnected(beacon.node))
       ports.transport.learn(beacon.node, beacon.addresses);
-    this.#hooks.heard(beacon);
+    this.#hooks.beaconReceived(beacon);
   }
 
   #dropOldest(): void {
@@ -284,7 +291,7 @@ export class Discovery {
         continue;
       if (
         best === undefined ||
-        isSenior(cell, best) ||
+        outranks(cell, best) ||
         (cell.id === best.id && cell.term > best.term)
       )
         best = cell;

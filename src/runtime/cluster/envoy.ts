@@ -19,7 +19,7 @@ const RETRY_MS = 100;
 /** The other cell is considered gone after this long without any response. */
 const PATIENCE_MS = 5000;
 
-export interface EnvoyHooks {
+export interface MergeClientHooks {
   leaderOf(cell: CellId): CellSighting | undefined;
   /** Returns a new request ID that is unique on this node. */
   newId(): number;
@@ -40,14 +40,14 @@ interface Errand {
   largeSends: number;
 }
 
-export class Envoy {
+export class MergeClient {
   readonly #context: NodeContext;
-  readonly #hooks: EnvoyHooks;
+  readonly #hooks: MergeClientHooks;
   readonly #errands = new Map<number, Errand>();
   /** When each cell last responded or accepted new slices, or else when it was first contacted. */
   readonly #heardAt = new Map<CellId, number>();
 
-  constructor(context: NodeContext, hooks: EnvoyHooks) {
+  constructor(context: NodeContext, hooks: MergeClientHooks) {
     this.#context = context;
     this.#hooks = hooks;
   }

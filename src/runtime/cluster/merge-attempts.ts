@@ -13,7 +13,7 @@ import type { Merge, MergeObstacle } from './merge-reports.ts';
  * The initial pause after a failed attempt. It doubles with each rejection, and with each failure
  * that wasted a large transfer.
  */
-export const AGAIN_MS = 5000;
+export const MERGE_RETRY_MS = 5000;
 const AGAIN_MS_MAX = 600_000;
 /**
  * The maximum pause while waiting for an upgrade, so that the upgrade is noticed within this time.
@@ -28,7 +28,7 @@ export class MergeAttempts {
   readonly #context: NodeContext;
   #between: { readonly from: CellId; readonly into: CellId; readonly term: number } | undefined;
   #notBefore = -Infinity;
-  #pauseMs = AGAIN_MS;
+  #pauseMs = MERGE_RETRY_MS;
   #advancedAt = 0;
 
   constructor(context: NodeContext) {
@@ -44,8 +44,8 @@ export class MergeAttempts {
     const known = this.#between;
     if (known?.from !== from || known.into !== into || known.term < term) {
       this.#between = { from, into, term };
-      this.#notBefore = Math.min(this.#notBefore, now + AGAIN_MS);
-      this.#pauseMs = AGAIN_MS;
+      this.#notBefore = Math.min(this.#notBefore, now + MERGE_RETRY_MS);
+      this.#pauseMs = MERGE_RETRY_MS;
     }
     this.#advancedAt = now;
     this.#context.merges.of(from, into);
@@ -58,7 +58,7 @@ export class MergeAttempts {
    */
   unconnected(): void {
     const merge = this.#merge;
-    if (merge.report().forMs >= AGAIN_MS) merge.blocked('unreachable', UNREACHABLE);
+    if (merge.report().forMs >= MERGE_RETRY_MS) merge.blocked('unreachable', UNREACHABLE);
   }
 
   /**
@@ -67,7 +67,7 @@ export class MergeAttempts {
    */
   tooOld(isTarget: boolean): void {
     const merge = this.#merge;
-    if (merge.report().forMs < AGAIN_MS) return;
+    if (merge.report().forMs < MERGE_RETRY_MS) return;
     merge.blocked(
       'upgrade-needed',
       `nodes of the merge ${isTarget ? 'target' : 'source'} run a version of Skein that cannot merge; upgrade them`,
@@ -77,7 +77,7 @@ export class MergeAttempts {
   /** Reports that the merge target could import this cell but would lose part of its state. */
   targetIsOlder(): void {
     const merge = this.#merge;
-    if (merge.report().forMs < AGAIN_MS) return;
+    if (merge.report().forMs < MERGE_RETRY_MS) return;
     merge.blocked(
       'upgrade-needed',
       'the merge target still uses the log format of an older version of Skein; the merge starts a few seconds after its last node is upgraded',
@@ -135,7 +135,7 @@ export class MergeAttempts {
 
   /** Delays the next attempt by at least the shortest pause. */
   pause(): void {
-    this.#notBefore = Math.max(this.#notBefore, this.#context.now() + AGAIN_MS);
+    this.#notBefore = Math.max(this.#notBefore, this.#context.now() + MERGE_RETRY_MS);
   }
 
   get #merge(): Merge {

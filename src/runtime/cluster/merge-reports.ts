@@ -4,9 +4,9 @@
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import type { NoteLevel } from '../../ports/observer.ts';
-import { MERGES_TOLD_MAX } from '../../protocol/limits.ts';
+import { BEACON_MERGES_MAX } from '../../protocol/limits.ts';
 import type { MergeReport } from '../../protocol/messages.ts';
-import { TROUBLE_TEXT_LENGTH_MAX } from '../limits.ts';
+import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
 
 /**
  * A merge is no longer reported after this long without activity, which means that the other cell
@@ -61,7 +61,7 @@ export class Merge {
   /** @param detail What is wrong and what to do, without a full stop. */
   blocked(obstacle: MergeObstacle, detail: string): void {
     this.#obstacle = obstacle;
-    this.#detail = detail.slice(0, TROUBLE_TEXT_LENGTH_MAX).toWellFormed();
+    this.#detail = detail.slice(0, CONDITION_TEXT_LENGTH_MAX).toWellFormed();
     if (this.#logged.has(detail) || this.#logged.size >= LOGGED_MAX) return;
     this.#logged.add(detail);
     const { from, into } = this;
@@ -101,7 +101,7 @@ export class MergeReports {
     let merge = this.#current().find((one) => one.from === from && one.into === into);
     if (merge === undefined) {
       merge = new Merge(this.#context, from, into);
-      this.#merges = [merge, ...this.#merges].slice(0, MERGES_TOLD_MAX);
+      this.#merges = [merge, ...this.#merges].slice(0, BEACON_MERGES_MAX);
     }
     merge.touchedAt = this.#context.now();
     return merge;

@@ -4,16 +4,16 @@
  * sent, and the cell closes once the merge target has it all. If the target disappears before that,
  * this cell resumes unchanged. See docs/internals/merges.md.
  */
-import { hasRivals } from '../../core/cell/state/remote-executions.ts';
+import { hasExclusiveDivergedCell } from '../../core/cell/state/remote-executions.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
-  householdPlain,
+  encodeMergeHeader,
   senderOf,
-  tablesParcel,
-  type Household,
+  tablesChunk,
+  type MergeHeader,
   type Sender,
 } from '../../core/cell/merge/import.ts';
-import { homeOf } from '../../core/cell/state/lineage.ts';
+import { originOf } from '../../core/cell/state/lineage.ts';
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
@@ -21,19 +21,19 @@ import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { encodePlain } from '../../protocol/plain-codec.ts';
+import { encodeSnapshotValue } from '../../protocol/plain-codec.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
 import { chunkRefusal } from '../client/request-intake.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { Replica } from '../member/replica.ts';
-import type { Envoy } from './envoy.ts';
-import { AGAIN_MS, MergeAttempts } from './merge-attempts.ts';
+import type { MergeClient } from './envoy.ts';
+import { MERGE_RETRY_MS, MergeAttempts } from './merge-attempts.ts';
 import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
 
 /** The first protocol level that supports importing another cell. */
-export const MOVING_LEVEL = 3;
+export const MERGE_LEVEL = 3;
 /**
  * The limits on the number and total size of runs in transit. A single run may exceed the size
  * limit.
@@ -44,17 +44,17 @@ const UNDER_WAY_BYTES = 2 ** 20;
 /** The key for the replicated tables in the map of sent runs. No run has this number. */
 const TABLES = 0;
 
-export interface MoverHooks {
+export interface MergeSourceHooks {
   leader(): Leader | undefined;
   replica(): Replica | undefined;
   leaderOf(cell: CellId): CellSighting | undefined;
   votersOf(cell: CellId): NodeId[];
-  readonly envoy: Pick<Envoy, 'ask' | 'bytesLeft' | 'hasLargeRequest'>;
+  readonly mergeClient: Pick<MergeClient, 'ask' | 'bytesLeft' | 'hasLargeRequest'>;
 }
 
-export class Mover {
+export class MergeSource {
   readonly #context: NodeContext;
-  readonly #hooks: MoverHooks;
+  readonly #hooks: MergeSourceHooks;
   #leader: Leader | undefined;
   readonly #attempts: MergeAttempts;
   /**
@@ -67,7 +67,7 @@ export class Mover {
   /** Since when the cell has been marked as moving with no attempt in progress. */
   #idleSince: number | undefined;
 
-  constructor(context: NodeContext, hooks: MoverHooks) {
+  constructor(context: NodeContext, hooks: MergeSourceHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#attempts = new MergeAttempts(context);
@@ -87,14 +87,14 @@ export class Mover {
     if (!this.#attempts.isDue(replica.cell, senior)) return;
     // A large run that this node started sending in an earlier term is still imported when it
     // arrives, so wait for it.
-    const { envoy } = this.#hooks;
-    if (envoy.hasLargeRequest()) return this.#attempts.watch(envoy.bytesLeft());
+    const { mergeClient } = this.#hooks;
+    if (mergeClient.hasLargeRequest()) return this.#attempts.watch(mergeClient.bytesLeft());
     if (level === undefined) return this.#attempts.unconnected();
-    if (Math.min(state.level, level) < MOVING_LEVEL)
-      return this.#attempts.tooOld(level < MOVING_LEVEL);
+    if (Math.min(state.level, level) < MERGE_LEVEL)
+      return this.#attempts.tooOld(level < MERGE_LEVEL);
     // A cell without tables would lose deletions and change the idempotency keys of live runs.
     if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < TABLES_LEVEL) {
-      if (state.kin.movingTo !== '') this.#takeBack(leader, () => undefined);
+      if (state.lineage.mergingInto !== '') this.#takeBack(leader, () => undefined);
       return this.#attempts.targetIsOlder();
     }
     this.#leader = leader;
@@ -117,18 +117,18 @@ export class Mover {
   /** Reports progress, and resumes or cancels a merge that a previous leader left unfinished. */
   tick(): void {
     const leader = this.#hooks.leader();
-    const { movingTo = '' } = this.#hooks.replica()?.state.kin ?? {};
+    const { mergingInto: movingTo = '' } = this.#hooks.replica()?.state.lineage ?? {};
     const isClosed = this.#hooks.replica()?.state.closedFor !== '';
     if (leader !== undefined && this.#leader === leader && !isClosed)
-      this.#attempts.watch(this.#hooks.envoy.bytesLeft());
+      this.#attempts.watch(this.#hooks.mergeClient.bytesLeft());
     if (leader === undefined || movingTo === '' || isClosed || this.#leader === leader) return;
     const senior = this.#hooks.leaderOf(movingTo);
     if (senior !== undefined) this.sighted(senior);
     // A merging cell starts no modules, so cancel the merge instead of idling through the pause
     // between attempts.
-    if (this.#leader === leader || this.#hooks.envoy.hasLargeRequest()) return;
+    if (this.#leader === leader || this.#hooks.mergeClient.hasLargeRequest()) return;
     this.#idleSince ??= this.#context.now();
-    if (this.#context.now() - this.#idleSince < AGAIN_MS) return;
+    if (this.#context.now() - this.#idleSince < MERGE_RETRY_MS) return;
     this.#idleSince = undefined;
     this.#takeBack(leader, () => undefined);
   }
@@ -152,8 +152,8 @@ export class Mover {
     const common = commonIndex(replica.state, senior);
     for (const { number, revision } of replica.state.runs.values())
       if (!isAgain && revision <= common) sent.set(number, revision);
-    const household = encodePlain(householdPlain(sender(replica), householdOf(replica)));
-    if (!(yield* this.#send(replica.cell, to, 'cell', household))) return false;
+    const header = encodeSnapshotValue(encodeMergeHeader(sender(replica), mergeHeaderOf(replica)));
+    if (!(yield* this.#send(replica.cell, to, 'cell', header))) return false;
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
     yield* this.#command(leader, this.#moveCommand(leader, to));
@@ -187,7 +187,12 @@ export class Mover {
     }
     this.#context.merges.ended(from);
     yield* wait<Reply | undefined>((done) =>
-      this.#hooks.envoy.ask(to, { type: 'closed', cell: replica.cell }, new Uint8Array(0), done),
+      this.#hooks.mergeClient.ask(
+        to,
+        { type: 'closed', cell: replica.cell },
+        new Uint8Array(0),
+        done,
+      ),
     );
     return true;
   }
@@ -199,10 +204,10 @@ export class Mover {
   *#sendTables(replica: Replica, to: CellId, sent: Map<RunNumber, LogIndex>): Flow<boolean> {
     const { sharedRevision } = replica.state;
     if ((sent.get(TABLES) ?? 0) === sharedRevision) return true;
-    const parcel = encodePlain(tablesParcel(sender(replica), replica.state));
+    const bytes = encodeSnapshotValue(tablesChunk(sender(replica), replica.state));
     const isTaken =
       mutant(this.#context.init, 'tables-not-sent') === true ||
-      (yield* this.#send(replica.cell, to, 'tables', parcel));
+      (yield* this.#send(replica.cell, to, 'tables', bytes));
     if (isTaken) sent.set(TABLES, sharedRevision);
     return isTaken;
   }
@@ -226,14 +231,11 @@ export class Mover {
       let isEncoding = false;
       const leader = this.#leader;
       const leads = (): boolean => this.#hooks.leader() === leader;
-      const send = (
-        { number, shortId }: RunRecord,
-        { key, revision, bytes: parcel }: RunChunk,
-      ): void => {
-        bytesUnderWay += parcel.length;
-        this.#ask(replica.cell, to, key, `run ${shortId}`, parcel, (isTaken) => {
+      const send = ({ number, shortId }: RunRecord, { key, revision, bytes }: RunChunk): void => {
+        bytesUnderWay += bytes.length;
+        this.#ask(replica.cell, to, key, `run ${shortId}`, bytes, (isTaken) => {
           underWay -= 1;
-          bytesUnderWay -= parcel.length;
+          bytesUnderWay -= bytes.length;
           if (isTaken) {
             sent.set(number, revision);
             return next();
@@ -288,7 +290,7 @@ export class Mover {
     const isKnown = leader !== '' && ports.transport.isConnected(leader);
     const refusal = chunkRefusal(bytes.length, isKnown ? ports.transport.levelOf(leader) : level);
     if (refusal === undefined)
-      this.#hooks.envoy.ask(to, { type: 'adopt', cell, key }, bytes, answered);
+      this.#hooks.mergeClient.ask(to, { type: 'adopt', cell, key }, bytes, answered);
     else this.#context.defer(() => answered(refusal));
   }
 
@@ -310,9 +312,9 @@ function isBehind(
  * Returns the last log index that both cells share. The target already has every run that is
  * unchanged since then.
  */
-function commonIndex({ cellId, kin }: CellState, { id, former = [] }: CellSighting): LogIndex {
+function commonIndex({ cellId, lineage }: CellState, { id, former = [] }: CellSighting): LogIndex {
   const there = former.find((one) => one.id === cellId);
-  const here = kin.former.find((one) => one.id === id);
+  const here = lineage.former.find((one) => one.id === id);
   return (there ?? here)?.agreed ?? 0;
 }
 
@@ -327,7 +329,7 @@ function sender(replica: Replica): Sender {
   return senderOf(replica.state, Math.floor(replica.stamp()));
 }
 
-function householdOf({ state, config }: Replica): Household {
+function mergeHeaderOf({ state, config }: Replica): MergeHeader {
   const { voters, outgoing, standbys } = config;
   const members = new Set<NodeId>([...voters, ...outgoing, ...standbys].map(nodeOfMember));
   for (const { member, nodeId } of state.sessions.values()) if (member !== '') members.add(nodeId);
@@ -335,17 +337,17 @@ function householdOf({ state, config }: Replica): Household {
     absent: [...members],
     // A cell that is itself waiting for diverged cells has started no exclusive modules, apart from
     // any that it still holds.
-    exclusive: !hasRivals(state) || holdsExclusive(state),
+    exclusive: !hasExclusiveDivergedCell(state) || holdsExclusive(state),
     requests: Array.from(state.requests, ([key, { run: number, at, home }]) => ({
       key,
       at,
-      ...(home ?? homeOf(state, number)),
+      ...(home ?? originOf(state, number)),
       isKept: state.runs.has(number),
     })),
     requestHorizon: state.requestHorizon,
     nodeNames: [...state.nodeNames],
     drained: [...state.drained],
     queuePaused: state.queuePaused,
-    rivals: [...state.kin.rivals.values()],
+    divergedCells: [...state.lineage.divergedCells.values()],
   };
 }

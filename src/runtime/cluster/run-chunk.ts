@@ -2,13 +2,13 @@
  * Encodes a run as a merge chunk. A large run is encoded over many event loop turns, because one
  * long turn would cost this node its leadership.
  */
-import { runParcel, senderOf } from '../../core/cell/merge/import.ts';
-import { homesOf } from '../../core/cell/state/lineage.ts';
+import { runChunk, senderOf } from '../../core/cell/merge/import.ts';
+import { originsOf } from '../../core/cell/state/lineage.ts';
 import { sectionOf } from '../../core/cell/snapshot/snapshot.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
-import type { Plain } from '../../core/lib/plain.ts';
-import { encodePlainInSlices } from '../../protocol/plain-codec.ts';
+import type { EncodedValue } from '../../core/lib/plain.ts';
+import { encodeSnapshotValueInSlices } from '../../protocol/plain-codec.ts';
 import { LARGE_REQUEST_BYTES, revisionKey } from '../client/large-requests.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
@@ -31,22 +31,22 @@ export function encodeRunChunk(
   run: RunRecord,
   done: (chunk: RunChunk) => void,
 ): void {
-  const encode = (section: Plain): void => {
+  const encode = (section: EncodedValue): void => {
     const { number, revision } = run;
     const { state } = replica;
     const sender = senderOf(state, Math.floor(replica.stamp()));
-    const plain = runParcel(sender, homesOf(state, number), section);
+    const plain = runChunk(sender, originsOf(state, number), section);
     inTurns(
       context,
-      (slice) => encodePlainInSlices(plain, slice, 1),
+      (slice) => encodeSnapshotValueInSlices(plain, slice, 1),
       (bytes) => {
         const isLarge = bytes.length >= LARGE_REQUEST_BYTES;
         done({ key: isLarge ? revisionKey(number, revision) : String(number), revision, bytes });
       },
     );
   };
-  if (run.modules.length <= MODULES_AT_ONCE_MAX) return encode(sectionOf(run).plain());
+  if (run.modules.length <= MODULES_AT_ONCE_MAX) return encode(sectionOf(run).encode());
   replica.betweenEntries(function* (_state, _index, slice) {
-    encode(yield* sectionOf(run).plainInSlices(slice));
+    encode(yield* sectionOf(run).encodeInSlices(slice));
   });
 }

@@ -6,7 +6,7 @@
  * - The wall clock was set, manually or by NTP. Nothing is interrupted.
  */
 import { mutant } from '../../core/lib/mutants.ts';
-import { span } from '../../core/plan/explain/format.ts';
+import { formatSpan } from '../../core/plan/explain/format.ts';
 import { wallText } from '../../core/lib/wall-text.ts';
 import type { NodeContext } from '../context.ts';
 import { LoopLag } from './loop-lag.ts';
@@ -100,7 +100,7 @@ export class SuspendWatch {
     this.#context.note(
       'info',
       'clock-set',
-      `the system clock was set ${byMs > 0 ? 'forward' : 'back'} by ${span(Math.abs(byMs))}, to ${wallText(wall)}; running modules are not affected`,
+      `the system clock was set ${byMs > 0 ? 'forward' : 'back'} by ${formatSpan(Math.abs(byMs))}, to ${wallText(wall)}; running modules are not affected`,
       { byMs },
     );
     this.#hooks.clockSet(byMs);

@@ -10,7 +10,7 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Discovery } from './discovery.ts';
-import { MOVING_LEVEL } from './mover.ts';
+import { MERGE_LEVEL } from './mover.ts';
 
 /**
  * A node removes its previous log once the new cell's leader has been responding for this long
@@ -23,7 +23,7 @@ interface TransitParts {
   readonly discovery: Discovery;
 }
 
-export class Transit {
+export class LogTransition {
   readonly #context: NodeContext;
   readonly #parts: () => TransitParts;
   /** The members of the target cell, as its leader last listed them. */
@@ -61,7 +61,7 @@ export class Transit {
   #toKeep(target: CellId): PreviousLog | undefined {
     const { host, discovery } = this.#parts();
     const { previous, replica } = host;
-    const listed = replica?.state.kin.rivals.get(target)?.absent ?? [];
+    const listed = replica?.state.lineage.divergedCells.get(target)?.absent ?? [];
     const targetNodes = [...new Set([...listed, ...discovery.votersOf(target)])];
     // The cell that this node was joining has itself been merged into another one.
     if (previous !== undefined)
@@ -70,7 +70,7 @@ export class Transit {
         target,
         targetNodes: [...new Set([...previous.targetNodes, ...targetNodes])],
       };
-    if (replica === undefined || !host.holdsRuns || replica.levelInLog < MOVING_LEVEL)
+    if (replica === undefined || !host.holdsRuns || replica.levelInLog < MERGE_LEVEL)
       return undefined;
     if (mutant(this.#context.init, 'previous-log-wiped')) return undefined;
     return { cell: replica.cell, agreed: replica.commitMark.index, target, targetNodes };

@@ -4,7 +4,7 @@
  * time step.
  */
 import type { NodeId } from '../../core/lib/ids.ts';
-import type { MachineRoom } from '../../protocol/messages.ts';
+import type { HostResources } from '../../protocol/messages.ts';
 import type { NodeHistory } from '../api.ts';
 
 const STEP_MS = 5000;
@@ -17,7 +17,7 @@ interface MachineUse {
   readonly load: number;
   readonly slotsUsed: number;
   /** Absent if the node's version does not report it. */
-  readonly room?: MachineRoom | undefined;
+  readonly room?: HostResources | undefined;
 }
 
 const measures = ['load', 'slotsUsed', 'memoryUsed', 'diskFree'] as const;
@@ -36,7 +36,7 @@ interface Ring {
   last: number;
 }
 
-export class UseHistory {
+export class UsageHistory {
   readonly #rings = new Map<NodeId, Ring>();
 
   /** @param now Monotonic ms, as in the other methods. */

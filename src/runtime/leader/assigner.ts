@@ -4,7 +4,7 @@
  */
 import type { CellId, Fence, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { checkpointFor } from '../../core/cell/rules/checkpoints.ts';
-import { isNotMadeAgain, presentHolders } from '../../core/cell/state/copies.ts';
+import { isNeverRebuilt, presentHolders } from '../../core/cell/state/copies.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import {
@@ -254,7 +254,7 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
 function lostSources(state: CellState, module: ModuleRecord): ReadonlySet<ModuleRecord> {
   return module.run.flow === null
     ? new Set()
-    : new Set([...absentSources(state, module)].filter(isNotMadeAgain));
+    : new Set([...absentSources(state, module)].filter(isNeverRebuilt));
 }
 
 /** Returns how a dependency ended, listing its lost files as failures even if it succeeded. */

@@ -14,7 +14,7 @@ import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { CopiesInit } from './copies-init.ts';
-import { LOOSE_ASKED_MAX } from '../blobs/limits.ts';
+import { UNTRACKED_REQUESTS_MAX } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
@@ -111,7 +111,7 @@ export class CheckpointIntake {
 
   #askNext(): void {
     for (const [fence, pending] of this.#pending) {
-      if (this.#asked >= LOOSE_ASKED_MAX) return;
+      if (this.#asked >= UNTRACKED_REQUESTS_MAX) return;
       if (pending.giveUp !== undefined) continue;
       const { run, module } = pending.copied.claim;
       this.#asked++;

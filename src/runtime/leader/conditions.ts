@@ -13,7 +13,7 @@ import { seenParams } from '../../core/cell/spec/visible-params.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { CellEvent, Decision } from '../../core/cell/spec/types.ts';
-import { isAsked } from '../../core/cell/state/waves.ts';
+import { awaitsCondition } from '../../core/cell/state/waves.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';
 import { Slice } from '../../core/lib/slice.ts';
 import type { Timer } from '../../ports/clock.ts';
@@ -57,7 +57,7 @@ export class Conditions {
   /** Queues all open conditions, which the previous leader may have left undecided. */
   rebuild(): void {
     for (const { flow, modules } of this.#init.state().runs.values())
-      if (flow !== null) for (const module of modules.filter(isAsked)) this.#add(module);
+      if (flow !== null) for (const module of modules.filter(awaitsCondition)) this.#add(module);
     this.#work();
   }
 
@@ -65,7 +65,7 @@ export class Conditions {
     for (const event of events) {
       if (event.type !== 'module' || event.phase !== 'waiting') continue;
       const module = moduleAt(this.#init.state(), event.run, event.module);
-      if (module !== undefined && isAsked(module)) this.#add(module);
+      if (module !== undefined && awaitsCondition(module)) this.#add(module);
     }
     if (this.#pending.size > 0) this.#work();
   }
@@ -112,7 +112,7 @@ export class Conditions {
       if (this.#slice.over) return;
       // The run may have been cancelled or replaced since the last turn.
       const module = moduleAt(this.#init.state(), run, index);
-      if (module !== undefined && isAsked(module)) {
+      if (module !== undefined && awaitsCondition(module)) {
         const evaluation =
           started?.module === module ? started : { module, work: this.#decide(module) };
         const next = evaluation.work.next();

@@ -11,8 +11,8 @@ import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Command, HolderItem } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
-import type { CopyEnd, CopyRequests } from '../blobs/copy-requests.ts';
-import { CONFIRMATIONS_ASKED_MAX, HOLDERS_PER_ENTRY_MAX } from '../blobs/limits.ts';
+import type { CopyOutcome, CopyRequests } from '../blobs/copy-requests.ts';
+import { CONFIRMATION_REQUESTS_MAX, HOLDERS_PER_ENTRY_MAX } from '../blobs/limits.ts';
 
 export interface ConfirmationsInit {
   readonly context: NodeContext;
@@ -89,7 +89,7 @@ export class Confirmations {
     this.#init.context.defer(() => {
       this.#planned = false;
       for (const question of this.#waiting) {
-        if (this.#open.size >= CONFIRMATIONS_ASKED_MAX) break;
+        if (this.#open.size >= CONFIRMATION_REQUESTS_MAX) break;
         this.#waiting.delete(question);
         this.#put(question);
       }
@@ -122,7 +122,7 @@ export class Confirmations {
     this.#open.set(question, giveUp);
   }
 
-  #answered({ node, round }: Question, end: CopyEnd): void {
+  #answered({ node, round }: Question, end: CopyOutcome): void {
     const { module, generation } = round;
     const { context, state, missing } = this.#init;
     if (module.generation !== generation || !isRecorded(state(), module)) return;

@@ -8,12 +8,12 @@
  */
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import {
-  areFilesMissed,
+  mustRebuildIfLost,
   areFilesWanted,
   isRecorded,
   itemOf,
   presentHolders,
-  takenFiles,
+  consumedFiles,
 } from '../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { producersOf } from '../../core/cell/state/foreach.ts';
@@ -33,21 +33,21 @@ import type { Routine } from '../routine.ts';
 import { CheckpointIntake } from './checkpoint-intake.ts';
 import { Confirmations } from './confirmations.ts';
 import type { CopiesInit } from './copies-init.ts';
-import type { CopyEnd } from '../blobs/copy-requests.ts';
+import type { CopyOutcome } from '../blobs/copy-requests.ts';
 import {
   COPIES,
-  COPIES_ASKED_MAX,
-  COPIES_LOOKED_MAX,
+  COPY_REQUESTS_MAX,
+  COPIES_SCAN_MAX,
   COPIES_TICK_MS,
-  COPY_REST_MS,
+  COPY_BACKOFF_MS,
   COPY_WAIT_MS,
-  FULL_REST_MS,
+  FULL_NODE_BACKOFF_MS,
   HOLDERS_PER_ENTRY_MAX,
-  LEAVING_KNOWN_MS,
+  LEAVE_REQUEST_TTL_MS,
   LOSS_GRACE_MAX_MS,
   LOSS_GRACE_MIN_MS,
 } from '../blobs/limits.ts';
-import { LooseCopies } from './loose-copies.ts';
+import { UntrackedCopies } from './loose-copies.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 /** A module whose artifacts are under-replicated. */
@@ -99,7 +99,7 @@ export class Copies {
    */
   readonly #fullUntil = new Map<NodeId, number>();
   readonly #leaving = new Map<NodeId, Leaving>();
-  readonly #loose: LooseCopies;
+  readonly #loose: UntrackedCopies;
   readonly #confirmations: Confirmations;
   #changes: HolderItem[] = [];
   #lost: LostItem[] = [];
@@ -120,7 +120,7 @@ export class Copies {
       ...init,
       couldKeep: (node, order) => this.couldKeep(node, order),
     });
-    this.#loose = new LooseCopies(init);
+    this.#loose = new UntrackedCopies(init);
     this.#confirmations = new Confirmations({
       ...init,
       missing: (module) => {
@@ -172,7 +172,7 @@ export class Copies {
    * Examines applied results, whether or not they were accepted. They may report missing inputs, or
    * carry logs of stopped executions that need a copy.
    */
-  heardOf(items: readonly ResultItem[]): void {
+  resultsApplied(items: readonly ResultItem[]): void {
     const state = this.#init.state();
     for (const { run, module, fence, outcome } of items) {
       if (outcome.error?.code === 'INPUT_MISSING') this.missed(run, module);
@@ -350,7 +350,7 @@ export class Copies {
     const isWanted = areFilesWanted(module);
     if (
       !isWanted &&
-      !(isUnconfirmed(module) && areFilesMissed(module)) &&
+      !(isUnconfirmed(module) && mustRebuildIfLost(module)) &&
       !this.#isHandedOver(module)
     )
       return false;
@@ -372,9 +372,9 @@ export class Copies {
     const now = this.#init.context.now();
     // A node that has stopped requesting to leave has either been released or is staying.
     for (const [node, { askedAt }] of this.#leaving) {
-      if (now - askedAt >= LEAVING_KNOWN_MS) this.nodeCame(node);
+      if (now - askedAt >= LEAVE_REQUEST_TTL_MS) this.nodeCame(node);
     }
-    for (let looked = 0; looked < COPIES_LOOKED_MAX; looked++) {
+    for (let looked = 0; looked < COPIES_SCAN_MAX; looked++) {
       const { value, done } = this.#cursor.next();
       if (done === true) {
         this.#cursor = this.#short.values();
@@ -398,7 +398,7 @@ export class Copies {
     const now = this.#init.context.now();
     const present = presentHolders(state, module);
     short.lostAt = present.length > 0 ? undefined : (short.lostAt ?? now);
-    if (this.#isLost(short, now) && now - short.proposedAt >= COPY_REST_MS) {
+    if (this.#isLost(short, now) && now - short.proposedAt >= COPY_BACKOFF_MS) {
       short.proposedAt = now;
       this.#lost.push(itemOf(module));
     }
@@ -408,11 +408,11 @@ export class Copies {
       if (present.includes(doubt)) this.#ask(short, doubt, true);
     }
     // Ask again, because no node responded or the responses did not reach the log.
-    if (isUnconfirmed(module) && now - short.confirmedAt >= COPY_REST_MS) this.#confirm(module);
+    if (isUnconfirmed(module) && now - short.confirmedAt >= COPY_BACKOFF_MS) this.#confirm(module);
     for (const [node, until] of short.came) if (until <= now) short.came.delete(node);
     if (
       short.asking.size > 0 ||
-      this.#asked >= COPIES_ASKED_MAX ||
+      this.#asked >= COPY_REQUESTS_MAX ||
       !this.#isShort(module, short.came)
     )
       return;
@@ -428,7 +428,11 @@ export class Copies {
    */
   #isLost({ module, lostAt, missedAt, asking }: Short, now: number): boolean {
     const state = this.#init.state();
-    if (lostAt === undefined || !areFilesMissed(module) || invalidateProblem(state, module) !== '')
+    if (
+      lostAt === undefined ||
+      !mustRebuildIfLost(module) ||
+      invalidateProblem(state, module) !== ''
+    )
       return false;
     const isGone = module.holders.length === 0;
     if (!isGone && now - lostAt < graceMs(state, module)) return false;
@@ -470,17 +474,17 @@ export class Copies {
     short.asking.set(node, giveUp);
   }
 
-  #answered(short: Short, node: NodeId, end: CopyEnd): void {
+  #answered(short: Short, node: NodeId, end: CopyOutcome): void {
     const { context } = this.#init;
     const { module } = short;
     const now = context.now();
-    short.restUntil.set(node, now + COPY_REST_MS);
+    short.restUntil.set(node, now + COPY_BACKOFF_MS);
     const had = module.holders.includes(node);
     if (end === 'whole' && !had) {
-      short.came.set(node, now + COPY_REST_MS);
+      short.came.set(node, now + COPY_BACKOFF_MS);
       this.#changes.push({ ...itemOf(module), node, on: true });
     }
-    if (end === 'full') this.#fullUntil.set(node, now + FULL_REST_MS);
+    if (end === 'full') this.#fullUntil.set(node, now + FULL_NODE_BACKOFF_MS);
     if (end !== 'missing') return;
     short.missedAt = now;
     if (had) {
@@ -524,7 +528,7 @@ const nobody: ReadonlyMap<NodeId, number> = new Map();
 
 function sourcesOf(taker: ModuleRecord): Set<ModuleRecord> {
   return new Set(
-    takenFiles(specOf(taker)).flatMap((input) => producersOf(taker.run, input.module)),
+    consumedFiles(specOf(taker)).flatMap((input) => producersOf(taker.run, input.module)),
   );
 }
 

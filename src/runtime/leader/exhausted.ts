@@ -15,7 +15,7 @@ export const EXHAUSTED_MAX = 4;
 /**
  * Returns the result to record, converting repeated node exhaustion into a failure of the module.
  */
-export function judged(state: CellState, item: ResultItem): ResultItem {
+export function attributeExhaustion(state: CellState, item: ResultItem): ResultItem {
   const { outcome } = item;
   if (outcome.error?.code !== 'NODE_EXHAUSTED' || outcome.tail === '') return item;
   const module = moduleAt(state, item.run, item.module);

@@ -143,7 +143,7 @@ export class LeaderSessions {
   }
 
   /** Extends all sessions by the time during which this process could not receive messages. */
-  excuse(ms: number): void {
+  extendAll(ms: number): void {
     for (const session of this.#sessions.values()) {
       session.lastHeardAt += ms;
       if (session.downSince !== undefined) session.downSince += ms;
@@ -159,7 +159,7 @@ export class LeaderSessions {
   }
 
   /** Stores the status that a node reported in a keepalive. */
-  told(
+  recordKeepalive(
     session: SoftSession,
     {
       slots,

@@ -21,17 +21,17 @@ import { ComputingNodes } from './computing.ts';
 import type { NodeContext } from '../context.ts';
 import { LeaderSessions, type SoftSession } from './leader-sessions.ts';
 import { Planning } from './planning.ts';
-import { judged } from './exhausted.ts';
-import { isOfAnother, reconcile, waitingForCopies } from './reconcile.ts';
+import { attributeExhaustion } from './exhausted.ts';
+import { belongsToAnotherNode, reconcile, waitingForCopies } from './reconcile.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Replication } from '../api.ts';
 import { Repair, type RepairInit } from './repair/repair.ts';
 import { ResultIntake } from './result-intake.ts';
 import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
-import { Rivals } from './rivals.ts';
+import { DivergedCells } from './rivals.ts';
 import { SessionOpenings } from './session-openings.ts';
-import { Survey } from './survey.ts';
+import { KeepaliveInfo } from './survey.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -56,7 +56,7 @@ export class Leader {
   readonly #copies: Copies;
   readonly #repair: Repair;
   readonly #retirement: Retirement;
-  readonly #rivals: Rivals;
+  readonly #rivals: DivergedCells;
   readonly #reuse: Reuse;
   readonly #conditions: Conditions;
   readonly #results: ResultIntake;
@@ -64,7 +64,7 @@ export class Leader {
   readonly #openings: SessionOpenings;
   readonly #expiring = new Set<SessionId>();
   #tickedAt: number;
-  readonly #survey: Survey;
+  readonly #survey: KeepaliveInfo;
   readonly #tickTimer: { cancel(): void };
 
   constructor(context: NodeContext, replica: Replica, hooks: LeaderHooks) {
@@ -73,8 +73,8 @@ export class Leader {
     this.#replica = replica;
     this.#hooks = hooks;
     this.#results = new ResultIntake(context, replica, {
-      proposed: (items) => this.planning.foresee(items),
-      settled: (items) => this.planning.heardOf(items),
+      proposed: (items) => this.planning.resultsProposed(items),
+      settled: (items) => this.planning.resultsSettled(items),
     });
     this.#assigner = new Assigner({
       context,
@@ -100,7 +100,7 @@ export class Leader {
       sessions: this.sessions,
       assigner: this.#assigner,
     });
-    this.#survey = new Survey(context, replica, this.sessions);
+    this.#survey = new KeepaliveInfo(context, replica, this.sessions);
     this.#copies = new Copies({
       context,
       requests: hooks.requests,
@@ -121,7 +121,7 @@ export class Leader {
       stamp: () => replica.stamp(),
     });
     this.#retirement = new Retirement(replica);
-    this.#rivals = new Rivals(context, replica);
+    this.#rivals = new DivergedCells(context, replica);
     this.#reuse = new Reuse((claims) =>
       replica.propose({ type: 'reuse', now: replica.stamp(), claims }),
     );
@@ -278,11 +278,11 @@ export class Leader {
         this.#declined(from, message);
         return;
       case 'checkpoint':
-        if (!isOfAnother(this.#state, from, message.claim))
+        if (!belongsToAnotherNode(this.#state, from, message.claim))
           this.#copies.checkpoints.came(from, message);
         return;
       case 'results':
-        if (message.items.some((item) => isOfAnother(this.#state, from, item)))
+        if (message.items.some((item) => belongsToAnotherNode(this.#state, from, item)))
           return this.#context.note(
             'error',
             'message-dropped',
@@ -290,9 +290,9 @@ export class Leader {
             { from },
           );
         this.#copies.checkpoints.ended(message.items, this.sessions.ofNode(from)?.slots === 0);
-        const items = message.items.map((item) => judged(this.#state, item));
+        const items = message.items.map((item) => attributeExhaustion(this.#state, item));
         this.#results.add(items, (verdicts) => {
-          this.#copies.heardOf(message.items);
+          this.#copies.resultsApplied(message.items);
           // The log of a stopped execution is recorded without an event, so notify the repair
           // directly.
           for (const { run, module, outcome } of message.items)
@@ -345,7 +345,7 @@ export class Leader {
     const stop = known ? this.#reconcile(session, message) : [];
     if (known) {
       this.#heard(session);
-      this.sessions.told(session, message, this.#context.now());
+      this.sessions.recordKeepalive(session, message, this.#context.now());
       this.#repair.keepalive(from, message.lostBlobs ?? 0);
       if (message.wall > 0) session.clockAheadMs = message.wall - this.#context.ports.clock.wall();
       this.planning.planSoon();
@@ -451,7 +451,7 @@ export class Leader {
     // Workers' messages were not read while this process was paused, so that time must not count as
     // their silence.
     const late = now - this.#tickedAt - this.#context.timing.keepaliveMs;
-    if (late > 0) this.sessions.excuse(late);
+    if (late > 0) this.sessions.extendAll(late);
     this.#tickedAt = now;
     if (!this.#replica.mayPlan()) return;
     const { sessionTtlMs, socketGraceMs } = this.#context.timing;

@@ -6,7 +6,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 
-export class LookAround {
+export class RestartDelay {
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #patienceMs: number;

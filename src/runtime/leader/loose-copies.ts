@@ -8,7 +8,12 @@
  * election. This includes the logs of recently finished runs, which are as easily lost as any. The
  * scan is done in small steps, so that it does not delay heartbeats.
  */
-import { blobsOf, blobsOfOutcome, broughtFiles, type BlobRef } from '../../core/cell/spec/files.ts';
+import {
+  blobsOf,
+  blobsOfOutcome,
+  submittedBlobs,
+  type BlobRef,
+} from '../../core/cell/spec/files.ts';
 import { logRefs } from '../../core/cell/state/blob-refs.ts';
 import {
   isFinal,
@@ -26,15 +31,15 @@ import {
   COPIES,
   COPIES_TICK_MS,
   LOGS_SETTLE_MS,
-  LOOSE_AGAIN_MS,
-  LOOSE_ASKED_MAX,
-  LOOSE_LOOKED_MAX,
-  LOOSE_QUEUE_MAX,
-  LOOSE_TRIES_MAX,
+  UNTRACKED_RETRY_MS,
+  UNTRACKED_REQUESTS_MAX,
+  UNTRACKED_SCAN_MAX,
+  UNTRACKED_QUEUE_MAX,
+  UNTRACKED_ATTEMPTS_MAX,
 } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
-export interface LooseCopiesInit {
+export interface UntrackedCopiesInit {
   readonly context: NodeContext;
   readonly requests: Pick<CopyRequests, 'ask'>;
   readonly state: () => CellState;
@@ -52,8 +57,8 @@ interface Wanted {
   readonly tries: number;
 }
 
-export class LooseCopies {
-  readonly #init: LooseCopiesInit;
+export class UntrackedCopies {
+  readonly #init: UntrackedCopiesInit;
   readonly #routine: Routine;
   /** The cancel functions of the unanswered copy requests. */
   readonly #open = new Set<() => void>();
@@ -68,7 +73,7 @@ export class LooseCopies {
   #again: Set<NodeId> | 'all' = new Set();
   #stopped = false;
 
-  constructor(init: LooseCopiesInit) {
+  constructor(init: UntrackedCopiesInit) {
     this.#init = init;
     this.#routine = init.context.routine(
       () => COPIES_TICK_MS,
@@ -123,7 +128,7 @@ export class LooseCopies {
 
   #add(wanted: Wanted): void {
     if (wanted.refs.length === 0 || this.#stopped) return;
-    if (this.#due.length < LOOSE_QUEUE_MAX) this.#due.push(wanted);
+    if (this.#due.length < UNTRACKED_QUEUE_MAX) this.#due.push(wanted);
     else this.#again = 'all';
     this.#routine.wake();
   }
@@ -135,9 +140,14 @@ export class LooseCopies {
       this.#due.push(this.#later.shift()!.wanted);
     const due = this.#due;
     let taken = 0;
-    while (taken < due.length && this.#open.size < LOOSE_ASKED_MAX) this.#ensure(due[taken++]!);
+    while (taken < due.length && this.#open.size < UNTRACKED_REQUESTS_MAX)
+      this.#ensure(due[taken++]!);
     due.splice(0, taken);
-    for (let looked = 0; looked < LOOSE_LOOKED_MAX && this.#open.size < LOOSE_ASKED_MAX; looked++) {
+    for (
+      let looked = 0;
+      looked < UNTRACKED_SCAN_MAX && this.#open.size < UNTRACKED_REQUESTS_MAX;
+      looked++
+    ) {
       this.#walk ??= this.#nextWalk();
       if (this.#walk === undefined) break;
       const { value, done } = this.#walk.next();
@@ -207,11 +217,11 @@ export class LooseCopies {
         const isDueAgain =
           ends === nodes.length &&
           worse > 0 &&
-          given.tries + 1 < LOOSE_TRIES_MAX &&
-          this.#later.length < LOOSE_QUEUE_MAX;
+          given.tries + 1 < UNTRACKED_ATTEMPTS_MAX &&
+          this.#later.length < UNTRACKED_QUEUE_MAX;
         if (isDueAgain)
           this.#later.push({
-            at: context.now() + LOOSE_AGAIN_MS,
+            at: context.now() + UNTRACKED_RETRY_MS,
             wanted: { ...wanted, tries: given.tries + 1 },
           });
       };
@@ -263,7 +273,7 @@ function broughtWith({ number, spec }: RunRecord): Wanted {
     what: 'brought',
     run: number,
     module: -1,
-    refs: [...broughtFiles(spec)].flatMap((files) => [...blobsOf(files)]),
+    refs: [...submittedBlobs(spec)].flatMap((files) => [...blobsOf(files)]),
     first: '',
     tries: 0,
   };

@@ -17,7 +17,7 @@ import type { ProposalDone } from '../member/proposals.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Assigner } from './assigner.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
-import { LookAround } from './look-around.ts';
+import { RestartDelay } from './look-around.ts';
 import { plannable } from './plannable.ts';
 
 /**
@@ -36,7 +36,7 @@ export interface PlanningInit {
 export class Planning {
   readonly #init: PlanningInit;
   readonly #planner = new Planner();
-  readonly #lookAround: LookAround;
+  readonly #lookAround: RestartDelay;
   #isDue = false;
   #slicing = false;
   /**
@@ -48,7 +48,7 @@ export class Planning {
 
   constructor(init: PlanningInit) {
     this.#init = init;
-    this.#lookAround = new LookAround(init.context, init.replica);
+    this.#lookAround = new RestartDelay(init.context, init.replica);
   }
 
   stop(): void {
@@ -72,14 +72,14 @@ export class Planning {
    * Plans with results that are proposed but not yet committed, so that the claims they unblock
    * follow them directly in the log.
    */
-  foresee(items: readonly ResultItem[]): void {
-    this.#planner.foresee(this.#state, items);
+  resultsProposed(items: readonly ResultItem[]): void {
+    this.#planner.resultsProposed(this.#state, items);
     this.#plan();
   }
 
   /** Informs the planner that these results have been applied or never will be. */
-  heardOf(items: readonly ResultItem[]): void {
-    this.#planner.heardOf(this.#state, items);
+  resultsSettled(items: readonly ResultItem[]): void {
+    this.#planner.resultsSettled(this.#state, items);
   }
 
   /** @param stamp The current log time. */

@@ -87,7 +87,7 @@ export function waitingForCopies(
 }
 
 /** Whether this fence was assigned to a node other than `from`. */
-export function isOfAnother(
+export function belongsToAnotherNode(
   state: CellState,
   from: NodeId,
   { run, module, fence }: RunningClaim,

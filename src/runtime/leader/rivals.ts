@@ -4,7 +4,7 @@
  * executions continue for at most one session TTL, counted from when this leader noticed.
  */
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
-import type { Rival } from '../../core/cell/state/lineage-state.ts';
+import type { DivergedCell } from '../../core/cell/state/lineage-state.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
@@ -13,7 +13,7 @@ import type { Replica } from '../member/replica.ts';
 /** The interval between runs of the fence command for the same node. */
 const FENCE_AGAIN_MS = 60_000;
 
-export class Rivals {
+export class DivergedCells {
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #silentSince = new Map<CellId, number>();
@@ -31,7 +31,7 @@ export class Rivals {
   }
 
   tick(now: number): void {
-    const { rivals } = this.#replica.state.kin;
+    const { divergedCells: rivals } = this.#replica.state.lineage;
     for (const cell of this.#silentSince.keys()) {
       const rival = rivals.get(cell);
       if (rival === undefined || !isSilent(rival)) this.#silentSince.delete(cell);
@@ -41,7 +41,7 @@ export class Rivals {
       else if (rival.exclusive) for (const node of rival.absent) this.#fence(node, now);
   }
 
-  #end({ cell }: Rival, now: number): void {
+  #end({ cell }: DivergedCell, now: number): void {
     const since = this.#silentSince.get(cell) ?? now;
     this.#silentSince.set(cell, since);
     const mayLive = now - since < this.#context.timing.sessionTtlMs;

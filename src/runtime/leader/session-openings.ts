@@ -120,7 +120,7 @@ export class SessionOpenings {
    */
   #alarm(from: NodeId, name: string): void {
     const { replica, context } = this.#init;
-    for (const { vouched } of replica.state.kin.rivals.values()) {
+    for (const { vouched } of replica.state.lineage.divergedCells.values()) {
       const by = vouched.get(from);
       if (by !== undefined)
         context.note(

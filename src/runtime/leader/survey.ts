@@ -11,7 +11,7 @@ import { wantedTools } from './wanted-tools.ts';
 
 const POLL_EVERY_MS = 1000;
 
-export class Survey {
+export class KeepaliveInfo {
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #sessions: LeaderSessions;

@@ -6,13 +6,13 @@ import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
-import { LOG_ANSWER_MS } from './limits.ts';
+import { LOG_RESPONSE_MS } from './limits.ts';
 
 /**
  * A piece of a running execution's log. `over` means that the execution is not running on that
  * node.
  */
-export type LogAnswer = Pick<
+export type LogResponse = Pick<
   Extract<BlobMessage, { type: 'logPiece' }>,
   'over' | 'offset' | 'bytes'
 >;
@@ -20,10 +20,10 @@ export type LogAnswer = Pick<
 interface Asked {
   readonly node: NodeId;
   readonly timeout: Timer;
-  readonly done: (answer: LogAnswer | undefined) => void;
+  readonly done: (answer: LogResponse | undefined) => void;
 }
 
-export class LogAsks {
+export class LogRequests {
   readonly #context: NodeContext;
   readonly #asked = new Map<number, Asked>();
   #nextId: number;
@@ -43,13 +43,13 @@ export class LogAsks {
     fence: Fence,
     offset: number,
     wait: boolean,
-    done: (answer: LogAnswer | undefined) => void,
+    done: (answer: LogResponse | undefined) => void,
   ): () => void {
     const id = this.#nextId++;
     this.#asked.set(id, {
       node,
       done,
-      timeout: this.#context.after(LOG_ANSWER_MS, () => this.#end(id, undefined)),
+      timeout: this.#context.after(LOG_RESPONSE_MS, () => this.#end(id, undefined)),
     });
     if (!this.#context.sendBlob(node, { type: 'readLog', id, fence, offset, wait }))
       this.#context.defer(() => this.#end(id, undefined));
@@ -64,7 +64,7 @@ export class LogAsks {
     for (const [id, { node }] of this.#asked) if (node === peer) this.#end(id, undefined);
   }
 
-  #end(id: number, answer: LogAnswer | undefined): void {
+  #end(id: number, answer: LogResponse | undefined): void {
     const asked = this.#forget(id);
     asked?.done(answer);
   }

@@ -8,21 +8,21 @@
  *                     → ended: read the blob or tail → query again
  *                     → none: end the stream, or wait and query again
  */
-import { cutMark } from '../../core/lib/log-mark.ts';
+import { truncationMarker } from '../../core/lib/log-mark.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LogEvent, LogPosition } from '../api.ts';
 import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
-import type { LogAnswer, LogAsks } from './asks.ts';
+import type { LogResponse, LogRequests } from './asks.ts';
 import { lastLines, type ReadLogBlob } from './last-lines.ts';
-import { LOG_AGAIN_MAX_MS, LOG_AGAIN_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
+import { LOG_RETRY_MAX_MS, LOG_RETRY_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
 
 export interface FollowerInit {
   readonly context: NodeContext;
-  readonly asks: LogAsks;
+  readonly asks: LogRequests;
   readonly look: (done: (error: Error | undefined, logs?: ModuleLogs) => void) => void;
   readonly readBlob: ReadLogBlob;
   /** Whether to continue until the module finishes, instead of stopping at the current end. */
@@ -55,7 +55,7 @@ export class LogFollower {
   /** Whether the start position is known. With `tail`, it must be searched for first. */
   #isPlaced: boolean;
   #next: Next | undefined;
-  #againMs = LOG_AGAIN_MS;
+  #againMs = LOG_RETRY_MS;
   #idleTold = false;
   /** Since when the followed execution has been over without being recorded. */
   #missingSince: number | undefined;
@@ -248,19 +248,19 @@ export class LogFollower {
     });
   }
 
-  #answered(answer: LogAnswer | undefined, tookMs: number): void {
+  #answered(answer: LogResponse | undefined, tookMs: number): void {
     if (answer === undefined && !this.#init.follow) return this.#lost(this.#current!, 'silent');
     if (answer === undefined || answer.over) return this.#look();
     if (answer.offset > this.#offset)
       return this.#part(
         answer.offset,
-        new TextEncoder().encode(cutMark(answer.offset - this.#offset)),
+        new TextEncoder().encode(truncationMarker(answer.offset - this.#offset)),
       );
     const whole = answer.bytes.subarray(0, wholeCharacters(answer.bytes));
     if (answer.offset === this.#offset && whole.byteLength > 0)
       this.#part(this.#offset + whole.byteLength, whole);
     // Ask again at once only if the node actually waited. An overloaded node responds immediately.
-    else if (this.#idleTold && tookMs >= LOG_AGAIN_MS) this.#ask();
+    else if (this.#idleTold && tookMs >= LOG_RETRY_MS) this.#ask();
     else this.#idle();
   }
 
@@ -275,7 +275,7 @@ export class LogFollower {
   #later(): void {
     const timer = this.#init.context.after(this.#againMs, () => this.#step());
     this.#cancel = () => timer.cancel();
-    this.#againMs = Math.min(LOG_AGAIN_MAX_MS, 2 * this.#againMs);
+    this.#againMs = Math.min(LOG_RETRY_MAX_MS, 2 * this.#againMs);
   }
 
   // ── Finished executions ──
@@ -318,7 +318,7 @@ export class LogFollower {
     const { before } = this.#init;
     const end = before?.fence === fence ? Math.min(next, before.offset) : next;
     this.#offset = end;
-    this.#againMs = LOG_AGAIN_MS;
+    this.#againMs = LOG_RETRY_MS;
     // A truncation marker covers more offsets than its length, so it is never shortened.
     const part = next - offset === bytes.byteLength ? bytes.subarray(0, end - offset) : bytes;
     this.#give({ type: 'output', fence, attempt, offset, next: end, bytes: part });

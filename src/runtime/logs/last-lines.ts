@@ -5,9 +5,9 @@
  */
 import type { LogPosition } from '../api.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
-import type { LogAnswer, LogAsks } from './asks.ts';
+import type { LogResponse, LogRequests } from './asks.ts';
 import { LOG_LAST_BYTES_MAX, LOG_PIECE_BYTES } from './limits.ts';
-import { keptOf, partOfTail, placeInBlob, type Kept } from './stored.ts';
+import { retainedRangeOf, partOfTail, placeInBlob, type RetainedRange } from './stored.ts';
 import type { ExecutionLog } from './view.ts';
 
 const NEWLINE = 0x0a;
@@ -21,7 +21,7 @@ export type ReadLogBlob = (
 ) => void;
 
 export interface LastLinesInit {
-  readonly asks: LogAsks;
+  readonly asks: LogRequests;
   readonly readBlob: ReadLogBlob;
   readonly executions: readonly ExecutionLog[];
   readonly lines: number;
@@ -61,7 +61,7 @@ interface Left {
 function* within(
   init: LastLinesInit,
   execution: ExecutionLog,
-  { end, cutAt, cut }: Kept,
+  { end, cutAt, cut }: RetainedRange,
   left: Left,
 ): Flow<(Left & { readonly offset: number }) | 'over' | Error> {
   let { lines, bytes } = left;
@@ -97,9 +97,12 @@ function restOfCharacter(bytes: Uint8Array): number {
 }
 
 /** Returns the range of an execution's log that is currently readable. */
-function* keptNow(init: LastLinesInit, execution: ExecutionLog): Flow<Kept | 'over' | Error> {
+function* keptNow(
+  init: LastLinesInit,
+  execution: ExecutionLog,
+): Flow<RetainedRange | 'over' | Error> {
   if (execution.state === 'lost') return { end: 0, cutAt: 0, cut: 0 };
-  if (execution.state === 'ended') return keptOf(execution);
+  if (execution.state === 'ended') return retainedRangeOf(execution);
   const head = yield* endFrom(init, execution, 0);
   if (head === 'over') return head;
   const next = yield* ask(init, execution, head);
@@ -136,8 +139,8 @@ function* ask(
   { asks }: LastLinesInit,
   { nodeId, fence }: ExecutionLog,
   offset: number,
-): Flow<LogAnswer | 'over'> {
-  const answer = yield* wait<LogAnswer | undefined>(
+): Flow<LogResponse | 'over'> {
+  const answer = yield* wait<LogResponse | undefined>(
     (done) => void asks.ask(nodeId, fence, offset, false, done),
   );
   return answer === undefined || answer.over ? 'over' : answer;

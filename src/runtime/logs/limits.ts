@@ -11,11 +11,11 @@ export const LOG_WAIT_MS = 5_000;
 /** How often a waiting read polls the log. */
 export const LOG_POLL_MS = 100;
 /** The timeout for the response to a log read. */
-export const LOG_ANSWER_MS = 8_000;
+export const LOG_RESPONSE_MS = 8_000;
 /** The initial interval for polling a module that has no new output. It doubles each time. */
-export const LOG_AGAIN_MS = 100;
+export const LOG_RETRY_MS = 100;
 /** The maximum interval for polling a module that has no new output. */
-export const LOG_AGAIN_MAX_MS = 1_000;
+export const LOG_RETRY_MAX_MS = 1_000;
 /**
  * How long to wait for a stopped execution's log to be recorded. It allows time for a leader
  * election.

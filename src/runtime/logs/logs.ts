@@ -9,7 +9,7 @@ import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { LogOptions } from '../api.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
-import { LogAsks } from './asks.ts';
+import { LogRequests } from './asks.ts';
 import { LogFollower, type FollowerInit } from './follower.ts';
 import { LogServer } from './server.ts';
 import type { ModuleLogs } from './view.ts';
@@ -27,13 +27,13 @@ export interface LogsHooks {
 export class Logs {
   readonly #context: NodeContext;
   readonly #hooks: LogsHooks;
-  readonly #asks: LogAsks;
+  readonly #asks: LogRequests;
   readonly #server: LogServer;
 
   constructor(context: NodeContext, hooks: LogsHooks) {
     this.#context = context;
     this.#hooks = hooks;
-    this.#asks = new LogAsks(context);
+    this.#asks = new LogRequests(context);
     this.#server = new LogServer(context);
   }
 

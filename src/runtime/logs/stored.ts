@@ -5,7 +5,7 @@
  */
 import type { LogRef } from '../../core/cell/spec/types.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
-import { cutMark } from '../../core/lib/log-mark.ts';
+import { truncationMarker } from '../../core/lib/log-mark.ts';
 import type { ExecutionLog } from './view.ts';
 
 export interface LogPart {
@@ -20,7 +20,7 @@ export interface LogPart {
  * The retained range of an execution's output, in original offsets: everything up to `end`, except
  * `cut` bytes at `cutAt`.
  */
-export interface Kept {
+export interface RetainedRange {
   readonly end: number;
   readonly cutAt: number;
   /** The number of truncated bytes; 0 if none. */
@@ -41,7 +41,7 @@ export function placeInBlob(
   offset: number,
   lengthMax: number,
 ): PartPlace | undefined {
-  const mark = cut === 0 ? 0 : utf8Length(cutMark(cut));
+  const mark = cut === 0 ? 0 : utf8Length(truncationMarker(cut));
   const place = (from: number, end: number, isMark: boolean): PartPlace | undefined =>
     from >= end
       ? undefined
@@ -53,13 +53,13 @@ export function placeInBlob(
 }
 
 /** Returns the retained range of a finished execution's output. */
-export function keptOf({ log, tail }: Pick<ExecutionLog, 'log' | 'tail'>): Kept {
+export function retainedRangeOf({ log, tail }: Pick<ExecutionLog, 'log' | 'tail'>): RetainedRange {
   if (log === null) {
     const { before, total } = readTail(tail);
     return { end: total, cutAt: 0, cut: before };
   }
   const { size, cut, cutAt } = log;
-  return { end: cut === 0 ? size : size - utf8Length(cutMark(cut)) + cut, cutAt, cut };
+  return { end: cut === 0 ? size : size - utf8Length(truncationMarker(cut)) + cut, cutAt, cut };
 }
 
 /**

@@ -39,14 +39,14 @@ export interface ApplierHooks {
    */
   applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void;
   /** Called after entries were applied in a later turn of their own. */
-  wentOn(): void;
+  continued(): void;
 }
 
 /**
  * Work that reads the state between two entries. It is restarted if the state is replaced while it
  * runs.
  */
-export type Between = (
+export type BetweenEntriesTask = (
   state: CellState,
   index: LogIndex,
   slice: Slice,
@@ -60,11 +60,11 @@ export class Applier {
   #state: CellState;
   #index: LogIndex;
   #upTo: LogIndex;
-  /** The unfinished work: either applying the entry after `#index`, or a `Between` task. */
+  /** The unfinished work: either applying the entry after `#index`, or a `BetweenEntriesTask` task. */
   #work: Generator<undefined, void> | undefined;
-  readonly #waiting: Between[] = [];
-  /** The `Between` task that `#work` is running, if any. */
-  #current: Between | undefined;
+  readonly #waiting: BetweenEntriesTask[] = [];
+  /** The `BetweenEntriesTask` task that `#work` is running, if any. */
+  #current: BetweenEntriesTask | undefined;
   #running = false;
   #planned = false;
   #stopped = false;
@@ -98,14 +98,14 @@ export class Applier {
    * Runs a task on the state between two entries. No entry is applied until it finishes, however
    * many turns that takes.
    */
-  between(work: Between): void {
+  between(work: BetweenEntriesTask): void {
     this.#waiting.push(work);
     if (!this.#planned) this.#run();
   }
 
   /**
    * Replaces the state with a snapshot. A partly applied entry is discarded, and a running
-   * `Between` task restarts.
+   * `BetweenEntriesTask` task restarts.
    */
   replace(state: CellState, index: LogIndex): void {
     assert(index > this.#index, 'a snapshot must be newer than the applied state');
@@ -146,7 +146,7 @@ export class Applier {
     this.#context.after(0, () => {
       this.#planned = false;
       this.#run();
-      if (!this.#stopped) this.#hooks.wentOn();
+      if (!this.#stopped) this.#hooks.continued();
     });
   }
 

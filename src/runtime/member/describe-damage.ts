@@ -1,6 +1,6 @@
 /** Builds the one-line message that describes a corrupt log and what the operator should do. */
 import type { CellId } from '../../core/lib/ids.ts';
-import { shellFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-word.ts';
 import type { NodeContext } from '../context.ts';
 import { salvageLog } from './salvage.ts';
 import type { Damage } from '../storage/recover.ts';
@@ -10,7 +10,7 @@ export function describeDamage(damage: Damage, context: NodeContext, cell: CellI
   const { file, offset, reason } = damage;
   const { state } = salvageLog(ports.disk, cell, self);
   const runs = `${state.runs.size} run${state.runs.size === 1 ? '' : 's'}`;
-  const folder = init.dataDir === undefined ? '' : ` ${shellFile(init.dataDir)}`;
+  const folder = init.dataDir === undefined ? '' : ` ${shellQuoteFile(init.dataDir)}`;
   return (
     `The log on this disk cannot be used (${file}, byte ${offset}: ${reason}); ${runs} in it can be read. ` +
     'The log has not been changed. This node does not vote and will not start a new cluster; it is waiting for the other nodes. ' +

@@ -37,7 +37,7 @@ export class LogClock {
   /**
    * Adopts the timestamp of an entry that another leader appended while this process was running.
    */
-  heard(stamp: number): void {
+  observe(stamp: number): void {
     this.#asksWall = false;
     this.#isAhead = false;
     this.#notBefore(stamp);

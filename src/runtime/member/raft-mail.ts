@@ -33,7 +33,7 @@ const NEW_RUN_WAIT_MS = 1;
 /** Queued entries of this total size are sent without delay. */
 const WAITING_BYTES_MAX = 16 * 1024;
 
-/** The part of the Raft core that `RaftMail` reads. */
+/** The part of the Raft core that `RaftBatcher` reads. */
 export type Sender = Pick<Raft, 'commitIndex' | 'config' | 'load' | 'progress'>;
 
 interface Queue {
@@ -44,7 +44,7 @@ interface Queue {
   bytes: number;
 }
 
-export class RaftMail {
+export class RaftBatcher {
   readonly #context: NodeContext;
   readonly #cell: CellId;
   readonly #self: MemberId;

@@ -26,7 +26,7 @@ import { commandAtLevel } from '../../protocol/bare-files.ts';
 import { commandType, decodeCommand, encodeCommand } from '../../protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 import { AckGate } from './ack-gate.ts';
-import { Applier, type Between } from './applier.ts';
+import { Applier, type BetweenEntriesTask } from './applier.ts';
 import type { NodeContext } from '../context.ts';
 import { CommitMark } from './commit-mark.ts';
 import { LogClock } from './log-clock.ts';
@@ -131,7 +131,7 @@ export class Replica {
         entry: (index) => this.raft.entry(index)!,
         command: (entry) => this.#commandOf(entry),
         applied: (entry, command, applied) => this.#applied(entry, command, applied),
-        wentOn: () => this.#afterwards(),
+        continued: () => this.#afterwards(),
       },
     );
     this.#image = new SnapshotImage();
@@ -376,7 +376,7 @@ export class Replica {
   }
 
   /** Reads the state over several turns, during which no entry is applied. */
-  betweenEntries(work: Between): void {
+  betweenEntries(work: BetweenEntriesTask): void {
     this.#applier.between(work);
   }
 
@@ -407,8 +407,8 @@ export class Replica {
     return this.#log.quiet && this.commitMark.quiet;
   }
 
-  get waitsForRoom(): boolean {
-    return this.#log.waitsForRoom;
+  get waitsForSpace(): boolean {
+    return this.#log.waitsForSpace;
   }
 
   /**
@@ -517,7 +517,7 @@ export class Replica {
     const { index } = entry;
     this.#pace.applied(entry);
     const pending = this.#proposals.applied(index);
-    if (!this.leads && index > this.#foundAt.index) this.#logClock.heard(this.state.now);
+    if (!this.leads && index > this.#foundAt.index) this.#logClock.observe(this.state.now);
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);

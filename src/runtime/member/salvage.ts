@@ -7,11 +7,11 @@ import { apply, skip } from '../../core/cell/cell.ts';
 import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
-import type { Plain } from '../../core/lib/plain.ts';
+import type { EncodedValue } from '../../core/lib/plain.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';
 import { isSkeinError } from '../../errors.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
-import { decodePlain } from '../../protocol/plain-codec.ts';
+import { decodeSnapshotValue } from '../../protocol/plain-codec.ts';
 import { cellHooks, restoreImage } from './snapshot-image.ts';
 import {
   decodePayload,
@@ -172,9 +172,9 @@ function readSnapshot(
   }
 }
 
-function plainOf(section: Uint8Array | undefined): Plain | undefined {
+function plainOf(section: Uint8Array | undefined): EncodedValue | undefined {
   try {
-    return section === undefined ? undefined : decodePlain(section);
+    return section === undefined ? undefined : decodeSnapshotValue(section);
   } catch (error) {
     if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
     return undefined;
@@ -185,7 +185,7 @@ function plainOf(section: Uint8Array | undefined): Plain | undefined {
  * Builds a substitute for a lost snapshot header: the cell without sessions, request keys or
  * learned durations.
  */
-function headerAt(index: LogIndex, cell: CellId | ''): Plain | undefined {
+function headerAt(index: LogIndex, cell: CellId | ''): EncodedValue | undefined {
   if (cell === '') return undefined;
   const state = createCell(cellHooks);
   found(state, cell, '', 0);

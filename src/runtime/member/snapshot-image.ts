@@ -5,14 +5,14 @@
 import type { CellMutant } from '../../core/cell/spec/mutants.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import type { Plain } from '../../core/lib/plain.ts';
+import type { EncodedValue } from '../../core/lib/plain.ts';
 import { headerOf } from '../../core/cell/snapshot/restore.ts';
 import { fromSections, toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { decodePlain, encodePlainInSlices } from '../../protocol/plain-codec.ts';
+import { decodeSnapshotValue, encodeSnapshotValueInSlices } from '../../protocol/plain-codec.ts';
 import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
 
 export const cellHooks: CellHooks = {
@@ -24,9 +24,9 @@ export const cellHooks: CellHooks = {
       throw error;
     }
   },
-  decodeParcel(parts) {
+  decodeMergeChunk(parts) {
     try {
-      return decodePlain(joined(parts));
+      return decodeSnapshotValue(joined(parts));
     } catch (error) {
       if (isSkeinError(error, 'FRAME_INVALID')) return undefined;
       throw error;
@@ -65,7 +65,7 @@ export class SnapshotImage {
   /** Encodes the state. No entry may be applied to `state` until the generator finishes. */
   *encode(state: CellState, slice: Slice): Generator<undefined, Uint8Array[]> {
     const { header, runs } = toSections(state);
-    const sections = [yield* encodePlainInSlices(header, slice)];
+    const sections = [yield* encodeSnapshotValueInSlices(header, slice)];
     const kept = new Map<RunNumber, Encoded>();
     for (const section of runs) {
       const before = this.#runs.get(section.run);
@@ -81,10 +81,13 @@ export class SnapshotImage {
 }
 
 function* encodeRun(
-  { revision, plainInSlices }: RunSection,
+  { revision, encodeInSlices: plainInSlices }: RunSection,
   slice: Slice,
 ): Generator<undefined, Encoded> {
-  return { revision, bytes: yield* encodePlainInSlices(yield* plainInSlices(slice), slice) };
+  return {
+    revision,
+    bytes: yield* encodeSnapshotValueInSlices(yield* plainInSlices(slice), slice),
+  };
 }
 
 /** Reads the ID of a snapshot's cell, and of its predecessors, from the header section. */
@@ -93,8 +96,9 @@ export function headOf(section: Uint8Array | undefined): {
   readonly former: readonly CellId[];
 } {
   try {
-    const state = section === undefined ? undefined : headerOf(decodePlain(section), cellHooks);
-    return { cellId: state?.cellId ?? '', former: state?.kin.former.map(({ id }) => id) ?? [] };
+    const state =
+      section === undefined ? undefined : headerOf(decodeSnapshotValue(section), cellHooks);
+    return { cellId: state?.cellId ?? '', former: state?.lineage.former.map(({ id }) => id) ?? [] };
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     return { cellId: '', former: [] };
@@ -113,10 +117,10 @@ export function restoreImage(
   const header = sections?.[0];
   const hooks = mutants === undefined ? cellHooks : { ...cellHooks, mutants };
   if (sections === undefined || header === undefined) return createCell(hooks);
-  const runs: Plain[] = [];
+  const runs: EncodedValue[] = [];
   try {
-    for (const section of sections.slice(1)) runs.push(decodePlain(section));
-    return fromSections(decodePlain(header), runs, hooks);
+    for (const section of sections.slice(1)) runs.push(decodeSnapshotValue(section));
+    return fromSections(decodeSnapshotValue(header), runs, hooks);
   } catch (error) {
     if (isSkeinError(error, 'FRAME_INVALID'))
       throw new SkeinError(

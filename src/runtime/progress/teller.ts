@@ -9,20 +9,20 @@ import type { Routine } from '../routine.ts';
 import type { WorkerHooks } from '../worker/worker.ts';
 import { PROGRESS_AGAIN_ROUNDS, PROGRESS_EVERY_MS, PROGRESS_ITEMS_MAX } from './limits.ts';
 
-export interface TellerHooks {
+export interface ProgressReporterHooks {
   /** Returns where to send reports. Session 0 or node '' means that none can be sent now. */
   leader(): { readonly cell: CellId | ''; readonly node: NodeId | ''; readonly session: SessionId };
 }
 
-export class ProgressTeller {
+export class ProgressReporter {
   readonly #context: NodeContext;
-  readonly #hooks: TellerHooks;
+  readonly #hooks: ProgressReporterHooks;
   readonly #routine: Routine;
   #told = new Map<Fence, Progress>();
   #toldTo = '';
   #rounds = 0;
 
-  constructor(context: NodeContext, hooks: TellerHooks) {
+  constructor(context: NodeContext, hooks: ProgressReporterHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#routine = context.routine(

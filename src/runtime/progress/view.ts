@@ -5,7 +5,7 @@ import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/stat
 import type { Fence } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { RunProgress } from '../api.ts';
-import type { BegunOf } from '../client/views/executions.ts';
+import type { StartTimesOf } from '../client/views/executions.ts';
 import { ETA_MODULES_MAX } from './limits.ts';
 
 /** @param now The current wall time in milliseconds. */
@@ -14,7 +14,7 @@ export function runProgress(
   run: RunRecord,
   now: number,
   progressOf: (fence: Fence) => Progress | undefined,
-  begun: BegunOf,
+  begun: StartTimesOf,
 ): RunProgress {
   const running = run.modules.filter(({ phase }) => phase === 'claimed');
   const fractionOf = (fence: Fence): number | null | undefined => progressOf(fence)?.fraction;

@@ -11,7 +11,7 @@ import { isDiskFull, type DiskDone } from '../../ports/disk.ts';
 import { wait, type Flow } from '../flow.ts';
 
 /** The delay before retrying a write that failed because the disk was full. */
-export const ROOM_AGAIN_MS = 250;
+export const DISK_FULL_RETRY_MS = 250;
 
 export class DiskGuard {
   readonly #fatal: (error: SkeinError) => void;
@@ -75,12 +75,12 @@ export class DiskGuard {
   }
 
   /** Calls back when a write should be retried. It never calls back after `stop`. */
-  whenRoom(again: () => void): void {
+  whenSpace(again: () => void): void {
     if (this.#stopped) {
       this.#abandoned += 1;
       return;
     }
-    const timer = this.#clock.setTimer(ROOM_AGAIN_MS, () => {
+    const timer = this.#clock.setTimer(DISK_FULL_RETRY_MS, () => {
       this.#waiting.delete(timer);
       again();
     });

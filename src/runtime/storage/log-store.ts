@@ -167,7 +167,7 @@ export class LogStore {
   }
 
   /** Whether a write is waiting for disk space. */
-  get waitsForRoom(): boolean {
+  get waitsForSpace(): boolean {
     return this.#guard.waits;
   }
 
@@ -181,7 +181,7 @@ export class LogStore {
   /** Whether all disk operations have ended after `stop`. */
   get quiet(): boolean {
     const writes = Number(this.oldestUnsyncedSince() !== undefined);
-    return writes + this.#removals + this.#snapshots.underWay <= this.#guard.abandoned;
+    return writes + this.#removals + this.#snapshots.inProgress <= this.#guard.abandoned;
   }
 
   /** The size of the entries queued behind the frame being written. */
@@ -356,7 +356,7 @@ export class LogStore {
   }
 
   *#room(): Flow {
-    yield* wait((done) => this.#guard.whenRoom(done));
+    yield* wait((done) => this.#guard.whenSpace(done));
   }
 
   #encode(frame: PendingFrame, begins: boolean): Encoded {

@@ -107,6 +107,6 @@ function* write(disk: Disk, guard: DiskGuard, name: string, previous: PreviousLo
 function* rename(disk: Disk, guard: DiskGuard, pairs: readonly [string, string][]): Flow {
   for (const [from, to] of pairs)
     while (!(yield* guard.fits(`rename ${from}`, (done) => disk.rename(from, to, done))))
-      yield* wait((done) => guard.whenRoom(done));
+      yield* wait((done) => guard.whenSpace(done));
   yield* guard.done('sync folder', (done) => disk.syncFolder(done));
 }

@@ -5,7 +5,7 @@
  * filling the disk cannot take them.
  */
 import type { Clock } from '../../ports/clock.ts';
-import type { Disk, DiskRoom } from '../../ports/disk.ts';
+import type { Disk, DiskSpace } from '../../ports/disk.ts';
 import { isDiskFull } from '../../ports/disk.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import { RESERVE_FILE, TEMPORARY_SUFFIX } from './names.ts';
@@ -48,7 +48,7 @@ export class LogReserve {
     if (this.ready || this.#state === 'making' || now < this.#lookAt || this.#guard.failed) return;
     this.#lookAt = now + LOOK_EVERY_MS;
     this.#state = 'making';
-    this.#disk.room((error, room) => {
+    this.#disk.space((error, room) => {
       const bytes = room === undefined ? 0 : reserveBytes(room);
       if (error !== undefined || room === undefined || room.free < 3 * bytes) this.#state = 'none';
       else this.#write(0, bytes);
@@ -87,7 +87,7 @@ export class LogReserve {
   }
 }
 
-function reserveBytes({ total }: DiskRoom): number {
+function reserveBytes({ total }: DiskSpace): number {
   return Math.floor(Math.min(LOG_RESERVE_BYTES, total * LOG_RESERVE_SHARE));
 }
 

@@ -42,7 +42,7 @@ export class SnapshotStore {
   }
 
   /** The number of snapshot writes and removals in progress. */
-  get underWay(): number {
+  get inProgress(): number {
     return Number(this.#busy) + this.#removals;
   }
 
@@ -142,6 +142,6 @@ function* remove(disk: Disk, guard: DiskGuard, names: readonly string[]): Flow {
   for (const name of names)
     // On a copy-on-write file system, removing a file also needs space.
     while (!(yield* guard.fits(`remove ${name}`, (done) => disk.remove(name, done))))
-      yield* wait((done) => guard.whenRoom(done));
+      yield* wait((done) => guard.whenSpace(done));
   yield* guard.done('sync folder', (done) => disk.syncFolder(done));
 }

@@ -28,7 +28,7 @@ function* store(
   while (!(yield* fits(disk, guard, name, pieces()))) {
     // Ignore errors: the file may not exist, and the next attempt truncates any remains.
     yield* wait((done) => disk.remove(temporary, () => done()));
-    yield* wait((done) => guard.whenRoom(done));
+    yield* wait((done) => guard.whenSpace(done));
   }
 }
 

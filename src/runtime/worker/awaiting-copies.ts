@@ -9,7 +9,7 @@ import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
-import { COMMIT_AGAIN_MS, COPY_TOLD_MS, COPY_WAIT_MS } from '../blobs/limits.ts';
+import { COMMIT_AGAIN_MS, COPY_REPORT_MS, COPY_WAIT_MS } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 interface Waiting {
@@ -99,7 +99,7 @@ export class AwaitingCopies {
   #tellSoon(): void {
     if (this.#telling) return;
     this.#telling = true;
-    this.#context.after(COPY_TOLD_MS, () => {
+    this.#context.after(COPY_REPORT_MS, () => {
       this.#telling = false;
       if (this.claims().length > 0) this.#hooks.waits();
     });

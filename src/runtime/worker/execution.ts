@@ -12,11 +12,11 @@ import type {
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
-import type { Noted } from '../../core/lib/written.ts';
+import type { SpelledValue } from '../../core/lib/written.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
-import type { Given } from './given-files.ts';
+import type { ClaimFiles } from './given-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
@@ -58,7 +58,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
   };
 }
 
-function valueOf(source: ItemSource): Noted {
+function valueOf(source: ItemSource): SpelledValue {
   if (source.type !== 'value') return { value: null };
   const { value, written } = source;
   return {
@@ -77,7 +77,7 @@ function inOrder(value: Json): Json {
     : value;
 }
 
-export function filesOfClaim(claim: AssignItem, { modules }: RunSpec): Given {
+export function filesOfClaim(claim: AssignItem, { modules }: RunSpec): ClaimFiles {
   const { inputs, inputHolders, item, checkpoint } = claim;
   const template = templateOf(claim);
   const gathered = modules[template]!.needs.filter((need) => modules[need]!.foreach !== undefined);

@@ -15,9 +15,9 @@ import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
 import type { InputGate } from './input-gate.ts';
-import type { LeaderWord } from './leader-word.ts';
-import { Luggage } from './luggage.ts';
-import { Rest, type RestReason } from './rest.ts';
+import type { WorkerLease } from './leader-word.ts';
+import { CarriedExecutions } from './luggage.ts';
+import { Backoff, type BackoffReason } from './rest.ts';
 import { SpecCache } from './spec-cache.ts';
 
 /**
@@ -60,7 +60,7 @@ export interface ExecutionsInit {
   readonly context: NodeContext;
   readonly hooks: ExecutionsHooks;
   readonly results: Deliveries;
-  readonly word: LeaderWord;
+  readonly lease: WorkerLease;
   readonly sessionId: () => SessionId;
   /**
    * Asks the leader to requeue these claims or, with `needSpec`, to send their runs'
@@ -82,14 +82,14 @@ export class Executions {
    * may use the same fences.
    */
   readonly #foreign = new Map<Fence, Running>();
-  readonly #luggage = new Luggage<Running>();
+  readonly #carried = new CarriedExecutions<Running>();
   readonly #done = new FenceMemory();
   /** Claims that this node has declined. The leader may miss the message and send them again. */
   readonly #declined = new FenceMemory();
   /** Claims whose run specification has not arrived yet. */
   readonly #waitingForSpec = new Map<Fence, AssignItem>();
   #cpuUsed = 0;
-  readonly #rest = new Rest();
+  readonly #rest = new Backoff();
   /**
    * The number of supervisors lost. Each loss changes the session's `bootId`, as if the node had
    * restarted.
@@ -170,20 +170,20 @@ export class Executions {
 
   /** Returns the results that no cell has recorded yet. */
   unrecorded(): ResultItem[] {
-    return [...this.#init.results.items(), ...this.#luggage.results()];
+    return [...this.#init.results.items(), ...this.#carried.results()];
   }
 
   /**
    * Returns the claims carried over from another cell that have not been mapped to this one yet.
    */
   carried(): CarriedClaim[] {
-    return this.#luggage.claims();
+    return this.#carried.claims();
   }
 
   /** Resumes the carried executions that the current cell has mapped, and cancels the rest. */
   unpack(placed: readonly PlacedClaim[]): void {
     const places = new Map(placed.map((place) => [place.fence, place]));
-    for (const [fence, { runId, running, result }] of this.#luggage.unpack()) {
+    for (const [fence, { runId, running, result }] of this.#carried.unpack()) {
       const place = mutant(this.#init.context.init, 'work-left-behind')
         ? undefined
         : places.get(fence);
@@ -191,7 +191,7 @@ export class Executions {
         if (running !== undefined) this.#init.hooks.inputs.cancel(fence, 'now', 'MODULE_CANCELLED');
         continue;
       }
-      this.#luggage.note(place.run, runId, () => this.claims());
+      this.#carried.note(place.run, runId, () => this.claims());
       // Start with one copy. The leader requests more if they are needed.
       if (result !== undefined)
         this.#init.results.add({ ...result, ...place }, result.outcome.files === undefined ? 0 : 1);
@@ -208,10 +208,10 @@ export class Executions {
    * one.
    */
   leaveCell(): void {
-    for (const result of this.#init.results.items()) this.#luggage.pack(result, { result });
+    for (const result of this.#init.results.items()) this.#carried.pack(result, { result });
     for (const [fence, running] of this.#running) {
       this.#foreign.set(fence, running);
-      this.#luggage.pack(running.item, { running });
+      this.#carried.pack(running.item, { running });
     }
     if (this.stopping) this.unpack([]);
     this.#running.clear();
@@ -301,7 +301,7 @@ export class Executions {
     if (module === undefined || !hasRoom) return this.#decline([claimOf(item)], false);
     const exclusive = isExclusive(module);
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
-    const mayBegin = (): boolean => !exclusive || this.#init.word.mayBegin();
+    const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (!mayBegin()) return this.#decline([claimOf(item)], false);
     const running: Running = {
       item,
@@ -313,7 +313,7 @@ export class Executions {
     };
     this.#cpuUsed += cpu;
     this.#running.set(item.fence, running);
-    this.#luggage.note(item.run, runId, () => this.claims());
+    this.#carried.note(item.run, runId, () => this.claims());
     this.#init.context.init.probe?.started?.(
       this.#init.context.self,
       this.#init.sessionId(),
@@ -370,7 +370,7 @@ export class Executions {
   #finishedOnTheWay(running: Running, outcome: Outcome): void {
     const { item } = running;
     this.#foreign.delete(item.fence);
-    const piece = this.#luggage.get(item.fence);
+    const piece = this.#carried.get(item.fence);
     if (piece?.running !== running) return;
     piece.running = undefined;
     // A lost supervisor is a node failure and must not count against the module.
@@ -378,7 +378,7 @@ export class Executions {
   }
 
   /** Offers fewer slots for a while, and reports the reason as a node condition. */
-  #takeRest(reason: RestReason, why: string): void {
+  #takeRest(reason: BackoffReason, why: string): void {
     const restMs = this.#rest.begin(reason, this.#init.context.now(), this.#cpuUsed);
     this.#init.context.troubles.report(reason, why, Math.max(restMs, TROUBLE_SHOWN_MS_MIN));
     this.#init.changed();

@@ -12,10 +12,10 @@ import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { bundleHashOf } from '../../records/actions.ts';
 
-export const NOTHING: FileTree = { files: [], folders: [] };
+export const EMPTY_TREE: FileTree = { files: [], folders: [] };
 
 /** The files that a claim refers to. */
-export interface Given {
+export interface ClaimFiles {
   /** The files of each of the module's inputs, in input order. */
   readonly inputs: ReadonlyArray<readonly FilesRef[]>;
   /**
@@ -39,7 +39,7 @@ export interface Given {
  * Returns all files that the claim refers to: its inputs in order, then the list that contains its
  * item.
  */
-export function refsOf({ inputs, item }: Given): readonly FilesRef[] {
+export function refsOf({ inputs, item }: ClaimFiles): readonly FilesRef[] {
   return [...inputs.flat(), ...(item?.source.type === 'file' ? [item.source.files] : [])];
 }
 
@@ -61,7 +61,7 @@ export function namesOf(files: FilesRef): Cid[] {
 /** @param lists The files of each input, in input order. */
 export function inputsFrom(
   spec: ModuleSpec,
-  given: Given,
+  given: ClaimFiles,
   lists: readonly FileTree[],
 ): readonly ExecutionInput[] {
   let at = 0;
@@ -79,7 +79,7 @@ export function inputsFrom(
     const [{ isGathered, refs, own }] = all as [(typeof all)[number]];
     return isGathered || all.length > 1
       ? { variable, single: false, ...numbered(all.flatMap((each) => each.own)) }
-      : { variable, single: refs[0]?.kind !== 'tree', ...(own[0] ?? NOTHING) };
+      : { variable, single: refs[0]?.kind !== 'tree', ...(own[0] ?? EMPTY_TREE) };
   });
 }
 

@@ -17,12 +17,19 @@ import { fetchAll } from '../blobs/transfer/fetch-all.ts';
 import { reportList } from '../blobs/list-digests.ts';
 import { readFiles } from '../blobs/read-tree.ts';
 import type { Caches } from '../caches/caches.ts';
-import { takeCaches, type TakenCaches } from '../caches/module-caches.ts';
+import { restoreCaches, type RestoredCaches } from '../caches/module-caches.ts';
 import { attempt, run, wait, type Flow } from '../flow.ts';
-import { codeBlobOf, inputsFrom, namesOf, NOTHING, refsOf, type Given } from './given-files.ts';
+import {
+  codeBlobOf,
+  inputsFrom,
+  namesOf,
+  EMPTY_TREE,
+  refsOf,
+  type ClaimFiles,
+} from './given-files.ts';
 import { namingItem } from './named-item.ts';
 
-export interface Told {
+export interface ExecutionCallbacks {
   /**
    * Whether the execution may still start. It is checked after fetching, because the lease may have
    * expired meanwhile.
@@ -47,10 +54,10 @@ interface Gathering {
   readonly execution: Execution;
   /** The blob with the function's code. */
   readonly code: FilesRef | undefined;
-  readonly given: Given;
+  readonly given: ClaimFiles;
   readonly refs: readonly FilesRef[];
   readonly holders: readonly NodeId[];
-  readonly told: Told;
+  readonly told: ExecutionCallbacks;
   readonly startedWall: number;
   readonly startedAt: number;
   /** Cancels the current fetch. */
@@ -71,9 +78,13 @@ export class InputGate {
   }
 
   /** Starts an execution on the executor once all its files are available locally. */
-  start(execution: Execution, given: Given, { mayBegin, done, kept }: Told): void {
+  start(
+    execution: Execution,
+    given: ClaimFiles,
+    { mayBegin, done, kept }: ExecutionCallbacks,
+  ): void {
     const { listed, checkpoint } = given;
-    const told: Told = {
+    const told: ExecutionCallbacks = {
       mayBegin,
       kept,
       done:
@@ -195,13 +206,13 @@ export class InputGate {
       ready,
       taken.caches.length === 0
         ? told
-        : { ...told, done: (outcome) => told.done(withRemarks(outcome, taken.told())) },
+        : { ...told, done: (outcome) => told.done(withRemarks(outcome, taken.statusLines())) },
       this.#context.now() - gathering.startedAt,
     );
   }
 
   /** Fetches the execution's caches. Returns an error if a cache key cannot be evaluated. */
-  *#takeCaches(gathering: Gathering, execution: Execution): Flow<TakenCaches | Error> {
+  *#takeCaches(gathering: Gathering, execution: Execution): Flow<RestoredCaches | Error> {
     const { runId, spec } = execution;
     const fetch = function* (this: InputGate, cid: Cid, holders: readonly NodeId[]): Flow<boolean> {
       const missing = yield* this.#fetch(gathering, [cid], holders);
@@ -211,7 +222,7 @@ export class InputGate {
       return false;
     }.bind(this);
     try {
-      return yield* takeCaches(this.#context, this.#caches, execution, fetch);
+      return yield* restoreCaches(this.#context, this.#caches, execution, fetch);
     } catch (error) {
       return error as Error;
     }
@@ -249,7 +260,7 @@ export class InputGate {
   /** Fetches the checkpoint to resume from. If that fails, the module starts from the beginning. */
   *#fetchCheckpoint(gathering: Gathering): Flow<FileTree> {
     const { checkpoint } = gathering.given;
-    if (checkpoint === null) return NOTHING;
+    if (checkpoint === null) return EMPTY_TREE;
     const unnamed = yield* this.#fetch(gathering, namesOf(checkpoint));
     if (unnamed !== undefined) return this.#beginsAnew(gathering, unnamed.error);
     const tree = yield* this.#lookInto(checkpoint);
@@ -266,7 +277,7 @@ export class InputGate {
       `restarting ${spec.name} from the beginning, because its checkpoint could not be fetched: ${error.message}`,
       { runId, module: spec.name },
     );
-    return NOTHING;
+    return EMPTY_TREE;
   }
 
   /** Returns the remainder of the module's timeout in milliseconds; 0 if it has no timeout. */
@@ -277,7 +288,7 @@ export class InputGate {
   }
 
   /** @param filesMs The time spent fetching the execution's files. */
-  #execute(execution: Execution, { done, kept }: Told, filesMs: number): void {
+  #execute(execution: Execution, { done, kept }: ExecutionCallbacks, filesMs: number): void {
     const { clock, executor } = this.#context.ports;
     const [wall, now] = [clock.wall(), clock.now()];
     executor.start(

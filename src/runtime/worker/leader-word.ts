@@ -6,13 +6,13 @@
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 
-export class LeaderWord {
+export class WorkerLease {
   readonly #context: NodeContext;
   readonly #checkSuspended: () => void;
   #sentAt = -Infinity;
 
   /**
-   * @param checkSuspended Causes `voidAll` to be called if the process was suspended and that has
+   * @param checkSuspended Causes `expire` to be called if the process was suspended and that has
    * not been detected yet.
    */
   constructor(context: NodeContext, checkSuspended: () => void) {
@@ -25,7 +25,7 @@ export class LeaderWord {
    * @param sentAt When the acknowledged keepalive was sent, in monotonic ms.
    * @returns Whether the lease had already expired.
    */
-  given(sentAt: number): boolean {
+  renew(sentAt: number): boolean {
     if (sentAt <= this.#sentAt) return false;
     const late = this.#hasRunOut;
     this.#sentAt = sentAt;
@@ -35,7 +35,7 @@ export class LeaderWord {
   }
 
   /** Expires the lease immediately, because the process was suspended. */
-  voidAll(): void {
+  expire(): void {
     this.#sentAt = -Infinity;
   }
 

@@ -10,16 +10,16 @@ import type { Fence, RunId, RunNumber } from '../../core/lib/ids.ts';
 /** When this many run IDs are remembered, those without a claim on this node are dropped. */
 const RUN_IDS_MAX = 4096;
 
-export interface Piece<Running> {
+export interface CarriedExecution<Running> {
   readonly runId: RunId;
   /** Set while the execution is running. */
   running?: Running | undefined;
   result?: ResultItem | undefined;
 }
 
-export class Luggage<Running> {
+export class CarriedExecutions<Running> {
   readonly #runIds = new Map<RunNumber, RunId>();
-  #pieces = new Map<Fence, Piece<Running>>();
+  #pieces = new Map<Fence, CarriedExecution<Running>>();
 
   /**
    * Remembers a run's ID when one of its modules starts.
@@ -34,12 +34,12 @@ export class Luggage<Running> {
   }
 
   /** Adds an execution or result. The claim's `run` is its number in the cell being left. */
-  pack({ run, fence }: RunningClaim, what: Omit<Piece<Running>, 'runId'>): void {
+  pack({ run, fence }: RunningClaim, what: Omit<CarriedExecution<Running>, 'runId'>): void {
     const runId = this.#runIds.get(run);
     if (runId !== undefined) this.#pieces.set(fence, { runId, ...what });
   }
 
-  get(fence: Fence): Piece<Running> | undefined {
+  get(fence: Fence): CarriedExecution<Running> | undefined {
     return this.#pieces.get(fence);
   }
 
@@ -48,7 +48,7 @@ export class Luggage<Running> {
   }
 
   /** Removes and returns everything that is carried. */
-  unpack(): ReadonlyMap<Fence, Piece<Running>> {
+  unpack(): ReadonlyMap<Fence, CarriedExecution<Running>> {
     const pieces = this.#pieces;
     this.#pieces = new Map();
     return pieces;

@@ -10,9 +10,9 @@
 const FIRST_MS = { exhausted: 10_000, 'supervisor-lost': 1_000 } as const;
 const REST_MS_MAX = 5 * 60_000;
 
-export type RestReason = keyof typeof FIRST_MS;
+export type BackoffReason = keyof typeof FIRST_MS;
 
-export class Rest {
+export class Backoff {
   #until = -Infinity;
   #lengthMs = 0;
   #slots = 0;
@@ -22,7 +22,7 @@ export class Rest {
    * @param slotsUsed The slots of the modules that are still running.
    * @returns The remaining back-off time in milliseconds.
    */
-  begin(reason: RestReason, now: number, slotsUsed: number): number {
+  begin(reason: BackoffReason, now: number, slotsUsed: number): number {
     const used = Math.floor(slotsUsed);
     if (now < this.#until) {
       this.#slots = Math.min(this.#slots, used);

@@ -3,7 +3,7 @@
  * unneeded blobs and reports the condition. If even the Raft log cannot be written, the execution
  * that uses the most disk space is requeued.
  */
-import { isDiskShort, shortageText, type DiskRoom } from '../../ports/disk.ts';
+import { isDiskLow, shortageText, type DiskSpace } from '../../ports/disk.ts';
 import type { NodeContext } from '../context.ts';
 
 /** The interval between checks. */
@@ -16,7 +16,7 @@ const FREE_EVERY_MS = 60_000;
  */
 const LOG_WAITS_MAX = 2;
 
-export interface RoomWatchHooks {
+export interface DiskSpaceWatchHooks {
   /** Whether a write to the Raft log is waiting for disk space. */
   logWaits(): boolean;
   /** Called when disk space becomes too low, or sufficient again. */
@@ -25,14 +25,14 @@ export interface RoomWatchHooks {
   endLargest(): void;
 }
 
-export class RoomWatch {
+export class DiskSpaceWatch {
   readonly #context: NodeContext;
-  readonly #hooks: RoomWatchHooks;
+  readonly #hooks: DiskSpaceWatchHooks;
   #short = false;
   #freedAt = -Infinity;
   #logWaits = 0;
 
-  constructor(context: NodeContext, hooks: RoomWatchHooks) {
+  constructor(context: NodeContext, hooks: DiskSpaceWatchHooks) {
     this.#context = context;
     this.#hooks = hooks;
   }
@@ -44,17 +44,17 @@ export class RoomWatch {
 
   start(): void {
     const look = (): void =>
-      this.#context.ports.disk.room((_error, room) => {
+      this.#context.ports.disk.space((_error, room) => {
         if (!this.#context.stopped && room !== undefined) this.#judge(room);
       });
     look();
     this.#context.every(() => LOOK_EVERY_MS, look);
   }
 
-  #judge(room: DiskRoom): void {
+  #judge(room: DiskSpace): void {
     const logWaits = this.#hooks.logWaits();
     // Require twice the space to end a shortage, so that the state does not flap with each module.
-    const short = logWaits || isDiskShort(room, this.#short ? 2 : 1);
+    const short = logWaits || isDiskLow(room, this.#short ? 2 : 1);
     if (short) this.#say(room, logWaits);
     else this.#context.troubles.clear('disk-full');
     if (short !== this.#short) {
@@ -72,7 +72,7 @@ export class RoomWatch {
     this.#hooks.endLargest();
   }
 
-  #say(room: DiskRoom, logWaits: boolean): void {
+  #say(room: DiskSpace, logWaits: boolean): void {
     const left = `its disk is full (${shortageText(room)})`;
     this.#context.troubles.report(
       'disk-full',

@@ -13,7 +13,7 @@ import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type ExecutionsHooks } from './executions.ts';
-import { LeaderWord } from './leader-word.ts';
+import { WorkerLease } from './leader-word.ts';
 import { ToolWatch } from './tool-watch.ts';
 
 /** The maximum number of its own addresses that a node reports to the leader. */
@@ -68,7 +68,7 @@ const GREET_AGAIN_MS = 10;
 export class Worker {
   readonly #context: NodeContext;
   readonly #hooks: WorkerHooks;
-  readonly #word: LeaderWord;
+  readonly #word: WorkerLease;
   readonly results: Deliveries;
   readonly #executions: Executions;
   #cell: CellId | '' = '';
@@ -92,7 +92,7 @@ export class Worker {
   constructor(context: NodeContext, hooks: WorkerHooks) {
     this.#context = context;
     this.#hooks = hooks;
-    this.#word = new LeaderWord(context, () => hooks.checkSuspended());
+    this.#word = new WorkerLease(context, () => hooks.checkSuspended());
     this.#requestId = context.firstId();
     this.#tools = new ToolWatch(context, () => this.#keepalive());
     const send: DeliveriesHooks['send'] = (message) =>
@@ -112,7 +112,7 @@ export class Worker {
       context,
       hooks,
       results: this.results,
-      word: this.#word,
+      lease: this.#word,
       sessionId: () => this.sessionId,
       decline: (claims, needSpec) => this.#decline(claims, needSpec),
       voidSession: () => {
@@ -246,7 +246,7 @@ export class Worker {
     this.#executions.fence();
     // Replies to earlier keepalives prove nothing now, and the claims may have been reassigned.
     // Start nothing until a new session is open.
-    this.#word.voidAll();
+    this.#word.expire();
     this.#sent.clear();
     if (!this.#executions.stopping) this.#session = { state: 'none' };
     this.#keepalive();
@@ -477,7 +477,7 @@ export class Worker {
   }
 
   #acked(sentAt: number): void {
-    if (this.#word.given(sentAt)) this.#hooks.inputs.fenced();
+    if (this.#word.renew(sentAt)) this.#hooks.inputs.fenced();
   }
 
   #forgetCell(): void {

@@ -14,7 +14,7 @@ import type {
 } from '../../io/http/views/cluster.ts';
 import type { RunProgressJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunTableJson } from '../../io/http/views/runs.ts';
-import type { ModuleToldJson, RunPipelineJson } from '../../io/http/views/specs.ts';
+import type { ModuleDefinitionJson, RunPipelineJson } from '../../io/http/views/specs.ts';
 import type { ProblemJson } from '../../io/http/views/common.ts';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type {
@@ -25,7 +25,7 @@ import type {
 } from '../../io/http/views/queue.ts';
 
 /** The response type of each endpoint in `paths`. */
-export interface Answers {
+export interface ApiResponses {
   readonly status: StatusJson;
   readonly nodes: NodeListJson;
   readonly work: NodeWorkJson;
@@ -42,7 +42,7 @@ export interface Answers {
   readonly queue: QueueJson;
   readonly waits: QueueExplanationJson;
   readonly files: BlobFilesJson;
-  readonly told: ModuleToldJson;
+  readonly told: ModuleDefinitionJson;
   readonly pipeline: RunPipelineJson;
 }
 
@@ -68,7 +68,7 @@ export const paths = {
   told: (run: string, module: string) =>
     `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/spec`,
   pipeline: (run: string) => `runs/${encodeURIComponent(run)}/pipeline`,
-} as const satisfies { readonly [name in keyof Answers]: (...names: string[]) => string };
+} as const satisfies { readonly [name in keyof ApiResponses]: (...names: string[]) => string };
 
 /**
  * Timeout for status requests. It is short because reporting an unresponsive node early is better
@@ -82,7 +82,7 @@ const SILENT_MS = 1500;
 const ANSWER_MS = 20_000;
 
 /** An error response from the node, with the node's message. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   readonly status: number;
   readonly hint: string;
   /** Errors at specific locations in the request, if the node could locate them. */
@@ -99,16 +99,16 @@ export class Refusal extends Error {
 type RefusalInit = Pick<ProblemJson, 'status' | 'detail' | 'hint' | 'problems'>;
 
 /**
- * Converts an error response to a `Refusal`.
+ * Converts an error response to a `ApiError`.
  * @param problem The parsed body, or undefined or null if the body was not a problem document from
  * the node.
  */
-export function refusalOf(
+export function apiErrorOf(
   status: number,
   problem: RefusalInit | null | undefined,
   text = 'The node rejected the request without giving a reason',
-): Refusal {
-  return new Refusal(problem ?? { status, detail: text });
+): ApiError {
+  return new ApiError(problem ?? { status, detail: text });
 }
 
 /**
@@ -125,34 +125,34 @@ export function nodeNow(): number {
  * Sends a request to the node's API.
  * @throws Refusal on an error response, or TypeError if the node does not respond.
  */
-export async function ask(path: string, init: RequestInit = {}): Promise<Response> {
+export async function apiFetch(path: string, init: RequestInit = {}): Promise<Response> {
   const response = await fetch(`/api/v1/${path}`, init);
   const date = Date.parse(response.headers.get('date') ?? '');
   // The Date header has a resolution of one second, so small differences are ignored.
   if (Math.abs(date - Date.now() - ahead) > 1500) ahead = date + 500 - Date.now();
   if (response.ok) return response;
   const problem = (await response.json().catch(() => undefined)) as ProblemJson | undefined;
-  throw refusalOf(response.status, problem, response.statusText);
+  throw apiErrorOf(response.status, problem, response.statusText);
 }
 
-export async function get<Name extends keyof Answers>(
+export async function get<Name extends keyof ApiResponses>(
   name: Name,
   ...names: Parameters<(typeof paths)[Name]>
-): Promise<Answers[Name]> {
+): Promise<ApiResponses[Name]> {
   const pathOf: (...parts: string[]) => string = paths[name];
-  const response = await ask(pathOf(...names), {
+  const response = await apiFetch(pathOf(...names), {
     signal: AbortSignal.timeout(name === 'status' ? SILENT_MS : ANSWER_MS),
   });
-  return (await response.json()) as Answers[Name];
+  return (await response.json()) as ApiResponses[Name];
 }
 
 /** Sends a POST request, such as `runs/RUN:cancel`, and returns the parsed response. */
-export async function tell(
+export async function apiPost(
   path: string,
   body?: unknown,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<unknown> {
-  const response = await ask(path, {
+  const response = await apiFetch(path, {
     method: 'POST',
     ...(body === undefined
       ? { headers }

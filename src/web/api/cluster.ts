@@ -24,11 +24,11 @@ export const runs = signal<readonly RunSummaryJson[] | undefined>(undefined);
 /** Whether the node requires the user to log in with its token. */
 export const isLockedOut = signal(false);
 /** When the node last responded, in ms since the epoch, or 0 while it is responding. */
-export const silentSince = signal(0);
+export const unresponsiveSince = signal(0);
 /** The current time, updated once a second. Relative times such as "5 s ago" depend on it. */
 export const now = signal(nodeNow());
 
-export const isSilent = computed(() => silentSince.value !== 0);
+export const isUnresponsive = computed(() => unresponsiveSince.value !== 0);
 
 /** Keeps the cluster signals up to date while the tab is visible. */
 export function watchCluster(): void {
@@ -38,10 +38,11 @@ export function watchCluster(): void {
   let isMissed = false;
   const heard = (): void => {
     heardAt = performance.now();
-    silentSince.value = 0;
+    unresponsiveSince.value = 0;
   };
   const lost = (): void => {
-    if (silentSince.value === 0) silentSince.value = nodeNow() - (performance.now() - heardAt);
+    if (unresponsiveSince.value === 0)
+      unresponsiveSince.value = nodeNow() - (performance.now() - heardAt);
   };
   const follow = (): (() => void) =>
     followEvents('events?cluster=true', {
@@ -49,7 +50,7 @@ export function watchCluster(): void {
       events: (events) => tell(events),
       begun: () => void refresh(),
       asked: () => {
-        if (silentSince.value === 0) heardAt = performance.now();
+        if (unresponsiveSince.value === 0) heardAt = performance.now();
       },
       heard,
       lost,

@@ -3,7 +3,7 @@
  * ID and can read error responses. A broken stream resumes after its last event.
  */
 import { effect } from '@preact/signals';
-import { ask, Refusal } from './api.ts';
+import { apiFetch, ApiError } from './api.ts';
 import { EventParser, type StreamEvent } from './event-parser.ts';
 import { holdStream, type HeldStream } from './held-streams.ts';
 
@@ -14,7 +14,7 @@ interface StreamInit {
   readonly events: (events: readonly StreamEvent[]) => void;
   /** The event type that ends the stream. By default the stream never ends. */
   readonly last?: string;
-  readonly failed?: (refusal: Refusal) => void;
+  readonly failed?: (refusal: ApiError) => void;
   /**
    * Called on each connection and reconnection. Events may have been missed if there was no ID to
    * resume from.
@@ -52,7 +52,7 @@ export function followEvents(
   const place = holdStream();
   let id = after;
   const read = async (turn: Turn): Promise<boolean> => {
-    const response = await ask(path, {
+    const response = await apiFetch(path, {
       signal: turn.signal,
       headers: { accept: 'text/event-stream', ...(id === '' ? {} : { 'last-event-id': id }) },
     });
@@ -79,7 +79,7 @@ export function followEvents(
       try {
         if (await read(turn)) return;
       } catch (error) {
-        if (error instanceof Refusal && error.status < 500) return failed?.(error);
+        if (error instanceof ApiError && error.status < 500) return failed?.(error);
       } finally {
         turn.end();
       }

@@ -3,13 +3,13 @@
  * use the connections. See tab-slots.ts.
  */
 import { computed, signal, type ReadonlySignal } from '@preact/signals';
-import { Places, type TabNews } from './tab-slots.ts';
+import { TabSlots, type TabAnnouncement } from './tab-slots.ts';
 
 /** Interval at which each tab announces itself to the other tabs. */
 const NEWS_MS = 2000;
 
 const streams = signal<readonly symbol[]>([]);
-const places = new Places(`${Date.now()} ${Math.random()}`);
+const places = new TabSlots(`${Date.now()} ${Math.random()}`);
 const free = signal(places.free(performance.now()));
 const tabs = new BroadcastChannel('skein-streams');
 
@@ -17,7 +17,7 @@ function tell(): void {
   // A hidden tab requests no connection slots, because its updates are not urgent.
   places.wanted = document.hidden ? 0 : streams.peek().length;
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- BroadcastChannel takes no target origin
-  tabs.postMessage(places.news);
+  tabs.postMessage(places.announcement);
   look();
 }
 
@@ -25,8 +25,8 @@ function look(): void {
   free.value = document.hidden ? 0 : places.free(performance.now());
 }
 
-tabs.addEventListener('message', ({ data }: MessageEvent<TabNews>) => {
-  if (places.heard(data, performance.now())) tell();
+tabs.addEventListener('message', ({ data }: MessageEvent<TabAnnouncement>) => {
+  if (places.receive(data, performance.now())) tell();
   look();
 });
 document.addEventListener('visibilitychange', tell);

@@ -1,6 +1,6 @@
 /** Submits runs with an idempotency key, so that repeated clicks create only one run. */
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
-import { nodeNow, tell } from './api.ts';
+import { nodeNow, apiPost } from './api.ts';
 import { go } from '../route.ts';
 
 export interface Submission {
@@ -28,7 +28,7 @@ export class Submitter {
       this.#sent = content;
       this.#key = uuidV7(nodeNow(), crypto.getRandomValues(new Uint8Array(10)));
     }
-    const answer = (await tell('runs', submission, { 'idempotency-key': this.#key })) as {
+    const answer = (await apiPost('runs', submission, { 'idempotency-key': this.#key })) as {
       readonly runId: string;
     };
     go(`/runs/${answer.runId}`);

@@ -16,14 +16,14 @@ const HELD_MAX = 4;
 const GONE_MS = 7000;
 
 /** The message that a tab broadcasts to the other tabs. */
-export interface TabNews {
+export interface TabAnnouncement {
   /** The tab's ID. The IDs of older tabs sort first. */
   readonly tab: string;
   /** The number of streams that the tab wants to keep connected. */
   readonly wanted: number;
 }
 
-export class Places {
+export class TabSlots {
   readonly #tab: string;
   readonly #others = new Map<string, { readonly wanted: number; readonly heardAt: number }>();
   wanted = 0;
@@ -32,7 +32,7 @@ export class Places {
     this.#tab = tab;
   }
 
-  get news(): TabNews {
+  get announcement(): TabAnnouncement {
     return { tab: this.#tab, wanted: this.wanted };
   }
 
@@ -40,7 +40,7 @@ export class Places {
    * Records another tab's broadcast. Returns true if that tab is new, in which case this tab should
    * announce itself.
    */
-  heard({ tab, wanted }: TabNews, now: number): boolean {
+  receive({ tab, wanted }: TabAnnouncement, now: number): boolean {
     const isNew = !this.#others.has(tab);
     this.#others.set(tab, { wanted, heardAt: now });
     return isNew;

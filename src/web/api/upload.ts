@@ -1,5 +1,5 @@
 /** Uploads files to the node. An interrupted upload resumes when the node responds again. */
-import { ask, Refusal, refusalOf } from './api.ts';
+import { apiFetch, ApiError, apiErrorOf } from './api.ts';
 import type { ProblemJson } from '../../io/http/views/common.ts';
 
 const RETRY_MS = 1000;
@@ -39,7 +39,7 @@ export async function upload(file: Blob, { sent, signal }: UploadOptions): Promi
         sent(offset + bytes),
       );
     } catch (error) {
-      if (signal.aborted || error instanceof Refusal) throw error;
+      if (signal.aborted || error instanceof ApiError) throw error;
       for (;;) {
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
         signal.throwIfAborted();
@@ -60,9 +60,9 @@ export async function upload(file: Blob, { sent, signal }: UploadOptions): Promi
 /** Returns the state of an upload on the node, or undefined if the node does not respond. */
 async function stateOf(key: string): Promise<UploadState | undefined> {
   try {
-    return (await (await ask(`uploads/${key}`)).json()) as UploadState;
+    return (await (await apiFetch(`uploads/${key}`)).json()) as UploadState;
   } catch (error) {
-    if (!(error instanceof Refusal)) return undefined;
+    if (!(error instanceof ApiError)) return undefined;
     // The node has no record of the upload, for example after a restart, so start from the
     // beginning.
     if (error.status === 404) return { received: 0, finishing: false, stored: null };
@@ -87,7 +87,7 @@ function send(
     request.addEventListener('load', () =>
       request.status < 300
         ? resolve(request.response as Stored)
-        : reject(refusalOf(request.status, request.response as ProblemJson | null)),
+        : reject(apiErrorOf(request.status, request.response as ProblemJson | null)),
     );
     request.addEventListener('error', () => reject(new TypeError('The connection was lost')));
     request.addEventListener('abort', () =>

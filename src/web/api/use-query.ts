@@ -1,18 +1,18 @@
 /** A hook that loads API data into a component. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { get, type Answers, type paths } from './api.ts';
+import { get, type ApiResponses, type paths } from './api.ts';
 
 /**
  * Fetches an endpoint and returns the response, or undefined until it arrives.
  * @param everyMs The polling interval, or 0 to fetch once.
  */
-export function useAnswer<Name extends keyof Answers>(
+export function useQuery<Name extends keyof ApiResponses>(
   name: Name,
   names: Parameters<(typeof paths)[Name]>,
   everyMs = 0,
-): Answers[Name] | undefined {
-  const answer = useSignal<Answers[Name] | undefined>(undefined);
+): ApiResponses[Name] | undefined {
+  const answer = useSignal<ApiResponses[Name] | undefined>(undefined);
   useEffect(() => {
     let isWanted = true;
     const look = (): void =>

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
 import type { WarningJson } from '../../io/http/views/common.ts';
-import { nodeNow, Refusal, tell } from './api.ts';
+import { nodeNow, ApiError, apiPost } from './api.ts';
 
 /** A click after this long is a new request, because somebody may have undone the first one. */
 const REPEAT_MS = 120_000;
@@ -37,12 +37,12 @@ export async function write(path: string, body?: unknown, intent = ''): Promise<
     if (unconfirmed.get(target)?.key === key) unconfirmed.delete(target);
   };
   try {
-    const answer = (await tell(path, body, { 'idempotency-key': key })) as WarningJson;
+    const answer = (await apiPost(path, body, { 'idempotency-key': key })) as WarningJson;
     settle();
     warning.value = answer.warning?.message ?? '';
     return answer;
   } catch (error) {
-    if (error instanceof Refusal && error.status < 500) settle();
+    if (error instanceof ApiError && error.status < 500) settle();
     throw error;
   }
 }

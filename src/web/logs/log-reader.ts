@@ -4,7 +4,7 @@
  */
 import { signal } from '@preact/signals';
 import type { LogEventJson, LogHitsJson } from '../../io/http/views/events.ts';
-import { ask, Refusal } from '../api/api.ts';
+import { apiFetch, ApiError } from '../api/api.ts';
 import { EventParser } from '../api/event-parser.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { LogWindow, type Execution, type LogBlock } from './log-window.ts';
@@ -105,7 +105,7 @@ export class LogReader {
     const turn = this.#turn;
     this.#change({ isLoading: true });
     try {
-      const response = await ask(`${this.#path}?before=${place}&tail=${lines}`, {
+      const response = await apiFetch(`${this.#path}?before=${place}&tail=${lines}`, {
         headers: { accept: 'text/event-stream' },
       });
       const events = new EventParser()
@@ -161,14 +161,14 @@ export class LogReader {
         const isOver = isLive && events.some(({ type }) => type === 'final');
         this.#change({ isLive, isOver, isWhole, isLoading: false, problem: '' });
       },
-      failed: ({ message }: Refusal) => this.#change({ isLoading: false, problem: message }),
+      failed: ({ message }: ApiError) => this.#change({ isLoading: false, problem: message }),
     });
     this.#stop = stop;
   }
 
   /** Searches the whole log on the node, including the parts that are not loaded. */
   async find(text: string, wanted: AbortSignal): Promise<LogHitsJson> {
-    const response = await ask(`${this.#path}/hits?text=${encodeURIComponent(text)}`, {
+    const response = await apiFetch(`${this.#path}/hits?text=${encodeURIComponent(text)}`, {
       signal: wanted,
     });
     return (await response.json()) as LogHitsJson;
@@ -176,7 +176,7 @@ export class LogReader {
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Refusal ? error.message : 'The node did not respond.';
+  return error instanceof ApiError ? error.message : 'The node did not respond.';
 }
 
 export function logPath(run: string, module: string): string {

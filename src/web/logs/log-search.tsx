@@ -85,7 +85,7 @@ export function LogSearch({ reader }: { reader: LogReader }) {
  * Highlights matches if the browser supports the CSS Custom Highlight API. Navigating between
  * matching lines works without it.
  */
-export function markFound(box: HTMLElement, wanted: string): void {
+export function highlightMatches(box: HTMLElement, wanted: string): void {
   if (!('highlights' in CSS)) return;
   CSS.highlights.delete('found');
   if (wanted === '') return;

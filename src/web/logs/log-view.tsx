@@ -6,10 +6,10 @@ import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { Spans } from './log-lines.tsx';
 import { LogReader } from './log-reader.ts';
-import { LogSearch, markFound } from './log-search.tsx';
+import { LogSearch, highlightMatches } from './log-search.tsx';
 import { linesOf } from './log-text.ts';
-import { between, placeOf, type LogBlock } from './log-window.ts';
-import { isPlain, query, setQuery } from '../route.ts';
+import { noteBetween, logPositionOf, type LogBlock } from './log-window.ts';
+import { isUnmodifiedClick, query, setQuery } from '../route.ts';
 
 /**
  * Within `NEAR_PX` of the bottom, the view follows new output. Within `MORE_PX` of either end, it
@@ -45,7 +45,7 @@ export function LogView({ run, module, title }: { run: string; module: string; t
     const { line, top } = anchor.current ?? {};
     if (reader.isAtEnd) box.current!.scrollTop = box.current!.scrollHeight;
     else if (line?.isConnected === true) box.current!.scrollTop = line.offsetTop - top!;
-    markFound(box.current!, text);
+    highlightMatches(box.current!, text);
   }, [reader, blocks, text]);
   useLayoutEffect(() => {
     if (!isThere) return;
@@ -91,7 +91,7 @@ export function LogView({ run, module, title }: { run: string; module: string; t
         {executions.map((execution, at) => {
           const { fence } = execution;
           const own = blocks.filter((block) => block.fence === fence);
-          const note = between(executions[at - 1], execution);
+          const note = noteBetween(executions[at - 1], execution);
           return (
             <section key={fence}>
               {note === '' ? null : <p class="note">{note}</p>}
@@ -99,7 +99,7 @@ export function LogView({ run, module, title }: { run: string; module: string; t
             </section>
           );
         })}
-        <Last text={between(executions.at(-1), undefined)} />
+        <Last text={noteBetween(executions.at(-1), undefined)} />
       </div>
       {isLive ? null : (
         <button type="button" class="to-end" onClick={toEnd}>
@@ -125,9 +125,9 @@ function drawn(block: LogBlock): VNode {
 
 function draw({ fence, lines }: LogBlock): VNode {
   return (
-    <div key={placeOf(fence, lines[0]!.offset)}>
+    <div key={logPositionOf(fence, lines[0]!.offset)}>
       {lines.map(({ offset, text }, at) => {
-        const place = placeOf(fence, offset);
+        const place = logPositionOf(fence, offset);
         return (
           <div key={at} data-place={place}>
             <a
@@ -148,7 +148,7 @@ function draw({ fence, lines }: LogBlock): VNode {
 
 /** Puts the clicked line into the URL without scrolling. */
 function choose(event: MouseEvent, place: string): void {
-  if (!isPlain(event)) return;
+  if (!isUnmodifiedClick(event)) return;
   event.preventDefault();
   setQuery({ line: place });
 }

@@ -4,7 +4,7 @@
  */
 import type { LogEventJson } from '../../io/http/views/events.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
-import { lastWritten } from '../../core/lib/seen-text.ts';
+import { collapseOverwrites } from '../../core/lib/seen-text.ts';
 
 export interface LogLine {
   /** The byte offset of the line in the execution's output. */
@@ -64,7 +64,7 @@ export class LogWindow {
   /** The position of the first line, or '' if the window is empty. */
   get start(): string {
     const [first] = this.#blocks;
-    return first === undefined ? '' : placeOf(first.fence, first.lines[0]!.offset);
+    return first === undefined ? '' : logPositionOf(first.fence, first.lines[0]!.offset);
   }
 
   get next(): string {
@@ -86,7 +86,7 @@ export class LogWindow {
 
   has(place: string): boolean {
     return this.#blocks.some(({ fence, lines }) =>
-      lines.some(({ offset }) => placeOf(fence, offset) === place),
+      lines.some(({ offset }) => logPositionOf(fence, offset) === place),
     );
   }
 
@@ -98,14 +98,14 @@ export class LogWindow {
     if (event.type === 'execution' || event.type === 'lost') {
       this.#isOpen = false;
       this.#note(event);
-      this.#next ||= placeOf(event.fence, event.type === 'execution' ? (event.from ?? 0) : 0);
+      this.#next ||= logPositionOf(event.fence, event.type === 'execution' ? (event.from ?? 0) : 0);
     }
     if (event.type !== 'output') return;
     const { fence } = event;
     const enough = this.#added + linesMax;
     for (const part of partsOf(event)) {
       if (this.#added >= enough && !this.#isOpen) {
-        this.#next = placeOf(fence, part.offset);
+        this.#next = logPositionOf(fence, part.offset);
         return;
       }
       const last = this.#blocks.at(-1);
@@ -113,7 +113,7 @@ export class LogWindow {
       if (open === undefined) this.#add(fence, part);
       else {
         const text = open.text + part.text;
-        const kept = text.length > OPEN_LENGTH_MAX ? lastWritten(text) : text;
+        const kept = text.length > OPEN_LENGTH_MAX ? collapseOverwrites(text) : text;
         this.#blocks[this.#blocks.length - 1] = {
           fence,
           lines: [...last!.lines.slice(0, -1), { ...open, text: kept }],
@@ -122,7 +122,7 @@ export class LogWindow {
       }
       this.#isOpen = !part.isEnded;
     }
-    this.#next = placeOf(fence, event.next);
+    this.#next = logPositionOf(fence, event.next);
   }
 
   /** Prepends earlier events to the window and returns the number of lines added. */
@@ -152,7 +152,7 @@ export class LogWindow {
   dropLast(): boolean {
     const dropped = this.#drop(() => {
       const block = this.#blocks.pop()!;
-      this.#next = placeOf(block.fence, block.lines[0]!.offset);
+      this.#next = logPositionOf(block.fence, block.lines[0]!.offset);
       return block;
     });
     if (dropped) this.#isOpen = false;
@@ -189,7 +189,7 @@ export class LogWindow {
 }
 
 /** Formats a log position in the form that the API uses. */
-export function placeOf(fence: number, offset: number): string {
+export function logPositionOf(fence: number, offset: number): string {
   return `${fence}.${offset}`;
 }
 
@@ -250,7 +250,7 @@ const ends = {
  * Returns the note shown between two executions, before the first one or after the last one, or ''
  * if none is needed.
  */
-export function between(before: Execution | undefined, after: Execution | undefined): string {
+export function noteBetween(before: Execution | undefined, after: Execution | undefined): string {
   const end =
     before?.lost !== undefined
       ? ends[before.lost](before.node)

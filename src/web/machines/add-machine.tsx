@@ -1,10 +1,10 @@
 /** Instructions for adding a node, with a confirmation once it has joined. */
 import { useSignal } from '@preact/signals';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { nodes } from '../api/cluster.ts';
 
-export function AddMachine() {
-  const join = useAnswer('join', []);
+export function AddNode() {
+  const join = useQuery('join', []);
   const before = useSignal<ReadonlySet<string>>(
     new Set(nodes.peek().map(({ nodeId }) => nodeId)),
   ).value;

@@ -2,7 +2,7 @@
 import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import { duration } from '../ui/format.ts';
 
-export type Machine = NodeListJson['nodes'][number];
+export type ClusterNode = NodeListJson['nodes'][number];
 
 const roles = {
   leader: '★ leader',
@@ -17,19 +17,19 @@ const absences = {
   dead: '✗ offline',
 } as const;
 
-export function isHere({ state }: Machine): boolean {
+export function isOnline({ state }: ClusterNode): boolean {
   return state === 'alive' || state === 'draining';
 }
 
-export function MachineHead({ node }: { node: Machine }) {
+export function NodeHeading({ node }: { node: ClusterNode }) {
   const { name, role, state, self, lastSeenMs } = node;
   return (
     <>
       <strong>{name}</strong>
       {self ? <span class="soft"> (this node)</span> : null}
-      <span class={`role ${role}`}>{isHere(node) ? roles[role] : ''}</span>
+      <span class={`role ${role}`}>{isOnline(node) ? roles[role] : ''}</span>
       <span class={state === 'alive' ? '' : 'warning'}>{absences[state]}</span>
-      {isHere(node) ? null : <span class="soft line">last seen {duration(lastSeenMs)} ago</span>}
+      {isOnline(node) ? null : <span class="soft line">last seen {duration(lastSeenMs)} ago</span>}
     </>
   );
 }

@@ -5,10 +5,10 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { useSignal } from '@preact/signals';
 import type { ActivityJson } from '../../io/http/views/cluster.ts';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { paints } from '../ui/canvas.ts';
 import { nodes } from '../api/cluster.ts';
-import { isHere, MachineHead, type Machine } from './machine-head.tsx';
+import { isOnline, NodeHeading, type ClusterNode } from './machine-head.tsx';
 import { go } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { amount, duration } from '../ui/format.ts';
@@ -27,15 +27,15 @@ const states = {
   stopped: 'cancelled',
 } as const satisfies Record<ActivityJson['bars'][number]['state'], State>;
 
-export function MachineLanes() {
-  const activity = useAnswer('activity', [], LOOK_MS);
+export function NodeTimelines() {
+  const activity = useQuery('activity', [], LOOK_MS);
   return (
     <ul class="machines over-time">
       {nodes.value.map((node) => (
-        <li key={node.nodeId} class={isHere(node) ? '' : 'gone'}>
+        <li key={node.nodeId} class={isOnline(node) ? '' : 'gone'}>
           <span class="who">
-            <MachineHead node={node} />
-            {isHere(node) ? (
+            <NodeHeading node={node} />
+            {isOnline(node) ? (
               <span class="soft">
                 {' '}
                 {node.slotsUsed} of {amount(node.capabilities.slots, 'slot')} busy
@@ -76,7 +76,7 @@ function placed(bars: ActivityJson['bars'], node: string): Placed[] {
     });
 }
 
-function Lane({ node, activity }: { node: Machine; activity: ActivityJson }) {
+function Lane({ node, activity }: { node: ClusterNode; activity: ActivityJson }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const width = useSignal(0);
   useLayoutEffect(() => {

@@ -3,16 +3,16 @@
  * last ten minutes.
  */
 import type { ComponentChildren } from 'preact';
-import { useAnswer } from '../api/use-query.ts';
-import type { Machine } from './machine-head.tsx';
+import { useQuery } from '../api/use-query.ts';
+import type { ClusterNode } from './machine-head.tsx';
 import { linePath, rangeOf } from '../ui/sparkline.ts';
 import { amount, bytes } from '../ui/format.ts';
 
 const HISTORY_MS = 5000;
 
-export function MachineUse({ node, everyMs }: { node: Machine; everyMs: number }) {
+export function NodeUsage({ node, everyMs }: { node: ClusterNode; everyMs: number }) {
   const { nodeId, slotsUsed, load, capabilities, memoryUsed, diskFree, diskTotal = 0 } = node;
-  const history = useAnswer('history', [nodeId], Math.max(HISTORY_MS, everyMs));
+  const history = useQuery('history', [nodeId], Math.max(HISTORY_MS, everyMs));
   const { slots, memory } = capabilities;
   const shares = (
     values: readonly (number | null)[] | undefined,

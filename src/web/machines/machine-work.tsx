@@ -2,9 +2,9 @@
  * The modules running on a node: one square per module and per free slot, followed by a list of
  * names.
  */
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { now } from '../api/cluster.ts';
-import type { Machine } from './machine-head.tsx';
+import type { ClusterNode } from './machine-head.tsx';
 import { Link } from '../ui/components.tsx';
 import { ago, amount, grouped } from '../ui/format.ts';
 
@@ -12,16 +12,16 @@ const MODULES_SHOWN = 8;
 const SQUARES_SHOWN = 96;
 
 /** @param chosen The short ID of the run whose modules are highlighted, or '' for none. */
-export function MachineWork({
+export function NodeModules({
   node: { nodeId, capabilities, slotsUsed },
   everyMs,
   chosen,
 }: {
-  node: Machine;
+  node: ClusterNode;
   everyMs: number;
   chosen: string;
 }) {
-  const work = useAnswer('work', [nodeId], everyMs);
+  const work = useQuery('work', [nodeId], everyMs);
   if (work === undefined) return null;
   const isLit = ({ shortId }: { shortId: string }): boolean => shortId === chosen;
   // The sort is stable, so the longest-running modules stay first within each group.

@@ -2,12 +2,12 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { NodeLossJson } from '../../io/http/views/cluster.ts';
-import { AddMachine } from './add-machine.tsx';
+import { AddNode } from './add-machine.tsx';
 import { get } from '../api/api.ts';
 import { nodes, runs, status } from '../api/cluster.ts';
-import { isHere, MachineHead, type Machine } from './machine-head.tsx';
-import { MachineUse } from './machine-use.tsx';
-import { MachineWork } from './machine-work.tsx';
+import { isOnline, NodeHeading, type ClusterNode } from './machine-head.tsx';
+import { NodeUsage } from './machine-use.tsx';
+import { NodeModules } from './machine-work.tsx';
 import { Link } from '../ui/components.tsx';
 import { query, setQuery } from '../route.ts';
 import { duration } from '../ui/format.ts';
@@ -20,7 +20,7 @@ import { write } from '../api/writes.tsx';
 const LOOK_MS = 2000;
 const LOOK_MS_EACH = 100;
 
-export function Machines() {
+export function NodesPage() {
   const isAdding = query('add') !== '';
   const known = nodes.value;
   const named = query('machine');
@@ -42,17 +42,17 @@ export function Machines() {
         <ChooseRun />
       </div>
       <Safety />
-      <Apart />
-      {isAdding ? <AddMachine /> : null}
+      <UnreachableNodes />
+      {isAdding ? <AddNode /> : null}
       <ul class="machines large">
         {known.map((node) => (
           <li
             key={node.nodeId}
             id={`machine-${node.name}`}
-            class={`${isHere(node) ? '' : 'gone'} ${node.name === named ? 'chosen' : ''}`}
+            class={`${isOnline(node) ? '' : 'gone'} ${node.name === named ? 'chosen' : ''}`}
           >
-            <MachineHead node={node} />
-            {isHere(node) ? (
+            <NodeHeading node={node} />
+            {isOnline(node) ? (
               <Details node={node} everyMs={Math.max(LOOK_MS, LOOK_MS_EACH * known.length)} />
             ) : null}
           </li>
@@ -79,7 +79,7 @@ function Safety() {
  * Warns about unreachable nodes that may be executing the same runs as this side of the partition.
  * Only an operator can confirm that they are off.
  */
-function Apart() {
+function UnreachableNodes() {
   const fault = useSignal('');
   const { apart } = status.value ?? {};
   if (apart === undefined) return null;
@@ -151,7 +151,7 @@ function ChooseRun() {
   );
 }
 
-function Details({ node, everyMs }: { node: Machine; everyMs: number }) {
+function Details({ node, everyMs }: { node: ClusterNode; everyMs: number }) {
   const { nodeId, name, state, troubles = [] } = node;
   const fault = useSignal('');
   const drain = async (): Promise<void> => {
@@ -164,13 +164,13 @@ function Details({ node, everyMs }: { node: Machine; everyMs: number }) {
   };
   return (
     <div class="details">
-      <MachineUse node={node} everyMs={everyMs} />
+      <NodeUsage node={node} everyMs={everyMs} />
       {troubles.map(({ code, text, forMs }) => (
         <p key={code} class="warning">
           ! {text} <span class="soft">for {duration(forMs)}</span>
         </p>
       ))}
-      <MachineWork node={node} everyMs={everyMs} chosen={query('run')} />
+      <NodeModules node={node} everyMs={everyMs} chosen={query('run')} />
       <div class="row">
         <button type="button" onClick={() => void drain()}>
           {state === 'draining' ? 'Undrain' : 'Drain'}

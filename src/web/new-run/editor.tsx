@@ -1,7 +1,7 @@
 /** The pipeline editor, which marks the lines that have validation errors. */
 import { useRef } from 'preact/hooks';
 import type { PipelineProblemJson } from '../../io/http/views/pipelines.ts';
-import { Worded } from '../ui/components.tsx';
+import { InlineCodeText } from '../ui/components.tsx';
 
 const LINES_MIN = 8;
 const LINES_MAX = 24;
@@ -79,14 +79,14 @@ function Problem({
         </button>
       )}{' '}
       <span class="reason">
-        <Worded text={message} />
+        <InlineCodeText text={message} />
       </span>
       {line === undefined || line.trim() === '' ? null : <pre>{line.trim()}</pre>}
       {[hint, found && `Found: ${found}`, allowed && `Allowed: ${allowed}`]
         .filter((more) => more !== '')
         .map((more) => (
           <p key={more} class="soft">
-            <Worded text={more} />
+            <InlineCodeText text={more} />
           </p>
         ))}
     </>

@@ -1,17 +1,17 @@
 /** The New run page: the pipeline editor, the parameter form and a preview of the run. */
 import { useEffect } from 'preact/hooks';
 import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
-import { Ahead } from './preview.tsx';
+import { RunPreview } from './preview.tsx';
 import { runs } from '../api/cluster.ts';
 import { Editor } from './editor.tsx';
 import { example } from './example.ts';
 import {
-  beginWith,
+  prefillFromRun,
   check,
-  earlier,
-  fault,
+  sourceRunId,
+  formError,
   isStarting,
-  missing,
+  startBlocker,
   openFile,
   openForm,
   setText,
@@ -29,17 +29,17 @@ export function NewRun() {
   const from = query('from');
   useEffect(openForm, []);
   useEffect(() => {
-    if (from !== '') void beginWith(from);
+    if (from !== '') void prefillFromRun(from);
   }, [from]);
   const known = check.value;
   return (
     <main class="new-run" onDragOver={dragged} onDrop={dropped}>
       <h1>New run</h1>
-      {earlier.value === '' ? null : (
+      {sourceRunId.value === '' ? null : (
         <p class="soft">
           Prefilled with the pipeline and parameters of run{' '}
-          <Link to={`/runs/${earlier.value}`}>
-            <code>{earlier.value.split('-')[0]}</code>
+          <Link to={`/runs/${sourceRunId.value}`}>
+            <code>{sourceRunId.value.split('-')[0]}</code>
           </Link>
           .
         </p>
@@ -80,9 +80,9 @@ export function NewRun() {
         ) : null}
       </section>
       {known?.valid === true ? <Form known={known} /> : null}
-      {fault.value === '' ? null : (
+      {formError.value === '' ? null : (
         <p role="alert" class="reason">
-          {fault.value}
+          {formError.value}
         </p>
       )}
       {text.value === '' ? <Earlier /> : null}
@@ -122,13 +122,13 @@ function Form({ known }: { known: PipelineCheckJson }) {
       {known.params.map((param) => (
         <ParamField key={param.name} param={param} />
       ))}
-      <Ahead known={known} />
+      <RunPreview known={known} />
       <div class="row">
-        <button type="submit" class="main" disabled={missing.value !== '' || isStarting.value}>
+        <button type="submit" class="main" disabled={startBlocker.value !== '' || isStarting.value}>
           {isStarting.value ? 'Starting…' : 'Start'}
         </button>
         <span class="soft" role="status">
-          {missing.value}
+          {startBlocker.value}
         </span>
       </div>
     </form>

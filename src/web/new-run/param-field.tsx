@@ -1,13 +1,13 @@
 /** The form field for a pipeline parameter. */
 import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
-import { chooseFiles, refused, setValue, values } from './new-run-model.ts';
-import { Worded } from '../ui/components.tsx';
-import type { SentFiles } from './sent-files.ts';
+import { chooseFiles, paramErrors, setValue, values } from './new-run-model.ts';
+import { InlineCodeText } from '../ui/components.tsx';
+import type { FileUpload } from './sent-files.ts';
 import { amount, bytes } from '../ui/format.ts';
 
 export function ParamField({ param }: { param: PipelineParamJson }) {
   const { name, description, required, type, default: usual } = param;
-  const problem = refused.value.get(name);
+  const problem = paramErrors.value.get(name);
   const about = `about-${name}`;
   const isFiles = type === 'file' || type === 'files';
   return (
@@ -24,7 +24,7 @@ export function ParamField({ param }: { param: PipelineParamJson }) {
       </p>
       {problem === undefined ? null : (
         <p class="reason" role="alert">
-          <Worded text={problem.message} />
+          <InlineCodeText text={problem.message} />
         </p>
       )}
     </div>
@@ -121,7 +121,7 @@ function FileControl({
   );
 }
 
-function Progress({ name, files }: { name: string; files: SentFiles }) {
+function Progress({ name, files }: { name: string; files: FileUpload }) {
   const { names, sent, bytes: total, value, fault } = files;
   const what = names.length === 1 ? names[0] : amount(names.length, 'file');
   if (fault !== '')

@@ -4,7 +4,7 @@ import { runs } from '../api/cluster.ts';
 import { amount, bytes, duration, grouped, termsText } from '../ui/format.ts';
 
 /** Shows the planned modules, and warns about anything that would make the run wait. */
-export function Ahead({ known }: { known: PipelineCheckJson }) {
+export function RunPreview({ known }: { known: PipelineCheckJson }) {
   const { modules, steps, unplaced, assumedTools } = known;
   const byWave = Map.groupBy(steps, ({ wave }) => wave);
   return (

@@ -1,5 +1,5 @@
 /** Uploads the files of a parameter and tracks the progress. */
-import { tell } from '../api/api.ts';
+import { apiPost } from '../api/api.ts';
 import { upload } from '../api/upload.ts';
 
 /** Maximum number of concurrent uploads. */
@@ -17,7 +17,7 @@ export interface KnownFiles {
  * Returns a completed upload state for the files of an earlier run, which the cluster already
  * stores.
  */
-export function knownFiles(ref: KnownFiles): SentFiles {
+export function knownFiles(ref: KnownFiles): FileUpload {
   const { name, size, count } = ref;
   return {
     names: name === '' ? Array.from({ length: count }, () => '') : [name],
@@ -25,11 +25,11 @@ export function knownFiles(ref: KnownFiles): SentFiles {
     sent: size,
     value: ref,
     fault: '',
-    giveUp: () => undefined,
+    cancel: () => undefined,
   };
 }
 
-export interface SentFiles {
+export interface FileUpload {
   readonly names: readonly string[];
   readonly bytes: number;
   readonly sent: number;
@@ -37,27 +37,27 @@ export interface SentFiles {
   readonly value?: { readonly cid: string; readonly name?: string };
   /** The error message if the upload failed, or '' otherwise. */
   readonly fault: string;
-  readonly giveUp: () => void;
+  readonly cancel: () => void;
 }
 
 /**
  * Uploads files for a parameter.
  * @param told Called with each new state until the upload is cancelled.
  */
-export function sendFiles(
+export function uploadFiles(
   type: string,
   files: readonly File[],
-  told: (state: SentFiles) => void,
+  told: (state: FileUpload) => void,
 ): void {
   const ended = new AbortController();
-  let state: SentFiles = {
+  let state: FileUpload = {
     names: files.map(({ name }) => name),
     bytes: files.reduce((sum, { size }) => sum + size, 0),
     sent: 0,
     fault: '',
-    giveUp: () => ended.abort(),
+    cancel: () => ended.abort(),
   };
-  const change = (part: Partial<SentFiles>): void => {
+  const change = (part: Partial<FileUpload>): void => {
     state = { ...state, ...part };
     if (!ended.signal.aborted) told(state);
   };
@@ -103,7 +103,7 @@ async function uploadAll(
 async function listOf(
   files: readonly { readonly path: string; readonly cid: string }[],
 ): Promise<{ readonly cid: string }> {
-  const { cid } = (await tell('blobs:list', { files })) as { readonly cid: string };
+  const { cid } = (await apiPost('blobs:list', { files })) as { readonly cid: string };
   return { cid };
 }
 

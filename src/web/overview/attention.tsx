@@ -5,9 +5,9 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { nodes, now, runs, status } from '../api/cluster.ts';
-import { isHere } from '../machines/machine-head.tsx';
+import { isOnline } from '../machines/machine-head.tsx';
 import { Link } from '../ui/components.tsx';
 import { go } from '../route.ts';
 import { amount, bytes, duration, grouped } from '../ui/format.ts';
@@ -41,8 +41,8 @@ function Remedy({ path, body, children }: { path: string; body?: unknown; childr
   );
 }
 
-export function Needs() {
-  const waits = useAnswer('waits', [], WAITS_EVERY_MS);
+export function NeedsAttention() {
+  const waits = useQuery('waits', [], WAITS_EVERY_MS);
   const list: ComponentChildren[] = [
     ...queueNeeds(),
     ...voterNeeds(),
@@ -114,7 +114,7 @@ function fullDisks(): ComponentChildren[] {
   return nodes.value
     .filter(
       (node) =>
-        isHere(node) &&
+        isOnline(node) &&
         node.diskFree !== undefined &&
         node.diskTotal !== undefined &&
         node.diskFree < DISK_FREE_MIN * node.diskTotal,

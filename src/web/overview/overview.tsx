@@ -1,8 +1,8 @@
 /** The Overview page: problems that need attention, runs and nodes. */
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { now, runs } from '../api/cluster.ts';
-import { late } from '../ui/lazy.tsx';
-import { Badge, Bar, countsOf, Left, Link, Reason, stateOfRun } from '../ui/components.tsx';
+import { lazy } from '../ui/lazy.tsx';
+import { Badge, Bar, countsOf, TimeLeft, Link, Reason, stateOfRun } from '../ui/components.tsx';
 import { Welcome } from './welcome.tsx';
 import { amount, lengthOf } from '../ui/format.ts';
 
@@ -13,9 +13,9 @@ const ENDED_SHOWN = 5;
  */
 const TIMED_MAX = 3;
 
-const Parts = late(() => import('./overview-details.tsx'));
+const Parts = lazy(() => import('./overview-details.tsx'));
 
-export function Now() {
+export function Overview() {
   const known = runs.value;
   if (known === undefined) return null;
   const live = known.filter(({ finishedAt }) => finishedAt === null);
@@ -69,7 +69,7 @@ function Run({ run, isTimed }: { run: RunSummaryJson; isTimed: boolean }) {
       <Bar counts={countsOf(run)} />
       <span class="soft">
         {amount(run.modules.total, 'module')} · {lengthOf(run, now.value)}
-        {isTimed ? <Left run={run.runId} /> : null}
+        {isTimed ? <TimeLeft run={run.runId} /> : null}
       </span>
       <Reason run={run} />
     </li>

@@ -2,7 +2,7 @@
 import { effect, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RunGroupJson, RunListJson } from '../../io/http/views/run-lists.ts';
-import { ask } from '../api/api.ts';
+import { apiFetch } from '../api/api.ts';
 import { now, runs } from '../api/cluster.ts';
 import { follow, query, setQuery } from '../route.ts';
 import { stateOfRun } from '../ui/components.tsx';
@@ -27,7 +27,7 @@ export function Pipelines({ chosen }: { chosen: string }) {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const look = async (): Promise<void> => {
       const limit = isWhole ? MANY : FEW;
-      found.value = await ask(`runs?group=name&limit=${limit}`).then(
+      found.value = await apiFetch(`runs?group=name&limit=${limit}`).then(
         (response) => response.json() as Promise<RunListJson>,
         // Keep the old data on failure. The header already reports an unresponsive node.
         () => found.peek(),

@@ -4,9 +4,9 @@
 import { useSignal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import type { QueueExplanationJson, QueueJson } from '../../io/http/views/queue.ts';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { now } from '../api/cluster.ts';
-import { Link, Worded } from '../ui/components.tsx';
+import { Link, InlineCodeText } from '../ui/components.tsx';
 import { ago, amount, duration, grouped } from '../ui/format.ts';
 import { write } from '../api/writes.tsx';
 
@@ -17,8 +17,8 @@ export function Queue() {
   // Toggling this value changes the polling interval by 1 ms, which forces an immediate refetch
   // after a pause or resume.
   const turn = useSignal(0);
-  const queue = useAnswer('queue', [], LOOK_MS + turn.value);
-  const waits = useAnswer('waits', [], LOOK_MS + turn.value);
+  const queue = useQuery('queue', [], LOOK_MS + turn.value);
+  const waits = useQuery('waits', [], LOOK_MS + turn.value);
   const changed = (): void => {
     turn.value = 1 - turn.value;
   };
@@ -124,7 +124,7 @@ function Waits({ waits, ready }: { waits: QueueExplanationJson; ready: number })
         {groups.map(({ summary, count, runs: named, runsCount }, index) => (
           // The summary cannot be the key, because it contains a duration that keeps changing.
           <li key={index}>
-            <strong>{amount(count, 'module')}:</strong> <Worded text={summary} />
+            <strong>{amount(count, 'module')}:</strong> <InlineCodeText text={summary} />
             <ul class="of">
               {named
                 .slice(0, RUNS_SHOWN)

@@ -2,7 +2,7 @@
 import { effect, signal, type ReadonlySignal } from '@preact/signals';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { ask, nodeNow } from '../api/api.ts';
+import { apiFetch, nodeNow } from '../api/api.ts';
 import { runs as newest } from '../api/cluster.ts';
 
 const PAGE_SIZE = 100;
@@ -65,7 +65,7 @@ export function watchRuns(filter: RunFilter): RunPages {
       else isMoreWanted = false;
       const began = performance.now();
       try {
-        const response = await ask(`runs?${queryOf(filter, limit, after)}`);
+        const response = await apiFetch(`runs?${queryOf(filter, limit, after)}`);
         const { count, phases, runs } = (await response.json()) as RunListJson;
         if (ended.signal.aborted) return;
         found.value = {

@@ -2,7 +2,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { now } from '../api/cluster.ts';
-import { LongList } from '../ui/virtual-list.tsx';
+import { VirtualList } from '../ui/virtual-list.tsx';
 import { Badge, Link, stateOfRun } from '../ui/components.tsx';
 import { Pipelines } from './pipelines.tsx';
 import { query, setQuery } from '../route.ts';
@@ -34,7 +34,7 @@ export function Runs() {
       ) : found.count === 0 ? (
         <p class="soft">No matching runs.</p>
       ) : (
-        <LongList
+        <VirtualList
           label="Runs"
           class="of-runs"
           columns={columns}
@@ -44,7 +44,7 @@ export function Runs() {
           }}
         >
           {(index) => <Row key={found.rows[index]!.runId} run={found.rows[index]!} index={index} />}
-        </LongList>
+        </VirtualList>
       )}
     </main>
   );

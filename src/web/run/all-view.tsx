@@ -1,14 +1,14 @@
 /** The Grid tab of a run, which shows one square per module. */
 import { useMemo } from 'preact/hooks';
 import { paints, type Canvas } from '../ui/canvas.ts';
-import { Picture } from './picture.tsx';
+import { Chart } from './picture.tsx';
 import { stateOf, states, type RunModel } from './run-model.ts';
 import { Squares } from './squares.ts';
 
 /** Opacity of modules that do not match the filters. */
 const FADED = 0.15;
 
-export function AllView({
+export function GridView({
   model,
   positions,
   chosen,
@@ -49,6 +49,6 @@ export function AllView({
     }
   };
   return (
-    <Picture label="Grid of all modules" model={model} chosen={chosen} make={make} paint={paint} />
+    <Chart label="Grid of all modules" model={model} chosen={chosen} make={make} paint={paint} />
   );
 }

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
-import { ask, get } from '../api/api.ts';
+import { apiFetch, get } from '../api/api.ts';
 import { amount, bytes } from '../ui/format.ts';
 
 type FilesJson = ModuleJson['files'][string];
@@ -156,7 +156,7 @@ function Picture({ cid, name }: { cid: string; name: string }) {
 
 /** Downloads a file and returns an object URL for it, or '' if it is not a supported image. */
 async function pictureOf(cid: string): Promise<string> {
-  const response = await ask(`blobs/${cid}/content`);
+  const response = await apiFetch(`blobs/${cid}/content`);
   const content = await response.arrayBuffer();
   const start = String.fromCodePoint(
     ...new Uint8Array(content, 0, Math.min(16, content.byteLength)),

@@ -23,7 +23,7 @@ const TURNS = 8;
  * Returns the executions on the critical path, in time order. The predecessor of each execution is
  * whatever it waited for longest: a dependency, or an earlier execution of the same module.
  */
-export function longestPath(model: RunModel, { from, to, order }: Times): number[] {
+export function criticalPath(model: RunModel, { from, to, order }: Times): number[] {
   const { needs, itemOf } = model;
   const lastItem = new Map<number, number>();
   const earlier = new Map<number, number[]>();

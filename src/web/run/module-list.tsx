@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { nodeNow } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
-import { LongList } from '../ui/virtual-list.tsx';
+import { VirtualList } from '../ui/virtual-list.tsx';
 import { ordered } from './orders.ts';
 import { Badge } from '../ui/components.tsx';
 import { query, setQuery } from '../route.ts';
@@ -24,7 +24,7 @@ export function ModuleList({
   const positions = useMemo(() => ordered(model, fitting, order, nodeNow()), [fitting, order]);
   const choose = (position: number): void => setQuery({ module: model.names[position]! }, true);
   return (
-    <LongList label="Modules" columns={columns} count={positions.length}>
+    <VirtualList label="Modules" columns={columns} count={positions.length}>
       {(index) => (
         <Row
           key={positions[index]}
@@ -35,7 +35,7 @@ export function ModuleList({
           choose={choose}
         />
       )}
-    </LongList>
+    </VirtualList>
   );
 }
 

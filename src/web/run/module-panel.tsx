@@ -1,13 +1,13 @@
 /** The detail panel of a module: why it is waiting, its logs, and its outputs and artifacts. */
 import { memoryText } from '../../core/lib/memory-text.ts';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { FileList } from './files.tsx';
 import { logPath } from '../logs/log-reader.ts';
 import { LogView } from '../logs/log-view.tsx';
 import { timeOf } from './module-list.tsx';
 import { Badge } from '../ui/components.tsx';
 import { setQuery } from '../route.ts';
-import { Told } from './module-spec.tsx';
+import { ModuleSpecDetails } from './module-spec.tsx';
 import { stateOf, type RunModel } from './run-model.ts';
 import { termsText } from '../ui/format.ts';
 
@@ -52,7 +52,7 @@ export function ModulePanel({ run, model, name }: { run: string; model: RunModel
       {['done', 'failed', 'skipped', 'cancelled'].includes(state) ? (
         <Result key={`${name} ${state}`} run={run} module={name} />
       ) : null}
-      <Told key={name} run={run} module={name} />
+      <ModuleSpecDetails key={name} run={run} module={name} />
       {hasRun ? (
         <>
           <div class="row">
@@ -70,7 +70,7 @@ export function ModulePanel({ run, model, name }: { run: string; model: RunModel
 
 /** Explains why a module is waiting. It polls the leader, because the reason can change. */
 function Why({ run, module }: { run: string; module: string }) {
-  const known = useAnswer('explanation', [run, module], WHY_EVERY_MS);
+  const known = useQuery('explanation', [run, module], WHY_EVERY_MS);
   if (known === undefined) return null;
   return (
     <div class="why">
@@ -90,7 +90,7 @@ function Why({ run, module }: { run: string; module: string }) {
 }
 
 function Result({ run, module }: { run: string; module: string }) {
-  const known = useAnswer('module', [run, module]);
+  const known = useQuery('module', [run, module]);
   if (known === undefined) return null;
   const hasFiles = Object.keys(known.files).length > 0;
   const values = Object.entries(known.values);

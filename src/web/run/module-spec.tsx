@@ -1,9 +1,9 @@
 /** Shows a module's command, environment variables and time limits. */
 import { useSignal } from '@preact/signals';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { duration } from '../ui/format.ts';
 
-export function Told({ run, module }: { run: string; module: string }) {
+export function ModuleSpecDetails({ run, module }: { run: string; module: string }) {
   const isOpen = useSignal(false);
   return (
     <details class="told" onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
@@ -14,7 +14,7 @@ export function Told({ run, module }: { run: string; module: string }) {
 }
 
 function Inside({ run, module }: { run: string; module: string }) {
-  const known = useAnswer('told', [run, module]);
+  const known = useQuery('told', [run, module]);
   if (known === undefined) return <p aria-busy="true" />;
   const { kind, command, variables, inputs, attempts, timeoutMs, graceMs } = known;
   return (

@@ -12,7 +12,7 @@ import type { Arrow, Box } from './squares.ts';
  * The layout of a chart at one width. Drawn items are identified by number; a module's number is
  * its position.
  */
-export interface Places {
+export interface ChartLayout {
   readonly height: number;
   at(x: number, y: number): number | undefined;
   boxOf(painted: number): Box | undefined;
@@ -28,7 +28,7 @@ const arrows: ReadonlySet<string> = new Set<Arrow>([
 
 const isDark = matchMedia('(prefers-color-scheme: dark)');
 
-export function Picture<Kind extends Places>({
+export function Chart<Kind extends ChartLayout>({
   label,
   model,
   chosen,
@@ -161,7 +161,7 @@ function Drawn({ part, height }: { part: Signal<Part | undefined>; height: numbe
   return <Frame box={box} class="part" />;
 }
 
-function Pointed({ places, pointed }: { places: Places | undefined; pointed: Pointer }) {
+function Pointed({ places, pointed }: { places: ChartLayout | undefined; pointed: Pointer }) {
   return <Frame box={places?.boxOf(pointed.value ?? -1)} class="pointed" />;
 }
 

@@ -2,6 +2,6 @@
  * The graphical tabs of a run. They are loaded when one is first opened, to keep the initial
  * download small.
  */
-export { AllView } from './all-view.tsx';
+export { GridView as AllView } from './all-view.tsx';
 export { StepsView } from './steps-view.tsx';
-export { TimeView } from './time-view.tsx';
+export { TimelineView as TimeView } from './time-view.tsx';

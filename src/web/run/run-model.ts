@@ -66,7 +66,7 @@ const noPast: Past = {
 };
 
 /** The run table includes the last log lines for at most this many failures. */
-const FAILURES_TOLD_MAX = 50;
+const FAILURES_REPORTED_MAX = 50;
 
 /**
  * Shorter item names are not masked when failures are grouped, because they also occur inside other
@@ -185,7 +185,7 @@ export class RunModel {
     this.#hidden =
       same === undefined ? new Set(modules.itemOf.filter((of) => of !== -1)) : same.#hidden;
     this.#terms = new Map(table.terms?.map((terms) => [terms.module, terms]));
-    this.#hasAllFailures = table.failures.length >= FAILURES_TOLD_MAX;
+    this.#hasAllFailures = table.failures.length >= FAILURES_REPORTED_MAX;
     this.failures = new Map(
       table.failures
         .filter(({ module }) => !this.#hidden.has(module))

@@ -5,10 +5,10 @@
 import { effect, signal } from '@preact/signals';
 import type { RunEventJson } from '../../io/http/views/events.ts';
 import type { RunTableJson } from '../../io/http/views/runs.ts';
-import { get, Refusal } from '../api/api.ts';
+import { get, ApiError } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { followEvents } from '../api/event-stream.ts';
-import { Pace } from '../ui/redraw.ts';
+import { RedrawScheduler } from '../ui/redraw.ts';
 import { RunModel } from './run-model.ts';
 
 /** Minimum delay between fetches of the run table. */
@@ -33,7 +33,7 @@ export function watchRun(run: string): () => void {
   let endEvents: (() => void) | undefined;
   let isAsking = false;
   let isOutdated = false;
-  const pace = new Pace(() => {
+  const pace = new RedrawScheduler(() => {
     changes.value += 1;
   });
   const load = async (): Promise<void> => {
@@ -50,7 +50,7 @@ export function watchRun(run: string): () => void {
         problem.value = '';
         if (table.run.finishedAt === null) follow(table);
       } catch (error) {
-        if (error instanceof Refusal && error.status < 500) {
+        if (error instanceof ApiError && error.status < 500) {
           problem.value = error.message;
           return;
         }
@@ -70,7 +70,7 @@ export function watchRun(run: string): () => void {
         for (const { type, data } of events)
           if (type === 'final' || model?.apply(JSON.parse(data) as RunEventJson) === true)
             void load();
-        pace.ask();
+        pace.schedule();
       },
     });
   };
@@ -80,7 +80,7 @@ export function watchRun(run: string): () => void {
   const endClock = effect(() => {
     void now.value;
     // Redraw every second, because the durations of running modules grow without any events.
-    if ((openRun.peek()?.model.counts.running ?? 0) > 0) pace.ask();
+    if ((openRun.peek()?.model.counts.running ?? 0) > 0) pace.schedule();
   });
   return () => {
     ended.abort();

@@ -2,23 +2,23 @@
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { now } from '../api/cluster.ts';
 import { Lines } from '../logs/log-lines.tsx';
 import { linesOf } from '../logs/log-text.ts';
 import { ModuleList } from './module-list.tsx';
 import { orders } from './orders.ts';
-import { Badge, Bar, Left, Link, Reason, stateOfRun } from '../ui/components.tsx';
+import { Badge, Bar, TimeLeft, Link, Reason, stateOfRun } from '../ui/components.tsx';
 import { go, query, setQuery } from '../route.ts';
 import { states, type FailureGroup, type RunModel, type State } from './run-model.ts';
 import { changes, currentModel, openRun, problem, watchRun } from './run-store.ts';
 import { groupName, stepsOf } from './steps.ts';
-import { late } from '../ui/lazy.tsx';
+import { lazy } from '../ui/lazy.tsx';
 import { amount, grouped, lengthOf } from '../ui/format.ts';
 import { write } from '../api/writes.tsx';
 
 /** Number of log lines shown inline for a failure. */
-const LAST_WORDS = 10;
+const FAILURE_LINES = 10;
 const GROUPS_SHOWN = 3;
 const WHY_EVERY_MS = 3000;
 
@@ -57,7 +57,7 @@ export function Run({ id }: { id: string }) {
         <Head run={run} model={model} cleansUp={cleansUp} />
         <Failures model={model} />
         {run.finishedAt === null && model.counts.ready > 0 ? (
-          <Kept run={run.runId} model={model} />
+          <WaitingReasons run={run.runId} model={model} />
         ) : null}
         <Tabs />
         <Filters model={model} within={within} />
@@ -87,8 +87,8 @@ function membersOf(model: RunModel, key: string): readonly number[] {
   return module === undefined ? [] : list[stepOf[module]!]!.members;
 }
 
-const Pictures = late(() => import('./pictures.tsx'));
-const ModulePart = late(() => import('./module-panel.tsx'));
+const Pictures = lazy(() => import('./pictures.tsx'));
+const ModulePart = lazy(() => import('./module-panel.tsx'));
 
 const views = { list: 'List', steps: 'Dependencies', time: 'Timeline', all: 'Grid' } as const;
 type ViewName = keyof typeof views;
@@ -257,7 +257,7 @@ function Head({
         <Badge state={paused === null ? stateOfRun(run) : 'paused'} />
         <span class="soft">
           {lengthOf(run, now.value)}
-          {run.phase === 'running' ? <Left key={run.runId} run={run.runId} /> : null}
+          {run.phase === 'running' ? <TimeLeft key={run.runId} run={run.runId} /> : null}
         </span>
         <Actions run={run} cleansUp={cleansUp} />
       </div>
@@ -345,8 +345,8 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
  * Explains why ready modules are not running. It is shown without a click because this is the most
  * common question.
  */
-function Kept({ run, model }: { run: string; model: RunModel }) {
-  const explained = useAnswer('kept', [run], WHY_EVERY_MS);
+function WaitingReasons({ run, model }: { run: string; model: RunModel }) {
+  const explained = useQuery('kept', [run], WHY_EVERY_MS);
   if (explained === undefined || explained.groups.length === 0) return null;
   return (
     <section class="kept" aria-label="Why ready modules are not running">
@@ -406,7 +406,7 @@ function FailureOf({ model, group }: { model: RunModel; group: FailureGroup }) {
         {reason}
         {mayFail ? <span class="soft"> · allowed to fail</span> : null}
       </p>
-      {first.tail === '' ? null : <Lines lines={linesOf(first.tail).slice(-LAST_WORDS)} />}
+      {first.tail === '' ? null : <Lines lines={linesOf(first.tail).slice(-FAILURE_LINES)} />}
     </article>
   );
 }

@@ -8,8 +8,8 @@ import { Bars } from './bars.ts';
 import { nodes } from '../api/cluster.ts';
 import { isEarlier, moduleOf, nodeOf, timesOf, type Times } from './executions.ts';
 import { lanesOf, stepLanesOf, type Lane } from './lanes.ts';
-import { advice, longestPath } from './longest-path.ts';
-import { Picture } from './picture.tsx';
+import { advice, criticalPath } from './longest-path.ts';
+import { Chart } from './picture.tsx';
 import { query, setQuery } from '../route.ts';
 import type { RunModel } from './run-model.ts';
 import { changes } from './run-store.ts';
@@ -26,7 +26,7 @@ const ZOOM = 2;
 /** Polling interval for whether running modules are still fetching files. */
 const BEGUN_EVERY_MS = 2000;
 
-export function TimeView({
+export function TimelineView({
   run,
   model,
   isLive,
@@ -44,7 +44,7 @@ export function TimeView({
   const isFolded = query('idle') === 'folded';
   const times = useMemo(() => timesOf(model, nodeNow()), [model, changes.value]);
   const { path, words } = useMemo(() => {
-    const path = longestPath(model, times);
+    const path = criticalPath(model, times);
     return { path, words: advice(model, times, path) };
   }, [times]);
   const all = useMemo(
@@ -92,7 +92,7 @@ export function TimeView({
         whole={whole}
         around={middleOf(times, model.positionOf(chosen), shown)}
       />
-      <Picture
+      <Chart
         label={`Timeline of modules, ${isBySteps ? 'grouped by step' : 'one row per slot'}`}
         model={model}
         chosen={chosen}

@@ -5,9 +5,9 @@
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { ExecutionView, MachineView, SessionView } from '../../../sim/browser/view.ts';
-import { Life } from './life.tsx';
-import { lookOf } from './looks.ts';
-import { placesOf, sidesOf, type Point, type Stroke } from './places.ts';
+import { MessageTraffic } from './life.tsx';
+import { appearanceOf } from './looks.ts';
+import { nodePositions, sidesOf, type Point, type Stroke } from './places.ts';
 
 /** A drag shorter than this fraction of the diagram is treated as a click. */
 const STROKE_MIN = 0.08;
@@ -24,7 +24,7 @@ const LARGE_MAX = 7;
  */
 const NAME_MAX = 6;
 
-export function Field({
+export function ClusterDiagram({
   view,
   chosen,
   choose,
@@ -38,7 +38,7 @@ export function Field({
 }) {
   const ring = useRef<HTMLDivElement>(null);
   const stroke = useSignal<Stroke | undefined>(undefined);
-  const places = placesOf(view.machines.length);
+  const places = nodePositions(view.machines.length);
   const sides = stroke.value === undefined ? undefined : sidesOf(places, stroke.value);
   const pointAt = ({ clientX, clientY }: PointerEvent): Point => {
     const { left, top, width, height } = ring.current!.getBoundingClientRect();
@@ -71,7 +71,7 @@ export function Field({
     >
       <div class="ring" ref={ring}>
         <Paths view={view} places={places} stroke={stroke.value} />
-        <Life view={view} places={places} />
+        <MessageTraffic view={view} places={places} />
         {view.machines.map((machine, at) => (
           <Machine
             key={machine.name}
@@ -144,7 +144,7 @@ function Machine({
   choose: () => void;
 }) {
   const { name, slots, executions } = machine;
-  const { kind, sign, word } = lookOf(machine);
+  const { kind, sign, word } = appearanceOf(machine);
   return (
     <button
       type="button"

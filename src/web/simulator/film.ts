@@ -7,7 +7,7 @@ import type { SessionView } from '../../../sim/browser/view.ts';
 const PICTURES_MAX = 6000;
 const STEP_MS = 40;
 
-export class Film {
+export class Recording {
   #pictures: SessionView[] = [];
   #stepMs = STEP_MS;
   #last: SessionView | undefined;

@@ -2,15 +2,15 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
-import { lookOf } from './looks.ts';
+import { appearanceOf } from './looks.ts';
 
-interface Deal {
+interface MenuItem {
   readonly text: string;
   readonly means: string;
   readonly action: Action;
 }
 
-export function Hands({
+export function NodeActions({
   view,
   machine,
   act,
@@ -27,10 +27,10 @@ export function Hands({
   return (
     <div class="hands" role="group" aria-label={`Actions for ${known.name}`} ref={box}>
       <p>
-        <strong>{known.name}</strong>: {lookOf(known).word}
+        <strong>{known.name}</strong>: {appearanceOf(known).word}
         {tasks.length === 0 ? '' : `, running ${tasks.join(', ')}`}.
       </p>
-      {dealsFor(view, machine).map(({ text, means, action }) => (
+      {menuItemsFor(view, machine).map(({ text, means, action }) => (
         <button key={text} type="button" onClick={() => act(action)}>
           <strong>{text}</strong> <span class="soft">{means}</span>
         </button>
@@ -39,7 +39,7 @@ export function Hands({
   );
 }
 
-function dealsFor({ machines, cuts }: SessionView, at: number): Deal[] {
+function menuItemsFor({ machines, cuts }: SessionView, at: number): MenuItem[] {
   const nodes = [at];
   const { state } = machines[at]!;
   const isCut = cuts.some((path) => path.includes(at));

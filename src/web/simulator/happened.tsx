@@ -3,7 +3,7 @@ import type { Player } from './player.ts';
 
 const SHOWN_MAX = 60;
 
-export function Happened({ player }: { player: Player }) {
+export function EventList({ player }: { player: Player }) {
   const nowMs = player.view.value!.nowMs;
   const shown = player.happened.value.filter(({ atMs }) => atMs <= nowMs).slice(-SHOWN_MAX);
   return (

@@ -21,7 +21,7 @@ interface Dot {
   readonly isLost: boolean;
 }
 
-export function Life({ view, places }: { view: SessionView; places: readonly Point[] }) {
+export function MessageTraffic({ view, places }: { view: SessionView; places: readonly Point[] }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const dots = useRef<Dot[]>([]);
   useEffect(() => {

@@ -1,13 +1,13 @@
 /** The symbol, label and CSS class that represent each state of a simulated node. */
 import type { MachineView, SessionView } from '../../../sim/browser/view.ts';
 
-export interface Look {
+export interface NodeAppearance {
   readonly kind: 'leads' | 'votes' | 'helps' | 'asks' | 'held' | 'down';
   readonly sign: string;
   readonly word: string;
 }
 
-export function lookOf({ state, role }: Pick<MachineView, 'state' | 'role'>): Look {
+export function appearanceOf({ state, role }: Pick<MachineView, 'state' | 'role'>): NodeAppearance {
   if (state === 'down') return { kind: 'down', sign: '✕', word: 'off' };
   if (state === 'asleep') return { kind: 'held', sign: '☾', word: 'asleep' };
   if (state === 'paused') return { kind: 'held', sign: '⏸', word: 'frozen' };
@@ -32,7 +32,10 @@ export function lookOf({ state, role }: Pick<MachineView, 'state' | 'role'>): Lo
  * Returns the groups of nodes that are connected by two-way links, directly or indirectly. Nodes
  * that are off belong to no group.
  */
-export function islandsOf({ machines, cuts }: Pick<SessionView, 'machines' | 'cuts'>): number[][] {
+export function partitionsOf({
+  machines,
+  cuts,
+}: Pick<SessionView, 'machines' | 'cuts'>): number[][] {
   const isCut = new Set(cuts.map(([from, to]) => from * machines.length + to));
   const left = new Set(machines.flatMap(({ state }, at) => (state === 'down' ? [] : [at])));
   const islands: number[][] = [];

@@ -4,7 +4,7 @@
 import { useMemo } from 'preact/hooks';
 import { query } from '../route.ts';
 import { startSimulator } from '../simulator.ts';
-import { OwnDoor } from './own-door.tsx';
+import { MyClusterMenu } from './own-door.tsx';
 import { Save } from './save.tsx';
 import { SimulatorView } from './simulator.tsx';
 
@@ -29,7 +29,7 @@ export function SimulatorPage() {
       isLeftToDoor={isLeftToDoor}
       door={(player) => (
         <>
-          <OwnDoor player={player} />
+          <MyClusterMenu player={player} />
           <Save />
         </>
       )}

@@ -1,7 +1,7 @@
 /** Starts a simulation from a URL or from a copy of the real cluster. */
-import type { OwnCluster } from './own-cluster.ts';
-import { packWorks, unpackWorks } from './packed-works.ts';
-import type { Opening, Player } from './player.ts';
+import type { ClusterCopy } from './own-cluster.ts';
+import { packWorkloads, unpackWorkloads } from './packed-works.ts';
+import type { StartingPoint, Player } from './player.ts';
 import { addressOf } from './tales.ts';
 
 const OWN = '&own=';
@@ -15,27 +15,27 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
   let refusal = '';
   try {
     const packed = at === -1 ? '' : hash.slice(at + OWN.length);
-    const works = packed === '' ? {} : await unpackWorks(packed);
+    const works = packed === '' ? {} : await unpackWorkloads(packed);
     await player.open({ story: at === -1 ? hash : hash.slice(0, at), works, packed });
-    refusal = player.refusal.value;
+    refusal = player.errorMessage.value;
   } catch (error) {
     refusal = (error as Error).message;
   }
   if (refusal === '') return;
   await player.open({ story: addressOf() });
-  player.refusal.value = `This link cannot be replayed: ${refusal}. Showing an empty cluster instead.`;
+  player.errorMessage.value = `This link cannot be replayed: ${refusal}. Showing an empty cluster instead.`;
 }
 
 /**
  * Returns the URL fragment that replays the simulation, or '' if its workload is too large for a
  * URL.
  */
-export function addressFor(address: string, { packed = '', works }: Opening): string {
+export function addressFor(address: string, { packed = '', works }: StartingPoint): string {
   if (address === '' || (packed === '' && works !== undefined && Object.keys(works).length > 0))
     return '';
   return packed === '' ? address : `${address}${OWN}${packed}`;
 }
 
-export async function openOwn(player: Player, own: OwnCluster): Promise<void> {
-  await player.open({ ...own, packed: await packWorks(own.works) });
+export async function openClusterCopy(player: Player, own: ClusterCopy): Promise<void> {
+  await player.open({ ...own, packed: await packWorkloads(own.works) });
 }

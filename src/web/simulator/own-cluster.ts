@@ -2,7 +2,7 @@
  * Converts the real cluster and its unfinished runs to a simulator scenario. This file has no side
  * effects.
  */
-import type { Step as Simulated, Works } from '../../../sim/browser/works.ts';
+import type { Step as Simulated, SimPipelines } from '../../../sim/browser/works.ts';
 import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import type { RunTableJson } from '../../io/http/views/runs.ts';
 import { RunModel, stateOf } from '../run/run-model.ts';
@@ -35,10 +35,10 @@ const KILLED_AFTER_MS = 1000;
 const LEFT_MS_MIN = 2 * KILLED_AFTER_MS;
 
 /** A simulator scenario derived from the real cluster. */
-export interface OwnCluster {
+export interface ClusterCopy {
   /** The scenario, encoded as a URL fragment. */
   readonly story: string;
-  readonly works: Works;
+  readonly works: SimPipelines;
   /** Notes for the user on how the simulation differs from the real cluster. */
   readonly remarks: readonly string[];
 }
@@ -49,12 +49,12 @@ type Node = NodeListJson['nodes'][number];
  * @param victim The ID of the node that fails, or '' for none.
  * @param nowMs The current time on the cluster's clock.
  */
-export function ownCluster(
+export function copyCluster(
   nodes: readonly Node[],
   tables: readonly RunTableJson[],
   victim: string,
   nowMs: number,
-): OwnCluster {
+): ClusterCopy {
   const rank = ({ nodeId, role }: Node): number =>
     nodeId === victim ? 0 : ['leader', 'voter', 'standby', 'worker'].indexOf(role) + 1;
   const kept = new Set(nodes.toSorted((a, b) => rank(a) - rank(b)).slice(0, MACHINES_MAX));
@@ -115,7 +115,7 @@ function worksOf(
   nodes: readonly Node[],
   nowMs: number,
   remarks: string[],
-): Works {
+): SimPipelines {
   const works: Record<string, readonly Simulated[]> = {};
   let room = STEPS_MAX;
   for (const table of tables) {

@@ -4,13 +4,13 @@ import { get, nodeNow } from '../api/api.ts';
 import { nodes, runs } from '../api/cluster.ts';
 import { Badge, stateOfRun } from '../ui/components.tsx';
 import { query, setQuery } from '../route.ts';
-import { openOwn } from './opening.ts';
-import { ownCluster } from './own-cluster.ts';
+import { openClusterCopy } from './opening.ts';
+import { copyCluster } from './own-cluster.ts';
 import type { Player } from './player.ts';
 
 const RUNS_MAX = 8;
 
-export function OwnDoor({ player }: { player: Player }) {
+export function MyClusterMenu({ player }: { player: Player }) {
   const box = useRef<HTMLDetailsElement>(null);
   const [run, victim] = [query('run'), query('kill')];
   const begin = async (chosen: readonly string[], dies: string): Promise<void> => {
@@ -20,10 +20,10 @@ export function OwnDoor({ player }: { player: Player }) {
         get('nodes'),
         ...chosen.map((id) => get('table', id)),
       ]);
-      await openOwn(player, ownCluster(nodes, tables, dies, nodeNow()));
+      await openClusterCopy(player, copyCluster(nodes, tables, dies, nodeNow()));
       player.isPlaying.value = true;
     } catch (error) {
-      player.refusal.value = error instanceof Error ? error.message : String(error);
+      player.errorMessage.value = error instanceof Error ? error.message : String(error);
     }
   };
   useEffect(() => {

@@ -2,7 +2,7 @@
  * Compresses a custom workload into a URL fragment, so that a shared link replays the same
  * simulation.
  */
-import type { Step, Works } from '../../../sim/browser/works.ts';
+import type { Step, SimPipelines } from '../../../sim/browser/works.ts';
 
 /**
  * Limit on the decompressed size, because the URL is untrusted. A few thousand modules fit well
@@ -25,7 +25,7 @@ type Row = readonly [
 /**
  * Encodes workloads for a URL. Returns '' if there are none, or undefined if they are too large.
  */
-export async function packWorks(works: Works): Promise<string | undefined> {
+export async function packWorkloads(works: SimPipelines): Promise<string | undefined> {
   if (Object.keys(works).length === 0) return '';
   const rows = Object.entries(works).map(([name, steps]) => [
     name,
@@ -45,10 +45,10 @@ export async function packWorks(works: Works): Promise<string | undefined> {
 }
 
 /**
- * Decodes the output of `packWorks`.
+ * Decodes the output of `packWorkloads`.
  * @throws Error with a user-facing message if the text is invalid.
  */
-export async function unpackWorks(text: string): Promise<Works> {
+export async function unpackWorkloads(text: string): Promise<SimPipelines> {
   const rows: unknown = await read(text).catch(() => undefined);
   if (!Array.isArray(rows)) throw new Error('the workload in the URL is damaged');
   return Object.fromEntries(

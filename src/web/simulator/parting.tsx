@@ -4,7 +4,7 @@ import { useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
 
-export function Parting({
+export function PartitionForm({
   view: { machines },
   act,
 }: {

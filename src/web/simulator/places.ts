@@ -17,7 +17,7 @@ const RINGS = [0.5, 0.29];
 const BETWEEN = 0.4;
 
 /** Places nodes on a ring, starting at the top, so that no two links coincide. */
-export function placesOf(count: number): Point[] {
+export function nodePositions(count: number): Point[] {
   if (count === 1) return [{ x: 0.5, y: 0.5 }];
   return Array.from({ length: count }, (_, at) => {
     const angle = (2 * Math.PI * at) / count - Math.PI / 2;

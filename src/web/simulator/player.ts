@@ -4,10 +4,10 @@
  */
 import { signal } from '@preact/signals';
 import type { Action } from '../../../sim/browser/story.ts';
-import type { HappeningView, SessionView } from '../../../sim/browser/view.ts';
-import type { Works } from '../../../sim/browser/works.ts';
+import type { SimEventView, SessionView } from '../../../sim/browser/view.ts';
+import type { SimPipelines } from '../../../sim/browser/works.ts';
 import type { Simulator } from './engine.ts';
-import { Film } from './film.ts';
+import { Recording } from './film.ts';
 
 /** Playback speeds, as multiples of real time. */
 export const speeds = [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20] as const;
@@ -24,11 +24,11 @@ const HAPPENED_MAX = 2000;
 const PICTURE_MS_MAX = 40;
 
 /** The starting point of a simulation. */
-export interface Opening {
+export interface StartingPoint {
   /** The scenario, encoded as a URL fragment. */
   readonly story: string;
   /** Workloads that can be submitted in addition to the built-in examples, by name. */
-  readonly works?: Works;
+  readonly works?: SimPipelines;
   /**
    * `works` encoded for a URL, or undefined if it is too large.
    * @default ''
@@ -44,12 +44,12 @@ export class Player {
   readonly isPlaying = signal(false);
   readonly speed = signal(1);
   /** The events up to the latest simulated time, oldest first. */
-  readonly happened = signal<readonly HappeningView[]>([]);
-  readonly opening = signal<Opening>({ story: '' });
+  readonly happened = signal<readonly SimEventView[]>([]);
+  readonly opening = signal<StartingPoint>({ story: '' });
   /** The error message of the last failed request, or '' if there is none. */
-  readonly refusal = signal('');
+  readonly errorMessage = signal('');
   readonly #simulator: Simulator;
-  #film = new Film();
+  #film = new Recording();
   #atMs = 0;
   #tickedAt = 0;
   #asked = 0;
@@ -64,12 +64,12 @@ export class Player {
     return this.#film.endMs;
   }
 
-  async open(opening: Opening): Promise<void> {
-    this.refusal.value = '';
+  async open(opening: StartingPoint): Promise<void> {
+    this.errorMessage.value = '';
     await this.#inTurn(async () => {
       const { story, works = {} } = opening;
       const view = await this.#simulator.ask({ type: 'open', story, works });
-      this.#film = new Film();
+      this.#film = new Recording();
       this.happened.value = [];
       this.opening.value = opening;
       this.#played(view);
@@ -105,7 +105,7 @@ export class Player {
    * time.
    */
   async act(action: Action): Promise<void> {
-    this.refusal.value = '';
+    this.errorMessage.value = '';
     await this.#inTurn(async () => {
       const atMs = Math.floor(this.#atMs);
       if (atMs < this.endMs) {
@@ -148,7 +148,7 @@ export class Player {
       try {
         await job();
       } catch (error) {
-        this.refusal.value = error instanceof Error ? error.message : String(error);
+        this.errorMessage.value = error instanceof Error ? error.message : String(error);
         this.isPlaying.value = false;
       } finally {
         this.#asked -= 1;

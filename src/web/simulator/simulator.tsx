@@ -8,17 +8,17 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
 import type { Simulator } from './engine.ts';
-import { Field } from './field.tsx';
-import { Hands } from './hands.tsx';
-import { Happened } from './happened.tsx';
+import { ClusterDiagram } from './field.tsx';
+import { NodeActions } from './hands.tsx';
+import { EventList } from './happened.tsx';
 import { addressFor, openAddress } from './opening.ts';
-import { Parting } from './parting.tsx';
+import { PartitionForm } from './parting.tsx';
 import { Player } from './player.ts';
 import { Share } from './share.tsx';
-import { addressOf, tales } from './tales.ts';
-import { ideasFor, tellingOf } from './telling.ts';
+import { addressOf, scenarios } from './tales.ts';
+import { suggestionsFor, statusSummaryOf } from './telling.ts';
 import { TimeBar } from './time-bar.tsx';
-import { Work } from './work.tsx';
+import { SimulatedRuns } from './work.tsx';
 
 /** Limits drawing to about 30 frames per second, which is smooth enough and saves CPU. */
 const FRAME_MS_MIN = 25;
@@ -70,12 +70,12 @@ export function SimulatorView({
           real cluster.
         </p>
       </div>
-      <Doors player={player} address={address}>
+      <ScenarioBar player={player} address={address}>
         {door?.(player)}
-      </Doors>
-      {player.refusal.value === '' ? null : (
+      </ScenarioBar>
+      {player.errorMessage.value === '' ? null : (
         <p role="alert" class="reason">
-          {player.refusal.value}
+          {player.errorMessage.value}
         </p>
       )}
       {player.opening.value.remarks?.map((remark) => (
@@ -92,7 +92,7 @@ export function SimulatorView({
   );
 }
 
-function Doors({
+function ScenarioBar({
   player,
   address,
   children,
@@ -115,7 +115,7 @@ function Doors({
       <details ref={stories}>
         <summary class="button">Scenarios</summary>
         <ul>
-          {tales.map(({ name, text, deeds }) => (
+          {scenarios.map(({ name, text, deeds }) => (
             <li key={name}>
               <button type="button" class="link" onClick={() => void begin(deeds)}>
                 {name}
@@ -145,7 +145,7 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
     player.isPlaying.value = true;
     void player.act(action);
   };
-  const { tone, text, why } = tellingOf(view);
+  const { tone, text, why } = statusSummaryOf(view);
   return (
     <>
       <section class="stage" aria-label="Nodes" ref={stage}>
@@ -155,13 +155,15 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
             if (key === 'Escape') close();
           }}
         >
-          <Field
+          <ClusterDiagram
             view={view}
             chosen={chosen.value}
             choose={(machine) => (machine === -1 ? close() : (chosen.value = machine))}
             part={(groups) => act({ type: 'cut', groups })}
           />
-          {chosen.value === -1 ? null : <Hands view={view} machine={chosen.value} act={act} />}
+          {chosen.value === -1 ? null : (
+            <NodeActions view={view} machine={chosen.value} act={act} />
+          )}
         </div>
         <TimeBar player={player} />
       </section>
@@ -173,15 +175,15 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
           <p>{why}</p>
         </div>
         <div class="row">
-          {ideasFor(view).map((idea) => (
+          {suggestionsFor(view).map((idea) => (
             <button key={idea.text} type="button" onClick={() => act(idea.action)}>
               {idea.text}
             </button>
           ))}
-          <Parting view={view} act={act} />
+          <PartitionForm view={view} act={act} />
         </div>
-        <Work view={view} own={Object.keys(player.opening.value.works ?? {})} act={act} />
-        <Happened player={player} />
+        <SimulatedRuns view={view} own={Object.keys(player.opening.value.works ?? {})} act={act} />
+        <EventList player={player} />
       </section>
     </>
   );

@@ -1,6 +1,6 @@
 /** The simulator's built-in scenarios, each encoded as a URL fragment. */
 
-export interface Tale {
+export interface Scenario {
   readonly name: string;
   readonly text: string;
   /** The scenario's actions, in the format of the URL's `do` parameter. */
@@ -19,7 +19,7 @@ export function addressOf(deeds = ''): string {
   return `seed=1&machines=${machines}${deeds === '' ? '' : `&do=${deeds}`}`;
 }
 
-export const tales: readonly Tale[] = [
+export const scenarios: readonly Scenario[] = [
   {
     name: 'Leader crash',
     text: 'The leader is killed during a run. A new leader is elected right away, and the modules from the dead node restart on other nodes.',

@@ -4,15 +4,15 @@
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
 import { amount } from '../ui/format.ts';
-import { islandsOf } from './looks.ts';
+import { partitionsOf } from './looks.ts';
 
-export interface Telling {
+export interface StatusSummary {
   readonly tone: 'good' | 'warn' | 'bad';
   readonly text: string;
   readonly why: string;
 }
 
-export function tellingOf(view: SessionView): Telling {
+export function statusSummaryOf(view: SessionView): StatusSummary {
   const { machines, leader, spare, violation } = view;
   if (violation !== undefined)
     return {
@@ -49,22 +49,22 @@ export function tellingOf(view: SessionView): Telling {
 }
 
 function partedText(view: SessionView): string {
-  const islands = islandsOf(view);
+  const islands = partitionsOf(view);
   if (view.cuts.length === 0 || islands.length < 2) return '';
   const sides = islands.map((island) => island.map((at) => view.machines[at]!.name).join(', '));
   return ` The network is partitioned: ${sides.join(' | ')}.`;
 }
 
-export interface Idea {
+export interface Suggestion {
   readonly text: string;
   readonly action: Action;
 }
 
 /** Returns suggested actions, most instructive first. */
-export function ideasFor(view: SessionView): Idea[] {
+export function suggestionsFor(view: SessionView): Suggestion[] {
   const { machines, leader, cuts } = view;
   const down = machines.flatMap(({ state }, at) => (state === 'down' ? [at] : []));
-  const ideas: Idea[] = [];
+  const ideas: Suggestion[] = [];
   if (cuts.length > 0)
     ideas.push({ text: 'Heal the network', action: { type: 'heal', groups: [] } });
   if (down.length > 0)

@@ -4,7 +4,7 @@ import type { RunView, SessionView } from '../../../sim/browser/view.ts';
 import { Bar, Badge } from '../ui/components.tsx';
 import { noCounts, type State } from '../run/run-model.ts';
 import { duration } from '../ui/format.ts';
-import { works } from './works.ts';
+import { exampleWorkloads } from './works.ts';
 
 const RUNS_SHOWN = 4;
 
@@ -17,7 +17,7 @@ const states: Readonly<Record<string, State | undefined>> = {
   '-': 'skipped',
 };
 
-export function Work({
+export function SimulatedRuns({
   view: { runs, nowMs },
   own,
   act,
@@ -31,11 +31,13 @@ export function Work({
     <section aria-labelledby="work">
       <div class="row">
         <h2 id="work">Runs</h2>
-        {[...own.map((work) => ({ work, text: work })), ...works].map(({ work, text }) => (
-          <button key={work} type="button" onClick={() => act({ type: 'submit', work })}>
-            {text}
-          </button>
-        ))}
+        {[...own.map((work) => ({ work, text: work })), ...exampleWorkloads].map(
+          ({ work, text }) => (
+            <button key={work} type="button" onClick={() => act({ type: 'submit', work })}>
+              {text}
+            </button>
+          ),
+        )}
       </div>
       <ul class="efforts" aria-label="Runs">
         {runs

@@ -1,7 +1,7 @@
 /** Small components shared by all views. */
 import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { useAnswer } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { follow } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { sharesOf } from './progress-shares.ts';
@@ -46,8 +46,8 @@ export function Reason({ run: { reason, concurrency } }: { run: RunSummaryJson }
 }
 
 /** Shows the estimated time left for a run in progress, if the leader has an estimate. */
-export function Left({ run }: { run: string }) {
-  return <>{leftText(useAnswer('progress', [run], LEFT_EVERY_MS)?.etaMs ?? null)}</>;
+export function TimeLeft({ run }: { run: string }) {
+  return <>{leftText(useQuery('progress', [run], LEFT_EVERY_MS)?.etaMs ?? null)}</>;
 }
 
 export function stateOfRun({ phase }: Pick<RunSummaryJson, 'phase'>): keyof typeof stateSigns {
@@ -88,7 +88,7 @@ export function Bar({ counts }: { counts: Readonly<Record<State, number>> }) {
 }
 
 /** Renders a message from the node, formatting text between backticks as code. */
-export function Worded({ text }: { text: string }) {
+export function InlineCodeText({ text }: { text: string }) {
   return (
     <>
       {text.split('`').map((part, at) =>

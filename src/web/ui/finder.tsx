@@ -7,7 +7,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { ask } from '../api/api.ts';
+import { apiFetch } from '../api/api.ts';
 import { nodes, runs } from '../api/cluster.ts';
 import { overlay } from './keys.ts';
 import { pages } from '../pages.ts';
@@ -108,7 +108,9 @@ function useRuns(text: string): readonly RunSummaryJson[] {
     const left = new AbortController();
     if (text === '') found.value = runs.peek() ?? [];
     else
-      void ask(`runs?limit=${OF_EACH}&find=${encodeURIComponent(text)}`, { signal: left.signal })
+      void apiFetch(`runs?limit=${OF_EACH}&find=${encodeURIComponent(text)}`, {
+        signal: left.signal,
+      })
         .then((response) => response.json() as Promise<RunListJson>)
         .then(
           (list) => (found.value = list.runs),

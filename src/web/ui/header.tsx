@@ -1,6 +1,6 @@
 /** The header of every page, with the cluster's health and the navigation bar. */
 import type { StatusJson } from '../../io/http/views/cluster.ts';
-import { isSilent, nodes, now, silentSince, status } from '../api/cluster.ts';
+import { isUnresponsive, nodes, now, unresponsiveSince, status } from '../api/cluster.ts';
 import { overlay } from './keys.ts';
 import { pages } from '../pages.ts';
 import { Link } from './components.tsx';
@@ -11,7 +11,7 @@ import { amount, duration } from './format.ts';
  */
 const ELECTION_MS = 3000;
 
-export function Top() {
+export function Header() {
   const { tone, text } = sentence();
   return (
     <header class="top">
@@ -37,7 +37,7 @@ export function Top() {
 
 function sentence(): { readonly tone: 'good' | 'warn' | 'bad'; readonly text: string } {
   const known = status.value;
-  if (isSilent.value) {
+  if (isUnresponsive.value) {
     const others = nodes.value.filter(({ self, state }) => !self && state !== 'dead');
     const elsewhere =
       others.length === 0
@@ -46,7 +46,7 @@ function sentence(): { readonly tone: 'good' | 'warn' | 'bad'; readonly text: st
     const where = known === undefined ? 'This node' : `This node (${known.node.name})`;
     return {
       tone: 'bad',
-      text: `✗ ${where} has not responded for ${duration(Math.max(1000, now.value - silentSince.value))}. The data shown is stale.${elsewhere}`,
+      text: `✗ ${where} has not responded for ${duration(Math.max(1000, now.value - unresponsiveSince.value))}. The data shown is stale.${elsewhere}`,
     };
   }
   if (known === undefined) return { tone: 'warn', text: 'Connecting…' };

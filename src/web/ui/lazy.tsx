@@ -7,7 +7,7 @@ import { useLayoutEffect } from 'preact/hooks';
  * Returns a component that calls `load` when it is first mounted and passes the loaded chunk to its
  * child function.
  */
-export function late<Part>(
+export function lazy<Part>(
   load: () => Promise<Part>,
 ): (props: { readonly children: (part: Part) => ComponentChildren }) => ComponentChildren {
   const state = signal<{ readonly part: Part } | 'loading' | 'failed'>('loading');

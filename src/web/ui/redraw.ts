@@ -8,7 +8,7 @@ const FRAME_MS = 16;
 /** The pause after a redraw is this many times as long as the redraw took. */
 const REST_SHARE = 3;
 
-export class Pace {
+export class RedrawScheduler {
   readonly #draw: () => void;
   #state: 'idle' | 'asked' | 'drawing' | 'asked again' = 'idle';
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -18,7 +18,7 @@ export class Pace {
   }
 
   /** Schedules one redraw; further calls are coalesced. */
-  ask(): void {
+  schedule(): void {
     if (this.#state === 'drawing') this.#state = 'asked again';
     if (this.#state !== 'idle') return;
     this.#state = 'asked';
@@ -39,7 +39,7 @@ export class Pace {
   #rested(): void {
     const isAsked = this.#state === 'asked again';
     this.#state = 'idle';
-    if (isAsked) this.ask();
+    if (isAsked) this.schedule();
   }
 
   end(): void {

@@ -6,7 +6,7 @@ import { useEffect, useRef } from 'preact/hooks';
 const ROW_PX = 30;
 const BEYOND_VIEW = 8;
 
-export function LongList({
+export function VirtualList({
   label,
   columns,
   count,

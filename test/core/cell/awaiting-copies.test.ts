@@ -66,7 +66,7 @@ test('while its files are copied others have its cpu, its memory, its mutex and 
   assert.equal(cell.deliver(cell.run, 0, cell.fence, left('o'), 'ab'), 'accepted');
   assert.deepEqual(used(cell), [4_000, 8_000, 0, 0], 'it gives nothing back a second time');
   assert.deepEqual(
-    [cell.state.awaitingCopies.size, [...cell.state.seats.keys()]],
+    [cell.state.awaitingCopies.size, [...cell.state.permits.keys()]],
     [0, ['licence']],
   );
 });
@@ -102,7 +102,7 @@ test('however such a claim ends, all is free afterwards, and nothing twice', () 
         [
           used(cell).filter((amount) => amount !== 0),
           cell.state.awaitingCopies.size,
-          cell.state.seats.size,
+          cell.state.permits.size,
           cell.state.ending.size,
         ],
         [[], 0, 0, 0],
@@ -175,7 +175,7 @@ test('a snapshot that names a claim that is none is damaged', () => {
     () =>
       fromSections(
         damaged as never,
-        runs.map(({ plain }) => plain()),
+        runs.map(({ encode: plain }) => plain()),
         hooks,
       ),
     { code: 'LOG_DAMAGED' },

@@ -273,7 +273,7 @@ test('a snapshot carries the keys, and a restored cell answers alike', () => {
   const { header, runs } = toSections(cell.state);
   const restored = fromSections(
     header,
-    runs.map(({ plain }) => plain()),
+    runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   assert.equal(stateHash(restored), stateHash(cell.state));
@@ -433,7 +433,7 @@ test('with a barrier the waves go on where they stopped', () => {
     stateHash(
       fromSections(
         header,
-        runs.map(({ plain }) => plain()),
+        runs.map(({ encode: plain }) => plain()),
         hooks,
       ),
     ),

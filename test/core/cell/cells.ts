@@ -50,7 +50,7 @@ function* decodeSubmit(bytes: Uint8Array, slice: Slice): Generator<undefined, Ru
 
 export const hooks = {
   decodeSubmit,
-  decodeParcel: cellHooks.decodeParcel,
+  decodeMergeChunk: cellHooks.decodeMergeChunk,
   encodeSubmit: (made: RunSpec): Uint8Array => new TextEncoder().encode(jsonText(made)),
 };
 

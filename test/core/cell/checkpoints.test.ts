@@ -70,7 +70,7 @@ test('a snapshot carries it; a rerun of what failed begins with it', () => {
   const { header, runs } = toSections(cell.state);
   const restored = fromSections(
     header,
-    runs.map(({ plain }) => plain()),
+    runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   assert.equal(stateHash(restored), stateHash(cell.state));
@@ -89,7 +89,7 @@ test('a snapshot carries it; a rerun of what failed begins with it', () => {
   assert.deepEqual(
     fromSections(
       again.header,
-      again.runs.map(({ plain }) => plain()),
+      again.runs.map(({ encode: plain }) => plain()),
       hooks,
     ).runs.get(reply.run)?.modules[0]?.checkpoint?.files,
     at(4),

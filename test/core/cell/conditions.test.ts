@@ -4,7 +4,7 @@ import test from 'node:test';
 import { CANCELLED, FAILURE, SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { valuesOfNeed } from '../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
-import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import { needEnd } from '../../../src/core/cell/state/dependency-results.ts';
 import type { Condition, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
@@ -45,7 +45,7 @@ test('after a failure comes what is for it, and the run stays failed', () => {
     module('build', [], once),
     module('deploy', [0]),
     module('mail', [1], when(FAILURE)),
-    module('tidy', [0, 1], when(UNDER_ALL)),
+    module('tidy', [0, 1], when(ALL_STATUSES_MASK)),
   );
   assert.equal(story.phases, 'queued ready waiting waiting waiting');
   story.ends(0, failed());
@@ -60,7 +60,7 @@ test('who cleans up after a cancel gets the values of the items that had succeed
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const story = new Story(
     module('start', [], { foreach: { source, failFast: true, parallelMax: 0 } }),
-    module('stop', [0], when(UNDER_ALL)),
+    module('stop', [0], when(ALL_STATUSES_MASK)),
   );
   story.ends(2, succeeded({ machine: 'vm-1' }));
   story.ends(4, succeeded({ machine: 'vm-3' }));
@@ -72,7 +72,7 @@ test('who cleans up after a cancel gets the values of the items that had succeed
 });
 
 test('a cancel ends a pause for the clean-up, and says so', () => {
-  const { cell, run } = new Story(module('work'), module('tidy', [0], when(UNDER_ALL)));
+  const { cell, run } = new Story(module('work'), module('tidy', [0], when(ALL_STATUSES_MASK)));
   cell.apply({ type: 'runPause', run, on: true, reason: '' });
   cell.apply({ type: 'cancel', run, reason: '' });
   assert.ok(cell.events.some((event) => event.type === 'runPaused' && !event.on));
@@ -83,7 +83,7 @@ test('what is skipped skips what needs it, and the run succeeds', () => {
   const story = new Story(
     module('never', [], when(0)),
     module('behind', [0]),
-    module('all the same', [1], when(UNDER_ALL)),
+    module('all the same', [1], when(ALL_STATUSES_MASK)),
     module('behind that', [2]),
   );
   assert.equal(story.phases, 'queued skipped skipped ready waiting');
@@ -96,7 +96,7 @@ test('a cancelled run cleans up, and a second cancel ends that', () => {
   const modules = [
     module('long'),
     module('next', [0]),
-    module('tidy', [0, 1], when(UNDER_ALL)),
+    module('tidy', [0, 1], when(ALL_STATUSES_MASK)),
     module('report', [0], when(SUCCESS | FAILURE)),
     module('undo', [2], when(CANCELLED)),
   ];
@@ -158,7 +158,7 @@ test('where only some items may fail, another one that does is a failure as ever
 });
 
 test('an open condition waits for its answer, which counts for these inputs only', () => {
-  const story = new Story(module('a'), module('b', [0], when(UNDER_ALL, true)));
+  const story = new Story(module('a'), module('b', [0], when(ALL_STATUSES_MASK, true)));
   story.ends(0, succeeded({ version: 7 }));
   assert.equal(story.phases, 'running succeeded waiting');
   const answer = (inputsHash: string, under: number, problem = ''): void => {
@@ -176,7 +176,7 @@ test('an open condition waits for its answer, which counts for these inputs only
   assert.equal(story.phases, 'running succeeded waiting');
   answer(inputsHashOf(story.cell.state, story.run, 1), FAILURE);
   assert.equal(story.phases, 'succeeded succeeded skipped');
-  const wrong = new Story(module('b', [], when(UNDER_ALL, true)));
+  const wrong = new Story(module('b', [], when(ALL_STATUSES_MASK, true)));
   const inputsHash = inputsHashOf(wrong.cell.state, wrong.run, 0);
   const item = { run: wrong.run, module: 0, inputsHash, under: 0, items: new Uint8Array(0) };
   wrong.cell.apply({ type: 'decide', items: [{ ...item, problem: 'not JSON' }] });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import {
-  areFilesMissed,
+  mustRebuildIfLost,
   areFilesWanted,
   copiesWanted,
 } from '../../../src/core/cell/state/copies.ts';
@@ -220,7 +220,7 @@ test('nothing runs again while somebody has it, or nobody needs it', () => {
   cell.lose(run, 0);
   assert.equal(cell.module(run, 0).generation, 1, 'whoever takes it has ended');
   assert.deepEqual(
-    [areFilesWanted(cell.module(run, 0)), areFilesMissed(cell.module(run, 1))],
+    [areFilesWanted(cell.module(run, 0)), mustRebuildIfLost(cell.module(run, 1))],
     [false, true],
   );
   cell.lose(run, 1);

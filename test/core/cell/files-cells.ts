@@ -96,7 +96,7 @@ export class Files extends TestCell {
     const { header, runs } = toSections(this.state);
     const back = fromSections(
       header,
-      runs.map(({ plain }) => plain()),
+      runs.map(({ encode: plain }) => plain()),
       hooks,
     );
     assert.equal(stateHash(back), stateHash(this.state));

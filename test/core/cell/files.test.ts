@@ -211,7 +211,7 @@ test('what came with a run is known as long as the run is', () => {
   const sections = toSections(cell.state);
   const back = fromSections(
     sections.header,
-    sections.runs.map(({ plain }) => plain()),
+    sections.runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   assert.equal(stateHash(back), stateHash(cell.state));
@@ -263,7 +263,7 @@ test('a snapshot brings declarations and files back, live and ended', () => {
   const sections = toSections(cell.state);
   const back = fromSections(
     sections.header,
-    sections.runs.map(({ plain }) => plain()),
+    sections.runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   assert.equal(stateHash(back), stateHash(cell.state));
@@ -348,7 +348,7 @@ test('a bundle that is a blob is needed as what came with the run is, also when 
   const sections = toSections(cell.state);
   const back = fromSections(
     sections.header,
-    sections.runs.map(({ plain }) => plain()),
+    sections.runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   assert.equal(stateHash(back), stateHash(cell.state));

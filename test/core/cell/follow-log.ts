@@ -200,7 +200,7 @@ function sameRuns(oracle: Oracle, state: CellState, command: Command): void {
   assert.deepEqual([...oracle.runs.keys()], [...state.runs.keys()]);
   assert.deepEqual(
     new Map(
-      [...state.seats].filter(([key]) => !isOwnKey(key)).map(([key, seats]) => [key, seats.size]),
+      [...state.permits].filter(([key]) => !isOwnKey(key)).map(([key, seats]) => [key, seats.size]),
     ),
     oracle.held(),
     `seats after ${JSON.stringify(command)}`,

@@ -53,7 +53,7 @@ function overLost(): {
     const { header, runs } = toSections(cell.state);
     const back = fromSections(
       header,
-      runs.map(({ plain }) => plain()),
+      runs.map(({ encode: plain }) => plain()),
       hooks,
     );
     new Invariants().check(back);

@@ -9,7 +9,7 @@ import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { FilesRef, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import type { Plain } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/plain.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { agesAt, hooks, module, succeeded, TestCell } from './cells.ts';
@@ -124,7 +124,7 @@ test('a snapshot that claims more items than it has is damaged, and no records a
   const cell = new TestCell();
   cell.submit([module('a', [], over(list(1, 2))), module('b', [], over(list(1)))]);
   const { header, runs } = toSections(cell.state);
-  const plain = runs[0]!.plain() as readonly Plain[];
+  const plain = runs[0]!.encode() as readonly EncodedValue[];
   const at = plain.findIndex((field) => JSON.stringify(field) === '[[0,2],[1,1]]');
   for (const expansions of [
     [

@@ -483,7 +483,7 @@ test('a cell that is restored in the middle goes on as before', () => {
   const restored = new TestCell(false);
   restored.state = fromSections(
     header,
-    runs.map(({ plain }) => plain()),
+    runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   restored.index = cell.index;
@@ -500,7 +500,7 @@ test('a cell that is restored in the middle goes on as before', () => {
     stateHash(
       fromSections(
         again.header,
-        again.runs.map(({ plain }) => plain()),
+        again.runs.map(({ encode: plain }) => plain()),
         hooks,
       ),
     ),
@@ -797,7 +797,7 @@ test('items of a run that is run again wait for their wave, and begin with it', 
     stateHash(
       fromSections(
         header,
-        runs.map(({ plain }) => plain()),
+        runs.map(({ encode: plain }) => plain()),
         hooks,
       ),
     ),

@@ -185,7 +185,7 @@ test('a snapshot keeps who waits for whom, also for executions that are to stop'
   const { header, runs } = toSections(cell.state);
   const restored = fromSections(
     header,
-    runs.map((run) => run.plain()),
+    runs.map((run) => run.encode()),
     hooks,
   );
   assert.equal(stateHash(restored), stateHash(cell.state));

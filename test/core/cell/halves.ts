@@ -1,19 +1,19 @@
 /** Cells that were one, or become one, for tests of lineage and merges. */
 import assert from 'node:assert/strict';
 import {
-  householdPlain,
-  runParcel,
+  encodeMergeHeader,
+  runChunk,
   senderOf,
-  tablesParcel,
+  tablesChunk,
 } from '../../../src/core/cell/merge/import.ts';
-import { homeOf, homesOf } from '../../../src/core/cell/state/lineage.ts';
+import { originOf, originsOf } from '../../../src/core/cell/state/lineage.ts';
 import { TABLES_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
 import { cellId, nodeId, type CellId } from '../../../src/core/lib/ids.ts';
-import type { Plain } from '../../../src/core/lib/plain.ts';
-import { encodePlain } from '../../../src/protocol/plain-codec.ts';
+import type { EncodedValue } from '../../../src/core/lib/plain.ts';
+import { encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
 import { hooks, TestCell } from './cells.ts';
 
 export const successor = cellId('ffeeddccbbaa99887766554433221100');
@@ -24,7 +24,7 @@ export function copyOf({ state, now, index }: TestCell): TestCell {
   const { header, runs } = toSections(state);
   copy.state = fromSections(
     header,
-    runs.map((run) => run.plain()),
+    runs.map((run) => run.encode()),
     hooks,
   );
   return Object.assign(copy, { now, index });
@@ -47,35 +47,37 @@ export function goOn(
 }
 
 /** What comes before its runs. */
-export function household(absent: readonly string[], from?: CellState): Plain {
+export function household(absent: readonly string[], from?: CellState): EncodedValue {
   const sender =
     from === undefined ? { position: 0, now: 0, partedAt: 0, level: 0 } : senderOf(from, from.now);
-  return householdPlain(sender, {
+  return encodeMergeHeader(sender, {
     absent: absent.map(nodeId),
     exclusive: true,
     requests: Array.from(from?.requests ?? [], ([key, { run, at, home }]) => ({
       key,
       at,
-      ...(home ?? homeOf(from!, run)),
+      ...(home ?? originOf(from!, run)),
       isKept: from!.runs.has(run),
     })),
     requestHorizon: from?.requestHorizon ?? 0,
     nodeNames: [],
     drained: [...(from?.drained ?? [])],
     queuePaused: from?.queuePaused ?? null,
-    rivals: [...(from?.kin.rivals.values() ?? [])],
+    divergedCells: [...(from?.lineage.divergedCells.values() ?? [])],
   });
 }
 
 /** Everything that `from` has is given to `to`. */
 export function handOver(from: CellState, to: TestCell, cell = from.cellId as CellId): void {
   const { runs } = toSections(from);
-  const parcels: Plain[] = [
+  const parcels: EncodedValue[] = [
     household(['a'], from),
     ...(Math.min(from.level, to.state.level) < TABLES_LEVEL
       ? []
-      : [tablesParcel(senderOf(from, from.now), from)]),
-    ...runs.map((run) => runParcel(senderOf(from, from.now), homesOf(from, run.run), run.plain())),
+      : [tablesChunk(senderOf(from, from.now), from)]),
+    ...runs.map((run) =>
+      runChunk(senderOf(from, from.now), originsOf(from, run.run), run.encode()),
+    ),
   ];
   for (const [number, parcel] of parcels.entries()) {
     const reply = to.apply({
@@ -84,7 +86,7 @@ export function handOver(from: CellState, to: TestCell, cell = from.cellId as Ce
       key: String(number),
       part: 0,
       parts: 1,
-      bytes: encodePlain(parcel),
+      bytes: encodeSnapshotValue(parcel),
     });
     assert.deepEqual(reply, { type: 'ok' });
   }
@@ -94,7 +96,7 @@ export function isWhole({ state }: TestCell): void {
   const { header, runs } = toSections(state);
   const again = fromSections(
     header,
-    runs.map((run) => run.plain()),
+    runs.map((run) => run.encode()),
     hooks,
   );
   assert.equal(stateHash(again), stateHash(state));

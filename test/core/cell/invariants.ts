@@ -155,7 +155,7 @@ export class Invariants {
       assert.ok(state.sessions.has(session), 'nothing is executed for a session that has ended');
       for (const key of keys) hold(key, fence);
     }
-    const found = new Map([...state.seats].map(([key, seats]) => [key, [...seats.keys()]]));
+    const found = new Map([...state.permits].map(([key, seats]) => [key, [...seats.keys()]]));
     assert.deepEqual([...found.keys()].toSorted(), [...expected.keys()].toSorted());
     for (const [key, fences] of expected)
       assert.deepEqual(new Set(found.get(key)), new Set(fences), `holders of ${key}`);

@@ -77,12 +77,12 @@ test('a half that yields leaves the runs of the other alone until somebody insis
   const run = cell.submit([module('plain')]);
   const copy = copyOf(cell);
   goOn(copy, ['a', 'c'], { yields: true });
-  assert.equal(copy.state.kin.generation, 0);
+  assert.equal(copy.state.lineage.generation, 0);
   assert.equal(copy.claim(run, 0, b), 0);
   const own = copy.submit([module('own')], 'own');
   assert.notEqual(copy.claim(own, 0, b), 0);
   assert.equal(copy.refusal({ type: 'insist' }), '');
-  assert.equal(copy.state.kin.generation, 1);
+  assert.equal(copy.state.lineage.generation, 1);
   assert.notEqual(copy.claim(run, 0, b), 0);
   isWhole(copy);
 });
@@ -213,12 +213,12 @@ test('two machines that are switched on one after the other each morning remembe
   const { runId } = cell.state.runs.get(run)!;
   for (let day = 0; day < 30; day += 1) goOn(cell, ['a'], { agreed: cell.index });
   // One run is still there under its first name.
-  assert.equal(cell.state.kin.former.length, 30);
+  assert.equal(cell.state.lineage.former.length, 30);
   cell.apply({ type: 'cancel', run, reason: '' });
   cell.apply({ type: 'remove', run });
   cell.state.requests.clear();
   goOn(cell, ['a']);
-  assert.ok(cell.state.kin.former.length < 10);
+  assert.ok(cell.state.lineage.former.length < 10);
   assert.equal(findRun(cell.state, runId), undefined);
   isWhole(cell);
 });

@@ -1,15 +1,15 @@
 /** Goal: from level 5 on a merge chunk may be larger than any submit, and the parts of such chunks stay bounded. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { runParcel, senderOf } from '../../../src/core/cell/merge/import.ts';
-import { homesOf } from '../../../src/core/cell/state/lineage.ts';
+import { runChunk, senderOf } from '../../../src/core/cell/merge/import.ts';
+import { originsOf } from '../../../src/core/cell/state/lineage.ts';
 import {
   MERGE_CHUNK_BYTES_MAX,
   PART_BYTES_MAX,
   PARTS_PER_MERGE_CHUNK_MAX,
 } from '../../../src/core/cell/spec/limits.ts';
 import { sectionOf } from '../../../src/core/cell/snapshot/snapshot.ts';
-import { encodePlain } from '../../../src/protocol/plain-codec.ts';
+import { encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
 import { cellName, module, TestCell } from './cells.ts';
 import { goOn, isWhole, successor } from './halves.ts';
 
@@ -29,8 +29,10 @@ test('a run in more parts than a submit may have is imported at level 5, and ref
   goOn(source, []);
   const run = source.submit([module('one', [], { env: { BALLAST: 'x'.repeat(200) } })]);
   const { state } = source;
-  const plain = sectionOf(state.runs.get(run)!).plain();
-  const bytes = encodePlain(runParcel(senderOf(state, state.now), homesOf(state, run), plain));
+  const plain = sectionOf(state.runs.get(run)!).encode();
+  const bytes = encodeSnapshotValue(
+    runChunk(senderOf(state, state.now), originsOf(state, run), plain),
+  );
   for (const [level, reply, runs] of [
     [4, 'REQUEST_TOO_LARGE', 0],
     [5, 'ok', 1],

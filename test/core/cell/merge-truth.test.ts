@@ -5,7 +5,7 @@ import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import { executionsOf } from '../../../src/core/cell/state/execution-history.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
@@ -13,7 +13,7 @@ import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
 
-const always = { condition: { text: 'always()', under: UNDER_ALL, open: false } };
+const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
 const effectful = { effectful: true };
 const log = { cid: 'log' as Cid, size: 5, cut: 0, cutAt: 0 };
 const release = [module('build'), module('test', [0]), module('publish', [1], effectful)];

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { placeClaims } from '../../../src/core/cell/rules/carried-claims.ts';
-import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
-import { encodePlain } from '../../../src/protocol/plain-codec.ts';
+import { encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, household, isWhole, successor } from './halves.ts';
 
@@ -22,7 +22,7 @@ function elsewhere(): TestCell {
 }
 
 function announce(cell: TestCell, from = cellName, absent = ['a']): void {
-  const bytes = encodePlain(household(absent));
+  const bytes = encodeSnapshotValue(household(absent));
   cell.apply({ type: 'adopt', cell: from, key: 'cell', part: 0, parts: 1, bytes });
 }
 
@@ -115,14 +115,14 @@ test('who led before the cut does not count as come over by its old session', ()
   const { here } = parted([module('x')]);
   here.open('b');
   announce(here, cellName, ['a', 'b']);
-  assert.deepEqual(here.state.kin.rivals.get(cellName)!.absent, [nodeId('a')]);
+  assert.deepEqual(here.state.lineage.divergedCells.get(cellName)!.absent, [nodeId('a')]);
   const before = new TestCell();
   before.open('a');
   before.open('b');
   const copy = copyOf(before);
   goOn(copy, ['a']);
   announce(copy, cellName, ['a', 'b']);
-  assert.deepEqual(copy.state.kin.rivals.get(cellName)!.absent, [nodeId('a')]);
+  assert.deepEqual(copy.state.lineage.divergedCells.get(cellName)!.absent, [nodeId('a')]);
 });
 
 test('what only one may do is not done again: of other inputs, failed for good, or done and removed', () => {
@@ -248,7 +248,7 @@ test('effectful items that were done there are not done here, where their list i
 });
 
 test('a cancel comes along while the run cleans up, and one on each side is one cancel', () => {
-  const condition = { text: 'always()', under: UNDER_ALL, open: false };
+  const condition = { text: 'always()', under: ALL_STATUSES_MASK, open: false };
   for (const sides of [['there'], ['there', 'here']] as const) {
     const made = parted([module('work'), module('tidy', [0], { condition })]);
     const { here, there, run } = made;

@@ -63,7 +63,7 @@ test('attempts that failed, a lost node and the one that succeeded, each with it
   const { header, runs } = toSections(cell.state);
   const restored = fromSections(
     header,
-    runs.map((section) => section.plain()),
+    runs.map((section) => section.encode()),
     hooks,
   );
   assert.deepEqual(told(restored.runs.get(run)!.modules[1]!), told(record));
@@ -160,7 +160,7 @@ test('a cell below level 2 keeps none of it, so that older versions can read it'
     const run = cell.submit([module('bad', [], { retry: { attempts: 2 } })]);
     cell.result(run, 0, cell.claim(run, 0, cell.open('a')), failed());
     const [section] = toSections(cell.state).runs;
-    const modules = (section!.plain() as readonly unknown[])[12] as readonly unknown[][];
+    const modules = (section!.encode() as readonly unknown[])[12] as readonly unknown[][];
     return modules[0]!.length;
   });
   assert.deepEqual(fields, [26, 28]);

@@ -51,7 +51,7 @@ test('each attempt after such a kill asks for more, up to what the largest node 
   const { header, runs } = toSections(cell.state);
   const again = fromSections(
     header,
-    runs.map(({ plain }) => plain()),
+    runs.map(({ encode: plain }) => plain()),
     hooks,
   );
   assert.equal(again.runs.get(run)!.modules[0]!.requirement.memory, 5 * GIB);

@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import { isAsked } from '../../../src/core/cell/state/waves.ts';
+import { awaitsCondition } from '../../../src/core/cell/state/waves.ts';
 import type { ForeachSource } from '../../../src/core/cell/spec/foreach-spec.ts';
 import type {
   ClaimItem,
@@ -328,7 +328,7 @@ export class RandomLog {
 
   /** Answers to open conditions; one is late, one comes to nothing. */
   private asked(state: CellState, b: number, c: number): Decision[] {
-    const modules = [...state.runs.values()].flatMap((run) => run.modules.filter(isAsked));
+    const modules = [...state.runs.values()].flatMap((run) => run.modules.filter(awaitsCondition));
     return modules.slice(0, 1 + (b % 3)).map(({ run, index }, at) => ({
       run: run.number,
       module: index,

@@ -195,7 +195,7 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
         for (const _ of [1, 2]) ended.apply({ type: 'cancel', run, reason: '' });
       corrected += checkSuccesses(ended.state, all);
       assert.deepEqual(derived(ended.state), derived(copyOf(ended).state));
-      for (const cell of Array.from(state.kin.rivals.keys()))
+      for (const cell of Array.from(state.lineage.divergedCells.keys()))
         for (const to of ['over', 'gone'] as const) target!.apply({ type: 'rival', cell, to });
       play(target!, kind, rest[3]);
       for (const run of state.runs.values())
@@ -214,7 +214,7 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
 function content(state: CellState): unknown {
   const { header, runs } = toSections(state);
   const unpositioned = (header as readonly unknown[]).with(5, 0);
-  return [unpositioned, runs.map((run) => (run.plain() as readonly unknown[]).with(1, 0))];
+  return [unpositioned, runs.map((run) => (run.encode() as readonly unknown[]).with(1, 0))];
 }
 
 test('any command that is applied a second time changes nothing', () => {

@@ -110,7 +110,7 @@ test('over 10,000 keys the oldest are forgotten, and then expired rather than ru
   const sections = toSections(cell.state);
   const restored = fromSections(
     sections.header,
-    sections.runs.map((run) => run.plain()),
+    sections.runs.map((run) => run.encode()),
     hooks,
   );
   assert.equal(stateHash(restored), stateHash(cell.state));

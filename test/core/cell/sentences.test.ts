@@ -96,7 +96,12 @@ test('quoted sentences are translated too', () => {
 });
 
 test('unknown, clipped and user-written text is shown unchanged', () => {
-  for (const text of ['', 'not wanted {run} $&', 'node  was', 'executed twice, also on n1: the clu'])
+  for (const text of [
+    '',
+    'not wanted {run} $&',
+    'node  was',
+    'executed twice, also on n1: the clu',
+  ])
     assert.deepEqual([shownNote(text), shownReason(text)], [text, text]);
   const text = sentence('listEmpty');
   assert.equal(shownReason(text), text);

@@ -11,7 +11,7 @@ import {
 } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { createCell, type CellState } from '../../../src/core/cell/state/state.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
-import type { Plain } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/plain.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { TestCell, cellName, failed, hooks, module, start, succeeded } from './cells.ts';
@@ -32,13 +32,13 @@ function founded(level = LEVEL): CellState {
 }
 
 /** What a codec does to a plain form: a deep copy. */
-function copied(plain: Plain): Plain {
-  return structuredClone<Plain>(plain);
+function copied(plain: EncodedValue): EncodedValue {
+  return structuredClone<EncodedValue>(plain);
 }
 
 function restored(state: CellState): CellState {
   const { header, runs } = toSections(state);
-  return fromSections(copied(header), runs.map((run) => copied(run.plain())).toReversed(), hooks);
+  return fromSections(copied(header), runs.map((run) => copied(run.encode())).toReversed(), hooks);
 }
 
 /** Applies a random log and returns it, so that it can be replayed. */
@@ -151,11 +151,11 @@ test('a section that is encoded after its run moved on is a bug that is caught',
   const run = cell.submit([module('x')]);
   const [section] = toSections(cell.state).runs;
   cell.apply({ type: 'cancel', run, reason: '' });
-  assert.throws(() => section!.plain(), /must not change while its section is encoded/);
+  assert.throws(() => section!.encode(), /must not change while its section is encoded/);
 });
 
 /** All copies of a plain form in which one item is replaced or missing. */
-function* damagedCopies(plain: Plain): Generator<Plain> {
+function* damagedCopies(plain: EncodedValue): Generator<EncodedValue> {
   if (!Array.isArray(plain)) return;
   for (let i = 0; i < plain.length; i++) {
     const item = plain[i]!;
@@ -182,9 +182,9 @@ test('a damaged snapshot is LOG_DAMAGED or some valid state, never another error
     bytes: new Uint8Array([1, 2]),
   });
   const { header, runs } = toSections(cell.state);
-  const section = runs[0]!.plain();
+  const section = runs[0]!.encode();
   let refused = 0;
-  const attempt = (head: Plain, body: readonly Plain[]): void => {
+  const attempt = (head: EncodedValue, body: readonly EncodedValue[]): void => {
     try {
       new Invariants().check(fromSections(head, body, hooks));
     } catch (error) {
@@ -204,14 +204,14 @@ test('one run that does not fit costs none of the others, and few looks at the r
   for (let i = 0; i < 500; i++) cell.submit([module('one')]);
   const { header, runs } = toSections(cell.state);
   let looks = 0;
-  const seen = new Proxy(header as Plain[], {
+  const seen = new Proxy(header as EncodedValue[], {
     get: (list, key, receiver) => {
       if (key === '0') looks++;
       return Reflect.get(list, key, receiver) as unknown;
     },
   });
-  const sections = runs.map((run) => copied(run.plain()));
-  sections[200] = (sections[200] as Plain[]).slice(0, -1);
+  const sections = runs.map((run) => copied(run.encode()));
+  sections[200] = (sections[200] as EncodedValue[]).slice(0, -1);
   assert.equal(fromPieces(seen, sections, hooks).runs.size, 499);
   assert.ok(looks < 100, `${looks} looks`);
 });

@@ -6,10 +6,10 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { TOMBSTONES_MAX, WRITES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { mergeTable } from '../../../src/core/cell/tables/merge.ts';
 import { putRow } from '../../../src/core/cell/rules/table-rows.ts';
-import { readTable, tablePlain } from '../../../src/core/cell/tables/snapshot.ts';
+import { readTable, encodeTable } from '../../../src/core/cell/tables/snapshot.ts';
 import { deleteRows, emptyTable, type Table } from '../../../src/core/cell/tables/table.ts';
 import { cellId, nodeId } from '../../../src/core/lib/ids.ts';
-import type { Plain } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/plain.ts';
 import { tables } from '../../../src/records/tables.ts';
 import { module, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole } from './halves.ts';
@@ -20,7 +20,7 @@ function set(table: Table, write: string, row = '', key = 'k') {
   return putRow(table, objects, { key, row, write, value: JSON.stringify([write]) }, 0);
 }
 
-const copy = (table: Table): Table => readTable('pauses', tablePlain(table) as Plain[]);
+const copy = (table: Table): Table => readTable('pauses', encodeTable(table) as EncodedValue[]);
 const values = (table: Table): string[][] =>
   (table.rows.get('k') ?? []).map(({ versions }) =>
     versions.map(({ value }) => JSON.parse(value)[0]),

@@ -23,7 +23,7 @@ function restored(state: CellState): CellState {
   const { header, runs } = toSections(state);
   return fromSections(
     header,
-    runs.map(({ plain }) => plain()),
+    runs.map(({ encode: plain }) => plain()),
     hooks,
   );
 }

@@ -1,7 +1,7 @@
 /** Goal: the pieces, joined, are what JSON.stringify gives, and long lists take more than one slice. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { jsonPieces, Mapped } from '../../../src/core/lib/json-pieces.ts';
+import { jsonPieces, MappedList } from '../../../src/core/lib/json-pieces.ts';
 import { Slice } from '../../../src/core/lib/slice.ts';
 
 function written(value: unknown): { readonly text: string; readonly slices: number } {
@@ -34,7 +34,7 @@ test('the same text as in one piece', () => {
 });
 
 test('a list that is made as it is written', () => {
-  const { text, slices } = written({ modules: new Mapped(long, ({ name }) => ({ name })) });
+  const { text, slices } = written({ modules: new MappedList(long, ({ name }) => ({ name })) });
   assert.equal(text, JSON.stringify({ modules: long.map(({ name }) => ({ name })) }));
   assert.ok(slices > 1);
 });

@@ -2,16 +2,16 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { wallText } from '../../../src/core/lib/wall-text.ts';
 import * as fc from 'fast-check';
-import { Hasher, unitOf } from '../../../src/core/lib/hash.ts';
+import { Hasher, hashToUnit } from '../../../src/core/lib/hash.ts';
 import { Heap } from '../../../src/core/lib/heap.ts';
 import { jsonProblem, jsonText, utf8Length } from '../../../src/core/lib/json-text.ts';
-import { hashPlain, type Plain } from '../../../src/core/lib/plain.ts';
+import { hashEncodedValue, type EncodedValue } from '../../../src/core/lib/plain.ts';
 import { uuidV7, uuidV7Time } from '../../../src/core/lib/uuid-v7.ts';
 import { isVersionRange, versionFits } from '../../../src/core/lib/version-range.ts';
 
-function hashOf(plain: Plain): string {
+function hashOf(plain: EncodedValue): string {
   const hasher = new Hasher();
-  hashPlain(hasher, plain);
+  hashEncodedValue(hasher, plain);
   return hasher.hex();
 }
 
@@ -28,7 +28,7 @@ test('the hash is the same on every machine and in every version: these values n
 });
 
 test('plain values of different kind, order or grouping hash differently', () => {
-  const values: Plain[] = [
+  const values: EncodedValue[] = [
     null,
     true,
     false,
@@ -70,7 +70,7 @@ test('a hash of many similar inputs has no collision and flips half of its bits'
   }
   assert.equal(seen.size, 20_000);
   assert.ok(Math.abs(flipped / 20_000 / 128 - 0.5) < 0.01);
-  const units = Array.from({ length: 1_000 }, (_, i) => unitOf(i, 1, 2));
+  const units = Array.from({ length: 1_000 }, (_, i) => hashToUnit(i, 1, 2));
   assert.ok(units.every((unit) => unit >= 0 && unit < 1));
 });
 

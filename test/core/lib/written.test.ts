@@ -4,13 +4,13 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import {
   isAsWritten,
-  notedNumber,
-  parseNoted,
+  spelledNumber,
+  parseSpelled,
   rawNumber,
-  type Noted,
+  type SpelledValue,
 } from '../../../src/core/lib/written.ts';
 
-const table: readonly (readonly [string, Noted])[] = [
+const table: readonly (readonly [string, SpelledValue])[] = [
   ['[1, 2.5, -3, 1e+21]', { value: [1, 2.5, -3, 1e21] }],
   ['[3.10, 3.9]', { value: [3.1, 3.9], written: ['3.10', 3.9] }],
   ['[5e12345]', { value: ['5e12345'], written: ['5e12345'] }],
@@ -32,12 +32,12 @@ const table: readonly (readonly [string, Noted])[] = [
 ];
 
 for (const [text, expected] of table)
-  test(`reads ${text}`, () => assert.deepEqual(parseNoted(text), expected));
+  test(`reads ${text}`, () => assert.deepEqual(parseSpelled(text), expected));
 
 test('a number that no program can hold is text', () => {
   assert.deepEqual(
     ['01067', '0x1F', '1e-400', '0.0', '.inf', '9007199254740993', '1e21'].map(
-      (text) => notedNumber(text).value,
+      (text) => spelledNumber(text).value,
     ),
     [1067, 31, '1e-400', 0, '.inf', '9007199254740993', 1e21],
   );
@@ -48,7 +48,7 @@ test('what JavaScript writes is read as it always was', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = JSON.stringify(value);
-      assert.deepEqual(parseNoted(text), { value: JSON.parse(text) as unknown });
+      assert.deepEqual(parseSpelled(text), { value: JSON.parse(text) as unknown });
     }),
   );
   fc.assert(fc.property(fc.double({ noNaN: true }), (value) => isAsWritten(String(value))));

@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { explain } from '../../../src/core/plan/explain/explain.ts';
-import { INPUTS_LOOKED_MS, LOST_INPUTS_WAIT_MS } from '../../../src/core/plan/limits.ts';
+import { INPUTS_RECHECK_MS, LOST_INPUTS_WAIT_MS } from '../../../src/core/plan/limits.ts';
 import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
 import { list, over } from '../cell/foreach-cells.ts';
 import { names, PlannedCell } from './planned-cell.ts';
@@ -55,13 +55,13 @@ test('a node goes with an input: only what takes it waits, and says for whom; wi
     explain(cell.state, run, 2),
     'needs the artifacts of first, which are stored on node-a (offline); if they stay unavailable, first will run again',
   );
-  assert.equal(cell.planner.nextWakeAt(cell.now), cell.now + INPUTS_LOOKED_MS);
+  assert.equal(cell.planner.nextWakeAt(cell.now), cell.now + INPUTS_RECHECK_MS);
   assert.equal(cell.planner.queuedCount, 1, 'it is not forgotten');
-  cell.now += INPUTS_LOOKED_MS;
+  cell.now += INPUTS_RECHECK_MS;
   assert.deepEqual(cell.claimAll(), []);
   cell.open('a', { capabilities: { slots: 8 } });
   assert.deepEqual(cell.claimAll(), [], 'looked at a moment ago');
-  cell.now += INPUTS_LOOKED_MS;
+  cell.now += INPUTS_RECHECK_MS;
   assert.deepEqual(names(cell, cell.claimAll()), ['both']);
   assert.equal(cell.planner.nextWakeAt(cell.now), Infinity);
 });
@@ -74,7 +74,7 @@ test('somebody else turns out to have it', () => {
     type: 'holders',
     items: [{ run, module: 0, generation: 1, node: nodeId('c'), on: true }],
   });
-  cell.now += INPUTS_LOOKED_MS;
+  cell.now += INPUTS_RECHECK_MS;
   assert.deepEqual(names(cell, cell.claimAll()), ['both']);
 });
 
@@ -95,7 +95,7 @@ test('it is made again, and taken then', () => {
     ),
     'accepted',
   );
-  cell.now += INPUTS_LOOKED_MS;
+  cell.now += INPUTS_RECHECK_MS;
   assert.deepEqual(names(cell, cell.claimAll()), ['both']);
 });
 

@@ -6,7 +6,7 @@ import { Backlog, remainingMs } from '../../../src/core/plan/backlog.ts';
 import { nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
 import { knownSpeed } from '../../../src/core/plan/estimates.ts';
 import { BYTES_PER_SECOND_UNKNOWN } from '../../../src/core/plan/limits.ts';
-import { missingBytes, moveTimeMs, type InputPlaces } from '../../../src/core/plan/locality.ts';
+import { missingBytes, moveTimeMs, type InputLocations } from '../../../src/core/plan/locality.ts';
 
 const size = (cpu: number, memory = 0): { milliCpu: number; memory: number } => ({
   milliCpu: cpu * 1000,
@@ -49,7 +49,7 @@ test('inputs take the bytes that are missing over what the node receives, after 
     NodeId,
     NodeId,
   ];
-  const places: InputPlaces = {
+  const places: InputLocations = {
     totalBytes: 3_000,
     here: new Map([
       [near, 3_000],

@@ -1,7 +1,7 @@
 /** Goal: whatever happened, an explanation says that nothing keeps a module exactly when the reducer would grant its claim to some node, and somebody has its inputs. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { drained } from '../../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
 import { claimProblem } from '../../../src/core/cell/rules/claims.ts';
@@ -117,7 +117,7 @@ function check(state: CellState, seen: Set<ReasonCode>): void {
       assert.ok(!claimable || free > 0, 'some node has room');
       assert.equal(explained.nodes.length, sessions.length);
     }
-    const groups = drained((slice) => explainer.run(run, slice));
+    const groups = runToCompletion((slice) => explainer.run(run, slice));
     const ready = run.modules.filter(({ phase }) => phase === 'ready').length;
     assert.equal(
       groups.reduce((sum, { count }) => sum + count, 0),

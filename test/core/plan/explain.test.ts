@@ -1,9 +1,9 @@
 /** Goal: for every reason why a module is not running there is a sentence that names what would help, and a word for each node. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
-import { drained, Slice } from '../../../src/core/lib/slice.ts';
+import { runToCompletion, Slice } from '../../../src/core/lib/slice.ts';
 import {
   cellId,
   nodeId,
@@ -17,8 +17,8 @@ import {
   type Explanation,
   type ExplainInit,
 } from '../../../src/core/plan/explain/explain.ts';
-import type { NodeOutlook } from '../../../src/core/plan/explain/nodes.ts';
-import { span } from '../../../src/core/plan/explain/format.ts';
+import type { SessionStatus } from '../../../src/core/plan/explain/nodes.ts';
+import { formatSpan } from '../../../src/core/plan/explain/format.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import { TestCell, failed, module, succeeded } from '../cell/cells.ts';
 
@@ -64,7 +64,7 @@ class Case {
   }
 
   /** Without what only the leader knows: everybody answers. */
-  outlook(changes: ReadonlyMap<SessionId, Partial<NodeOutlook>> = new Map()): NodeOutlook[] {
+  outlook(changes: ReadonlyMap<SessionId, Partial<SessionStatus>> = new Map()): SessionStatus[] {
     return Array.from(this.cell.state.sessions.values(), ({ id, capabilities }) => ({
       session: id,
       slots: capabilities.slots,
@@ -223,7 +223,7 @@ test('an `if` that is to come, what `retry` goes by, a cache that is fetched', (
   } as const;
   const at = new Case([
     module('a', [], { retry: { attempts: 2, backoffMs: 1_000, only: ['1'] } }),
-    { ...module('b', [0]), condition: { text: 'always()', under: UNDER_ALL, open: false } },
+    { ...module('b', [0]), condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } },
     { ...module('c', [], { action: { type: 'run', command: 'x' } }), caches: [cache] },
   ]);
   const session = at.cell.open('x');
@@ -428,7 +428,7 @@ test('a module that is kept anyway says nothing of nodes that are only full', ()
 test('drained, silent, starting or stopping', () => {
   const at = new Case([module('a')]);
   const [x, y] = [at.cell.open('x'), at.cell.open('y')];
-  const silent = (...ids: SessionId[]): { outlook: NodeOutlook[] } => ({
+  const silent = (...ids: SessionId[]): { outlook: SessionStatus[] } => ({
     outlook: at.outlook(new Map(ids.map((id) => [id, { silentMs: 7_000 }]))),
   });
   assert.equal(at.why(0, silent(x)), 'about to be scheduled');
@@ -457,7 +457,7 @@ test('the ready modules of a run, together where the same keeps them', () => {
     module('e', [3]),
   ]);
   at.cell.claim(at.run, 0, at.cell.open('x'));
-  const groups = drained((slice) =>
+  const groups = runToCompletion((slice) =>
     new Explainer(at.cell.state).run(at.cell.state.runs.get(at.run)!, slice),
   );
   assert.deepEqual(
@@ -469,7 +469,9 @@ test('the ready modules of a run, together where the same keeps them', () => {
   );
   at.cell.apply({ type: 'cancel', run: at.run, reason: '' });
   assert.deepEqual(
-    drained((slice) => new Explainer(at.cell.state).run(at.cell.state.runs.get(at.run)!, slice)),
+    runToCompletion((slice) =>
+      new Explainer(at.cell.state).run(at.cell.state.runs.get(at.run)!, slice),
+    ),
     [],
   );
 });
@@ -491,7 +493,7 @@ test('a module that is claimed while the others of its run are looked at is in n
 });
 
 test('spans of time in one unit', () => {
-  assert.deepEqual([-5, 0, 14_900, 119_000, 120_000, 7_200_000, 200_000_000].map(span), [
+  assert.deepEqual([-5, 0, 14_900, 119_000, 120_000, 7_200_000, 200_000_000].map(formatSpan), [
     '0 s',
     '0 s',
     '14 s',
@@ -520,7 +522,7 @@ test('files: fetched, copied, lost, made again', () => {
   const { cell, run } = at;
   const [x, y] = [cell.open('x'), cell.open('y')];
   const fence = cell.claim(run, 0, x);
-  const told = (more: Partial<NodeOutlook>): ExplainInit => ({
+  const told = (more: Partial<SessionStatus>): ExplainInit => ({
     outlook: at.outlook(new Map([[x, more]])),
   });
   assert.equal(

@@ -62,7 +62,7 @@ class Foreseen extends TestCell {
 
   commit(items: readonly ResultItem[]): void {
     this.apply({ type: 'results', jitter: 0, items });
-    this.planner.heardOf(this.state, items);
+    this.planner.resultsSettled(this.state, items);
   }
 }
 
@@ -76,7 +76,7 @@ test('the next step of a chain is claimed right behind the result before it, on 
   ] as const) {
     const results = [cell.end(run, index)];
     assert.deepEqual(cell.plan(), [], 'nothing can be planned before');
-    cell.planner.foresee(cell.state, results);
+    cell.planner.resultsProposed(cell.state, results);
     const claims = cell.plan();
     assert.deepEqual(cell.names(claims), [next]);
     cell.commit(results);
@@ -85,7 +85,7 @@ test('the next step of a chain is claimed right behind the result before it, on 
       'behind the result it is granted',
     );
   }
-  assert.equal(cell.planner.foreseenCount, 0);
+  assert.equal(cell.planner.pendingResultCount, 0);
 });
 
 test('a module that needs two is planned when both are in sight, one committed or not', () => {
@@ -93,10 +93,10 @@ test('a module that needs two is planned when both are in sight, one committed o
   const run = cell.submit([module('a'), module('b'), module('both', [0, 1])]);
   cell.grant(cell.plan());
   const [a, b] = [cell.end(run, 0), cell.end(run, 1)];
-  cell.planner.foresee(cell.state, [a]);
+  cell.planner.resultsProposed(cell.state, [a]);
   assert.deepEqual(cell.plan(), []);
   cell.commit([a]);
-  cell.planner.foresee(cell.state, [b]);
+  cell.planner.resultsProposed(cell.state, [b]);
   assert.deepEqual(cell.names(cell.plan()), ['both']);
 });
 
@@ -106,13 +106,13 @@ test('a failure frees its slot and nothing else; an unknown, older or repeated r
   cell.grant(cell.plan());
   assert.equal(cell.module(run, 0).phase, 'claimed');
   const end = cell.end(run, 0, failed());
-  cell.planner.foresee(cell.state, [
+  cell.planner.resultsProposed(cell.state, [
     { ...end, fence: end.fence - 1 },
     { ...end, run: run + 1 },
     { ...end, generation: 2 },
   ]);
-  assert.deepEqual([cell.planner.foreseenCount, cell.plan()], [0, []]);
-  cell.planner.foresee(cell.state, [end, end]);
+  assert.deepEqual([cell.planner.pendingResultCount, cell.plan()], [0, []]);
+  cell.planner.resultsProposed(cell.state, [end, end]);
   assert.deepEqual(cell.names(cell.plan()), ['c']);
 });
 
@@ -121,13 +121,13 @@ test('a result that comes to nothing: what was planned on it is refused, its slo
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
   const results = [cell.end(run, 0)];
-  cell.planner.foresee(cell.state, results);
+  cell.planner.resultsProposed(cell.state, results);
   const claims = cell.plan();
   assert.deepEqual(cell.names(claims), ['b']);
   // The entry with the result is lost, the claims behind it are not.
-  cell.planner.heardOf(cell.state, results);
+  cell.planner.resultsSettled(cell.state, results);
   assert.deepEqual(cell.grant(claims), [0]);
-  assert.deepEqual([cell.planner.foreseenCount, cell.plan()], [0, []]);
+  assert.deepEqual([cell.planner.pendingResultCount, cell.plan()], [0, []]);
   cell.commit(results);
   assert.deepEqual(cell.names(cell.plan()), ['b']);
 });
@@ -138,7 +138,7 @@ test('a slot that is given back while the result is on its way is free once', ()
   cell.grant(cell.plan());
   const { fence, session } = cell.module(run, 0);
   const results = [cell.end(run, 0)];
-  cell.planner.foresee(cell.state, results);
+  cell.planner.resultsProposed(cell.state, results);
   cell.apply({ type: 'committing', session, fences: [fence] });
   assert.deepEqual(cell.names(cell.plan()), ['b']);
   const after = new Foreseen(1);
@@ -149,7 +149,7 @@ test('a slot that is given back while the result is on its way is free once', ()
     session: after.module(other, 0).session,
     fences: [after.module(other, 0).fence],
   });
-  after.planner.foresee(after.state, [after.end(other, 0)]);
+  after.planner.resultsProposed(after.state, [after.end(other, 0)]);
   assert.deepEqual(after.names(after.plan()), ['b']);
 });
 
@@ -162,24 +162,27 @@ test('what very many modules wait for frees its slot at once, and them when it i
   ]);
   cell.grant(cell.plan());
   const results = [cell.end(run, 0)];
-  cell.planner.foresee(cell.state, results);
+  cell.planner.resultsProposed(cell.state, results);
   assert.equal(cell.planner.queuedCount, 1, 'none of them was looked at');
   const claims = cell.plan();
   assert.deepEqual(cell.names(claims), ['other']);
   cell.commit(results);
   assert.ok(cell.grant(claims).every((fence) => fence !== 0));
-  assert.deepEqual([cell.planner.foreseenCount, cell.planner.queuedCount], [0, 1001]);
+  assert.deepEqual([cell.planner.pendingResultCount, cell.planner.queuedCount], [0, 1001]);
 });
 
 test('a run that is cancelled with its results in sight', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
-  cell.planner.foresee(cell.state, [cell.end(run, 0)]);
+  cell.planner.resultsProposed(cell.state, [cell.end(run, 0)]);
   const claims = cell.plan();
   cell.apply({ type: 'cancel', run, reason: '' });
   assert.deepEqual(cell.grant(claims), [0]);
-  assert.deepEqual([cell.planner.foreseenCount, cell.planner.queuedCount, cell.plan()], [0, 0, []]);
+  assert.deepEqual(
+    [cell.planner.pendingResultCount, cell.planner.queuedCount, cell.plan()],
+    [0, 0, []],
+  );
 });
 
 test('claims whose answer comes late (two machines), when their run has ended and is forgotten, give their room back', () => {
@@ -380,7 +383,7 @@ test('whatever becomes of results and claims: nothing that was foreseen stays, a
           const results = ending.map((record) =>
             cell.end(record.run.number, record.index, ok === 0 ? failed() : succeeded()),
           );
-          cell.planner.foresee(cell.state, results);
+          cell.planner.resultsProposed(cell.state, results);
           const claims = cell.plan();
           if (fate === 'cancel') {
             const run = cell.state.runs.get(runs[order % runs.length]!);
@@ -388,7 +391,7 @@ test('whatever becomes of results and claims: nothing that was foreseen stays, a
               cell.apply({ type: 'cancel', run: run.number, reason: '' });
           }
           if (fate === 'both' || fate === 'results') cell.commit(results);
-          else cell.planner.heardOf(cell.state, results);
+          else cell.planner.resultsSettled(cell.state, results);
           if (fate === 'both' || fate === 'claims') {
             const fences = cell.grant(claims);
             if (fate === 'both')
@@ -399,7 +402,7 @@ test('whatever becomes of results and claims: nothing that was foreseen stays, a
           } else cell.planner.settled(cell.state, claims);
           // Not as long as an age step: how long others wait is not part of the state.
           cell.now += 500;
-          assert.equal(cell.planner.foreseenCount, 0);
+          assert.equal(cell.planner.pendingResultCount, 0);
           const fresh = new Planner();
           fresh.rebuild(cell.state);
           const plain = cell.plan(fresh);

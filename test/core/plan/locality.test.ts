@@ -16,7 +16,7 @@ import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/c
 import { Explainer, type Explanation } from '../../../src/core/plan/explain/explain.ts';
 import {
   BYTES_PER_SECOND_UNKNOWN,
-  HOLDER_LOOK_MS,
+  HOLDER_RECHECK_MS,
   HOLDER_WAIT_MS_MAX,
   HOLDER_WAITS_MAX,
 } from '../../../src/core/plan/limits.ts';
@@ -136,7 +136,10 @@ test('it waits for a holder without room while that takes less time than to brin
   ] as const) {
     const { cell, sessions } = busy(moveMs, [10]);
     assert.deepEqual(placed(cell, sessions.b), waits ? [] : ['t0'], `${moveMs} ms`);
-    assert.equal(cell.planner.nextWakeAt(cell.now), waits ? cell.now + HOLDER_LOOK_MS : Infinity);
+    assert.equal(
+      cell.planner.nextWakeAt(cell.now),
+      waits ? cell.now + HOLDER_RECHECK_MS : Infinity,
+    );
   }
 });
 
@@ -264,7 +267,7 @@ test('what is claimed right behind a result goes to where that result was made',
     holders: [nodeId('c')],
   };
   cell.planner.advance();
-  cell.planner.foresee(cell.state, [item]);
+  cell.planner.resultsProposed(cell.state, [item]);
   assert.deepEqual(
     cell.plan().map(({ module: index, session }) => [index, session]),
     [[1, sessions.c]],

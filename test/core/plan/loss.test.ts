@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
-import { drained, Slice } from '../../../src/core/lib/slice.ts';
+import { runToCompletion, Slice } from '../../../src/core/lib/slice.ts';
 import { leadLoss, lossText } from '../../../src/core/plan/explain/loss-text.ts';
 import { workLoss, type WorkLoss } from '../../../src/core/plan/explain/loss.ts';
 import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
@@ -39,7 +39,7 @@ class Cluster extends PlannedCell {
   }
 
   loss(node: string): WorkLoss {
-    return drained((slice) => workLoss(this.state, nodeId(node), slice));
+    return runToCompletion((slice) => workLoss(this.state, nodeId(node), slice));
   }
 }
 

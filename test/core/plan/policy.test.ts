@@ -240,12 +240,12 @@ test('limits: as many as there is room for, and what waits for one does not stan
     inputsHash: '',
     outcome: succeeded(),
   };
-  cell.planner.foresee(cell.state, [end]);
+  cell.planner.resultsProposed(cell.state, [end]);
   const next = cell.plan();
   assert.deepEqual(names(cell, next), ['three2'], 'the key is free behind the result');
   cell.planner.proposed(next);
   cell.apply({ type: 'results', jitter: 0, items: [end] });
-  cell.planner.heardOf(cell.state, [end]);
+  cell.planner.resultsSettled(cell.state, [end]);
   assert.ok(cell.claims(next).every((fence) => fence !== 0));
   cell.planner.settled(cell.state, next);
   assert.deepEqual(cell.plan(), []);
@@ -332,7 +332,7 @@ test('a barrier is not foreseen: the next wave is claimed when the last result o
     inputsHash: '',
     outcome: succeeded(),
   }));
-  cell.planner.foresee(cell.state, results);
+  cell.planner.resultsProposed(cell.state, results);
   assert.deepEqual(cell.plan(), []);
   cell.apply({ type: 'results', jitter: 0, items: results });
   assert.deepEqual(names(cell, cell.plan()), ['c']);

@@ -1,9 +1,9 @@
 /** What people are told of how safe the queue is. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { safetyOf, type Seats } from '../../../src/core/plan/explain/safety.ts';
+import { safetyOf, type ClusterCounts } from '../../../src/core/plan/explain/safety.ts';
 
-function said(seats: Partial<Seats>): string {
+function said(seats: Partial<ClusterCounts>): string {
   const { voters = 1, machines = voters } = seats;
   const whole = { voters, alive: voters, standbys: 0, machines, oneCopy: undefined, quorum: true };
   const { losses, safer } = safetyOf({ ...whole, ...seats });

@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
-import { Foresight } from '../../../src/core/plan/foresight.ts';
+import { PendingResults } from '../../../src/core/plan/foresight.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
 import { Stragglers } from '../../../src/core/plan/stragglers.ts';
 import { Unapplied } from '../../../src/core/plan/unapplied.ts';
@@ -95,9 +95,9 @@ test('a result in sight, an end, a copy that is on its way: no copy; one that ca
     inputsHash: '',
     outcome: failed(),
   };
-  cell.planner.foresee(cell.state, [end]);
+  cell.planner.resultsProposed(cell.state, [end]);
   assert.deepEqual(cell.hedges(), []);
-  cell.planner.heardOf(cell.state, [end]);
+  cell.planner.resultsSettled(cell.state, [end]);
   const items = cell.hedges();
   cell.planner.proposed(items);
   assert.equal(items.length, 1);
@@ -144,7 +144,7 @@ test('modules that have ended are not watched until they would have been late', 
   const cell = new PlannedCell();
   const session = cell.open('a');
   const unapplied = new Unapplied();
-  const stragglers = new Stragglers(unapplied, new Foresight(unapplied));
+  const stragglers = new Stragglers(unapplied, new PendingResults(unapplied));
   const run = cell.submit(
     Array.from({ length: 3_000 }, (_, i) =>
       module(`m${i}`, [], { durationMs: 3_600_000, policy: { hedgeFactor: 2 } }),

@@ -23,7 +23,7 @@ import { pinFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';
 import type { HousekeeperInit } from '../../../src/runtime/blobs/housekeeper.ts';
-import { NEEDS_ASKED_MAX, RECENT_MS } from '../../../src/runtime/blobs/limits.ts';
+import { NEEDS_PER_QUERY_MAX, RECENT_MS } from '../../../src/runtime/blobs/limits.ts';
 import type { Need } from '../../../src/runtime/blobs/needs.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 
@@ -48,7 +48,7 @@ function lab(
   const read: HousekeeperInit['read'] = (query, argument, done) => {
     assert.equal(query, 'blobNeeds');
     const cids = argument as string[];
-    assert.ok(cids.length <= NEEDS_ASKED_MAX);
+    assert.ok(cids.length <= NEEDS_PER_QUERY_MAX);
     const answer = cids.flatMap((cid, position): Json[] => {
       const need = needs.get(cid);
       return need === undefined
@@ -281,7 +281,7 @@ test('a node that goes to another cell while it asks removes nothing', async (t)
     read: (_query, _argument, done) =>
       setImmediate(() => done(undefined, { cell: String(++cell), founded: 1, needs: [] })),
   });
-  for (let i = 0; i < NEEDS_ASKED_MAX + 1; i += 1) {
+  for (let i = 0; i < NEEDS_PER_QUERY_MAX + 1; i += 1) {
     const file = first.store.fileOf(
       wholeFile(cidOf('raw', createHash('sha256').update(String(i)).digest())),
     );
@@ -289,7 +289,7 @@ test('a node that goes to another cell while it asks removes nothing', async (t)
     utimesSync(file, (Date.now() - 2 * RETENTION_MS) / 1000, SEAL);
   }
   await assert.rejects(first.again().node.gc(false), /joined another cell/);
-  assert.equal(first.again().here().length, NEEDS_ASKED_MAX + 1);
+  assert.equal(first.again().here().length, NEEDS_PER_QUERY_MAX + 1);
 });
 
 test('what a module left here and the log does not know yet stays, however old, with the files of its lists', async (t) => {
@@ -331,7 +331,7 @@ test('sweeps follow each other, also one that is asked for when another has just
 test('more blobs than one question holds', async (t) => {
   const first = lab(t);
   const cids: Cid[] = [];
-  for (let i = 0; i < NEEDS_ASKED_MAX + 5; i += 1) {
+  for (let i = 0; i < NEEDS_PER_QUERY_MAX + 5; i += 1) {
     // Write the files directly, because `put` would sync each one.
     const cid = cidOf('raw', createHash('sha256').update(String(i)).digest());
     const file = first.store.fileOf(wholeFile(cid));
@@ -340,7 +340,8 @@ test('more blobs than one question holds', async (t) => {
     utimesSync(file, (Date.now() - 2 * RETENTION_MS) / 1000, SEAL);
     cids.push(cid);
   }
-  for (const cid of [cids[0]!, cids[NEEDS_ASKED_MAX + 2]!]) first.needs.set(cid, { live: true });
+  for (const cid of [cids[0]!, cids[NEEDS_PER_QUERY_MAX + 2]!])
+    first.needs.set(cid, { live: true });
   const second = first.again();
   assert.equal((await second.node.gc(false)).removed.length, cids.length - 2);
   assert.equal(second.here().length, 2);

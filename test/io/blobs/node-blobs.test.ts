@@ -26,7 +26,7 @@ import test, { type TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
-import type { FolderBlobStore } from '../../../src/io/blobs/folder-store.ts';
+import type { DirectoryBlobStore } from '../../../src/io/blobs/folder-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { manifestFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { MissingFiles } from '../../../src/io/blobs/missing-files.ts';
@@ -365,7 +365,7 @@ test('a file counts as missing from when it is to be compared until it is sealed
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(1000), 1000));
   const file = store.fileOf(wholeFile(cid));
-  const state = (other: FolderBlobStore = store): Promise<string> =>
+  const state = (other: DirectoryBlobStore = store): Promise<string> =>
     new Promise((resolve) => other.sealed(cid, resolve));
   const done = (begin: (end: (error?: Error) => void) => void): Promise<void> =>
     new Promise((resolve, reject) =>
@@ -396,7 +396,7 @@ test('a small blob can be read at once, is sealed when it is synced, and is not 
   const file = store.fileOf(wholeFile(cid));
   assert.ok(bytes.equals(readFileSync(file)));
   assert.notEqual(statSync(file).mtimeMs, SEAL.getTime());
-  const sealed = (other: FolderBlobStore): Promise<string> =>
+  const sealed = (other: DirectoryBlobStore): Promise<string> =>
     new Promise((resolve) => other.sealed(cid, resolve));
   assert.equal(await sealed(store), 'whole', 'by the process that wrote it');
   assert.equal(await sealed(testBlobs(path).store), 'missing', 'by the next one');

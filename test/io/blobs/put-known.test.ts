@@ -7,10 +7,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { marksOf } from '../../../src/core/cell/spec/files.ts';
-import { nameOfBytes } from '../../../src/io/blobs/import-file.ts';
-import { KnownFiles } from '../../../src/io/blobs/known-files.ts';
+import { hashBytes } from '../../../src/io/blobs/import-file.ts';
+import { FileHashCache } from '../../../src/io/blobs/known-files.ts';
 import { PACKED_BYTES_MAX } from '../../../src/io/blobs/pack.ts';
-import { putKnown, type KnownPlace } from '../../../src/io/blobs/put-known.ts';
+import { putKnown, type UploadTarget } from '../../../src/io/blobs/put-known.ts';
 import type { LocalFile } from '../../../src/pipeline/files/find-source.ts';
 
 interface Bed {
@@ -28,12 +28,12 @@ function bed(t: TestContext): Bed {
   const has = new Set<Cid>();
   let sent = 0;
   const take = async (bytes: Uint8Array): Promise<{ cid: Cid; size: number }> => {
-    const named = await nameOfBytes(bytes);
+    const named = await hashBytes(bytes);
     has.add(named.cid);
     sent += 1;
     return named;
   };
-  const place: KnownPlace = {
+  const place: UploadTarget = {
     missing: (cids) => Promise.resolve(cids.filter((cid) => !has.has(cid))),
     putSmall: (files) => Promise.all(files.map(take)),
     putLarge: (file) => take(readFileSync(file)),
@@ -47,7 +47,7 @@ function bed(t: TestContext): Bed {
       return count;
     },
     put: async (files) =>
-      putKnown(files, await KnownFiles.of(path.join(folder, 'cache'), folder), place, () => {}),
+      putKnown(files, await FileHashCache.of(path.join(folder, 'cache'), folder), place, () => {}),
     local: (name) => {
       const file = path.join(folder, name);
       const stats = statSync(file, { bigint: true });

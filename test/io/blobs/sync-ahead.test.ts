@@ -7,8 +7,8 @@ import fs, { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { FolderBlobStore } from '../../../src/io/blobs/folder-store.ts';
-import { nameOfBytes } from '../../../src/io/blobs/import-file.ts';
+import { DirectoryBlobStore } from '../../../src/io/blobs/folder-store.ts';
+import { hashBytes } from '../../../src/io/blobs/import-file.ts';
 import { SyncAhead } from '../../../src/io/blobs/sync-ahead.ts';
 import type { BlobDone } from '../../../src/ports/blobs.ts';
 
@@ -61,10 +61,10 @@ test('a sync that is under way at the end is waited for: it may be the one that 
 
 test('a part whose last sync failed is gone: what the disk has not taken would look well in memory the next time', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-parts-'));
-  const store = new FolderBlobStore(folder);
+  const store = new DirectoryBlobStore(folder);
   t.after(() => (store.close(), rmSync(folder, { recursive: true, force: true })));
   const bytes = Buffer.from('half');
-  const { cid } = await nameOfBytes(bytes);
+  const { cid } = await hashBytes(bytes);
   const asked = (begin: (done: BlobDone) => void): Promise<Error | undefined> =>
     new Promise((resolve) => begin(resolve));
   assert.equal(await asked((done) => store.writePart(cid, 0, bytes, done)), undefined);

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { isSkeinError } from '../../../src/errors.ts';
-import { moveFilesIn, nameOfBytes, nameOfFile } from '../../../src/io/blobs/import-file.ts';
+import { moveFilesIn, hashBytes, hashFile } from '../../../src/io/blobs/import-file.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 
@@ -38,7 +38,7 @@ async function growing(t: TestContext, bytes: Uint8Array): Promise<string> {
 for (const size of [0, 5, BLOB_CHUNK_BYTES + 5]) {
   test(`the name of a file of ${size} bytes that grows is that of what it had`, async (t) => {
     const bytes = new Uint8Array(size).fill(7);
-    assert.deepEqual(await nameOfFile(await growing(t, bytes)), await nameOfBytes(bytes));
+    assert.deepEqual(await hashFile(await growing(t, bytes)), await hashBytes(bytes));
   });
 
   test(`what a module left, ${size} bytes, and still writes to becomes no blob`, async (t) => {

@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { loadAverage, probeCapabilities } from '../../../src/io/capabilities/capabilities.ts';
 import { namesOfLspci, namesOfMac, namesOfNvidiaSmi } from '../../../src/io/capabilities/gpus.ts';
 import { PathToolFinder } from '../../../src/io/capabilities/tool-finder.ts';
-import { askTool, parseVersion } from '../../../src/io/capabilities/tools.ts';
+import { probeToolVersion, parseVersion } from '../../../src/io/capabilities/tools.ts';
 
 const answers: readonly [string, string][] = [
   ['v24.21.0', '24.21.0'],
@@ -74,7 +74,7 @@ test(
       'absent',
       '../bin/sh',
     ];
-    const versions = await Promise.all(names.map((name) => askTool(name, path)));
+    const versions = await Promise.all(names.map((name) => probeToolVersion(name, path)));
     assert.deepEqual(versions, [
       '1.2.3',
       '',

@@ -9,9 +9,9 @@ import test, { type TestContext } from 'node:test';
 import { isSkeinError } from '../../../src/errors.ts';
 import { acquireDataDir, type DataDirOptions } from '../../../src/io/data-dir/data-dir.ts';
 import { localSocketOf } from '../../../src/io/data-dir/local-socket.ts';
-import { LockFolder } from '../../../src/io/data-dir/lock-folder.ts';
+import { LockDirectory } from '../../../src/io/data-dir/lock-folder.ts';
 import type { LockHost } from '../../../src/io/data-dir/lock-host.ts';
-import { SLOT_FOLDERS_MAX, SOCKET_NAME } from '../../../src/io/paths.ts';
+import { DEFAULT_DATA_DIRS_MAX, SOCKET_NAME } from '../../../src/io/paths.ts';
 import type { Answer, Request } from './starter.ts';
 
 function temporaryFolder(t: TestContext): string {
@@ -92,7 +92,7 @@ test('plain starts take the slots in turn, and a free one first', async (t) => {
   assert.equal(second.path, path.join(env.XDG_DATA_HOME, 'skein', '1'));
   second.release();
   assert.equal((await acquire(t, { env })).slot, 1);
-  assert.ok(SLOT_FOLDERS_MAX > 3);
+  assert.ok(DEFAULT_DATA_DIRS_MAX > 3);
 });
 
 test('the socket of a killed process is stale: nobody answers, and the next takes it over', async (t) => {
@@ -103,16 +103,16 @@ test('the socket of a killed process is stale: nobody answers, and the next take
     slot: 0,
   });
   const socket = path.join(env.XDG_DATA_HOME, 'skein', '0', SOCKET_NAME);
-  assert.equal(await LockFolder.probe(socket), 'alive');
+  assert.equal(await LockDirectory.probe(socket), 'alive');
   await assert.rejects(
     acquireDataDir({ dataDir: path.join(env.XDG_DATA_HOME, 'skein', '0') }),
     isLocked,
   );
   await starter!.kill();
-  assert.equal(await LockFolder.probe(socket), 'dead');
+  assert.equal(await LockDirectory.probe(socket), 'dead');
   const dir = await acquire(t, { env });
   assert.equal(dir.slot, 0);
-  assert.equal(await LockFolder.probe(socket), 'alive');
+  assert.equal(await LockDirectory.probe(socket), 'alive');
   assert.equal(
     fs.readdirSync(dir.path).length,
     2,

@@ -3,22 +3,22 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
-import { FolderDisk } from '../../../src/io/disk/disk.ts';
-import { diskRoomOf } from '../../../src/io/disk/disk-room.ts';
+import { DirectoryDisk } from '../../../src/io/disk/disk.ts';
+import { diskSpaceFromStatfs } from '../../../src/io/disk/disk-room.ts';
 import { OPEN_FILES_MAX } from '../../../src/io/disk/file-handles.ts';
-import { isDiskShort } from '../../../src/ports/disk.ts';
+import { isDiskLow } from '../../../src/ports/disk.ts';
 import { bytes, diskConformance, type DiskHarness } from '../../conformance/disk.ts';
 
-function create(): DiskHarness & { readonly disk: FolderDisk } {
+function create(): DiskHarness & { readonly disk: DirectoryDisk } {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'skein-disk-'));
-  const disk = new FolderDisk(folder);
+  const disk = new DirectoryDisk(folder);
   const opened = [disk];
   return {
     disk,
     settle: (call) => new Promise((resolve) => call(resolve)),
     reopen: () => {
       disk.close();
-      const next = new FolderDisk(folder);
+      const next = new DirectoryDisk(folder);
       opened.push(next);
       return next;
     },
@@ -33,7 +33,7 @@ diskConformance('real', create);
 
 test('the folder and its files are private', async () => {
   const { disk, settle, dispose } = create();
-  const inner = new FolderDisk(path.join(disk.path, 'cell'));
+  const inner = new DirectoryDisk(path.join(disk.path, 'cell'));
   await settle((done) => inner.writeAt('a', 0, bytes('x'), done));
   assert.equal(fs.statSync(inner.path).mode & 0o777, 0o700);
   assert.equal(fs.statSync(path.join(inner.path, 'a')).mode & 0o777, 0o600);
@@ -132,6 +132,6 @@ test('a file system that reports no inodes at all is not out of inodes', () => {
     bavail: 1e6,
     ffree: 0,
   };
-  const short = [0, 1e6].map((files) => isDiskShort(diskRoomOf({ ...stats, files })));
+  const short = [0, 1e6].map((files) => isDiskLow(diskSpaceFromStatfs({ ...stats, files })));
   assert.deepEqual(short, [false, true]);
 });

@@ -11,7 +11,7 @@ import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { unpackCache } from '../../../src/io/executor/workdir/cache-archive.ts';
 import { cacheKeysWith, hashFiles } from '../../../src/io/executor/node/cache-keys.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ExecutionCache, ExecutionInput } from '../../../src/ports/executor.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
@@ -30,13 +30,13 @@ interface Caching {
     cache?: Partial<ExecutionCache>,
     options?: ExecutionOptions,
   ) => Promise<Kept>;
-  readonly shelf: ReturnType<typeof shelfOf>;
+  readonly shelf: ReturnType<typeof executorFileStore>;
   readonly folder: string;
 }
 
 function caching(t: TestContext): Caching {
   const folder = temporaryFolder(t);
-  const shelf = shelfOf(testBlobs(join(folder, 'blobs')).store);
+  const shelf = executorFileStore(testBlobs(join(folder, 'blobs')).store);
   const { run } = bench(t, { files: shelf });
   return {
     shelf,
@@ -163,7 +163,7 @@ test('a tar that ends before all was written to it has unpacked all the same', a
 
 test('functions have caches, too', async (t) => {
   const { folder } = caching(t);
-  const { run } = bench(t, { files: shelfOf(testBlobs(join(folder, 'others')).store) });
+  const { run } = bench(t, { files: executorFileStore(testBlobs(join(folder, 'others')).store) });
   const source = `import { existsSync, mkdirSync } from 'node:fs'; import { join } from 'node:path';
     export const go = (context) => { const d = join(context.workDir, 'deps'); const was = existsSync(d); mkdirSync(d, { recursive: true }); return { was }; };`;
   let archive: Cid | undefined;

@@ -10,7 +10,7 @@ import test, { type TestContext } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { importFile } from '../../../src/io/blobs/import-file.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import type { ExecutionInput } from '../../../src/ports/executor.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, until, type Bench } from './harness.ts';
@@ -85,7 +85,7 @@ function lab(t: TestContext): Lab {
   const folder = mkdtempSync(join(tmpdir(), 'skein-calls-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const blobs = testBlobs(join(folder, 'blobs'));
-  const made = bench(t, { files: shelfOf(blobs.store) });
+  const made = bench(t, { files: executorFileStore(blobs.store) });
   return {
     ...blobs,
     ...made,

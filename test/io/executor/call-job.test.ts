@@ -7,7 +7,7 @@ import { MemoryUse } from '../../../src/io/executor/process/memory-watch.ts';
 import type { CallHead } from '../../../src/io/executor/drivers/function/messages.ts';
 import type { EndHead } from '../../../src/io/executor/shared/messages.ts';
 import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
-import { SupervisorFolder } from '../../../src/io/executor/workdir/supervisor-directory.ts';
+import { SupervisorDirectory } from '../../../src/io/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 /** Starts a job that is marked as OOM-killed, lets `end` finish it, and returns its result. */
@@ -20,7 +20,7 @@ function starved(
   const { promise, resolve } = Promise.withResolvers<EndHead>();
   const tools: Partial<JobTools> = {
     folder,
-    root: new SupervisorFolder(folder),
+    root: new SupervisorDirectory(folder),
     signals: new StopSignals(),
     onEnd: (_id, text) => resolve(JSON.parse(text) as EndHead),
     onLive: () => {},
@@ -41,7 +41,7 @@ function starved(
   new CallJob(1, call, JSON.stringify(call), tools as JobTools, {
     call(job) {
       const memory = new MemoryUse(1, true);
-      memory.starved = true;
+      memory.oomKilled = true;
       job.startOn(host, memory);
       end(job);
     },

@@ -13,9 +13,9 @@ import type {
   ModuleAction,
   Outcome,
 } from '../../../src/core/cell/spec/types.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import { Checkpoints } from '../../../src/io/executor/hooks/checkpoint.ts';
-import type { FileShelf } from '../../../src/io/executor/node/files.ts';
+import type { BlobFileStore } from '../../../src/io/executor/node/files.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, command, temporaryFolder, until, type Bench } from './harness.ts';
 
@@ -35,11 +35,11 @@ interface Lab extends TestBlobs, Bench {
   ): { readonly ended: Promise<Outcome>; readonly stop: () => void };
 }
 
-function lab(t: TestContext, shelf: Partial<FileShelf> = {}): Lab {
+function lab(t: TestContext, shelf: Partial<BlobFileStore> = {}): Lab {
   const folder = mkdtempSync(join(tmpdir(), 'skein-checkpoints-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const blobs = testBlobs(join(folder, 'blobs'));
-  const tools = bench(t, { files: { ...shelfOf(blobs.store), ...shelf } });
+  const tools = bench(t, { files: { ...executorFileStore(blobs.store), ...shelf } });
   const kept: FilesRef[] = [];
   return {
     ...blobs,
@@ -57,7 +57,7 @@ function lab(t: TestContext, shelf: Partial<FileShelf> = {}): Lab {
 }
 
 function pathOf({ store }: Lab, cid: BlobFile['cid']): string {
-  return shelfOf(store).pathOf(cid);
+  return executorFileStore(store).pathOf(cid);
 }
 
 const waits = ({ gate }: Lab): string => `while [ ! -e ${gate} ]; do sleep 0.02; done`;

@@ -7,11 +7,11 @@ import { CommandJob, type RunHead } from '../../../src/io/executor/drivers/comma
 import { Launchers } from '../../../src/io/executor/drivers/command/launchers.ts';
 import { MemoryWatch } from '../../../src/io/executor/process/memory-watch.ts';
 import type { EndHead } from '../../../src/io/executor/shared/messages.ts';
-import { PipeStock } from '../../../src/io/executor/process/output-pipe.ts';
+import { PipePool } from '../../../src/io/executor/process/output-pipe.ts';
 import { ProcessKiller } from '../../../src/io/executor/process/process-killer.ts';
 import { findShell } from '../../../src/io/executor/drivers/command/shell.ts';
 import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
-import { SupervisorFolder } from '../../../src/io/executor/workdir/supervisor-directory.ts';
+import { SupervisorDirectory } from '../../../src/io/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 interface Lab {
@@ -52,10 +52,10 @@ function lab(
       openFiles: 0,
     },
     folder,
-    root: new SupervisorFolder(folder),
+    root: new SupervisorDirectory(folder),
     signals: new StopSignals(),
     shell: findShell(process.env['PATH'] ?? ''),
-    pipes: new PipeStock(folder),
+    pipes: new PipePool(folder),
     launchers: new Launchers({
       perl: undefined,
       countMax: 0,

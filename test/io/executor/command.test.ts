@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
-import { plainSuccess } from '../../../src/core/cell/state/dependency-results.ts';
+import { succeededNeed } from '../../../src/core/cell/state/dependency-results.ts';
 import { asScriptFile } from '../../../src/pipeline/fields/module/action/shebang.ts';
 import { bench, command, onlyPipesIn, temporaryFolder, until } from './harness.ts';
 
@@ -97,7 +97,7 @@ test('expressions in env are resolved by the function given; what it throws is t
   );
   assert.deepEqual(JSON.parse(good.tail), {
     params: { p: 1 },
-    needs: { m: { ...plainSuccess, outputs: { k: 'v' } } },
+    needs: { m: { ...succeededNeed, outputs: { k: 'v' } } },
     run: { id: 'r1-c0ffee', name: 'demo' },
   });
   const bad = await run(command('true', { env: { X: '${{ bad }}' } }));

@@ -18,13 +18,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { BlobFile, ModuleFiles, Outcome } from '../../../src/core/cell/spec/types.ts';
-import type { FolderBlobStore } from '../../../src/io/blobs/folder-store.ts';
+import type { DirectoryBlobStore } from '../../../src/io/blobs/folder-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { SEAL } from '../../../src/io/blobs/layout.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import type { ProcessExecutor } from '../../../src/io/executor/node/executor.ts';
-import type { FileShelf } from '../../../src/io/executor/node/files.ts';
+import type { BlobFileStore } from '../../../src/io/executor/node/files.ts';
 import { FILES_PER_LINE } from '../../../src/io/executor/shared/limits.ts';
 import { Placer } from '../../../src/io/executor/workdir/place-files.ts';
 import { placeInputs } from '../../../src/io/executor/hooks/inputs.ts';
@@ -44,11 +44,13 @@ interface Lab extends TestBlobs {
   ) => Promise<Outcome>;
 }
 
-function lab(t: TestContext, shelf: Partial<FileShelf> = {}): Lab {
+function lab(t: TestContext, shelf: Partial<BlobFileStore> = {}): Lab {
   const folder = mkdtempSync(join(tmpdir(), 'skein-files-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const blobs = testBlobs(join(folder, 'blobs'));
-  const { run, workDir, executor } = bench(t, { files: { ...shelfOf(blobs.store), ...shelf } });
+  const { run, workDir, executor } = bench(t, {
+    files: { ...executorFileStore(blobs.store), ...shelf },
+  });
   const execute = (
     text: string,
     files: Partial<ModuleFiles> = {},
@@ -59,7 +61,7 @@ function lab(t: TestContext, shelf: Partial<FileShelf> = {}): Lab {
 }
 
 async function put(
-  store: FolderBlobStore,
+  store: DirectoryBlobStore,
   path: string,
   bytes: Uint8Array | string,
   executable = false,
@@ -231,7 +233,7 @@ test('names that Windows does not know are refused there, and only there', async
 test('when the supervisor is lost while files become blobs, the module has succeeded all the same', async (t) => {
   const started = Promise.withResolvers<void>();
   const go = Promise.withResolvers<void>();
-  const own: { shelf?: FileShelf } = {};
+  const own: { shelf?: BlobFileStore } = {};
   const one = lab(t, {
     takeFiles: async (files) => {
       started.resolve();
@@ -239,7 +241,7 @@ test('when the supervisor is lost while files become blobs, the module has succe
       return own.shelf!.takeFiles(files);
     },
   });
-  own.shelf = shelfOf(one.store);
+  own.shelf = executorFileStore(one.store);
   const outcome = one.execute('printf kept > o', { outputs: [{ name: 'o', pattern: 'o' }] });
   await started.promise;
   process.kill(one.executor.supervisorPid!, 'SIGKILL');

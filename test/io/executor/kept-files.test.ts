@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { withoutLinked } from '../../../src/core/cell/spec/files.ts';
 import type { FilesRef, Outcome } from '../../../src/core/cell/spec/types.ts';
-import { drained } from '../../../src/core/lib/slice.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { decodeDetailsInSlices } from '../../../src/protocol/details-codec.ts';
 import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command } from './harness.ts';
 
@@ -30,7 +30,7 @@ function chain(t: TestContext): Chain {
   const folder = mkdtempSync(join(tmpdir(), 'skein-kept-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const { node, store } = testBlobs(join(folder, 'blobs'));
-  const { run } = bench(t, { files: shelfOf(store) });
+  const { run } = bench(t, { files: executorFileStore(store) });
   const leave = (script: string, pattern: string): Promise<Outcome> =>
     run(command(script, { spec: { files: { inputs: [], outputs: [{ name: 'o', pattern }] } } }));
   const inputOf = async (ref: FilesRef): Promise<ExecutionInput> => {
@@ -41,7 +41,7 @@ function chain(t: TestContext): Chain {
     }
     const files = await node.files(cid);
     const known = Buffer.concat(await (await node.open(details!.cid)).content.toArray());
-    const tree = drained((slice) => decodeDetailsInSlices(known, files, slice));
+    const tree = runToCompletion((slice) => decodeDetailsInSlices(known, files, slice));
     return { variable: 'IN', single: false, ...withoutLinked(tree) };
   };
   return {

@@ -301,7 +301,7 @@ test('where Perl does not work it is tried once, and nothing is launched', { ski
   const { file, pids } = pidFile(t);
   const perl = join(temporaryFolder(t), 'perl');
   writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
-  const signals = { heardSince: () => false };
+  const signals = { receivedSince: () => false };
   const launchers = new Launchers({
     perl,
     countMax: 9,

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import * as fc from 'fast-check';
-import { cutMark } from '../../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../../src/core/lib/log-mark.ts';
 import { wholeCharacters } from '../../../src/runtime/logs/stored.ts';
 import {
   OutputLog,
@@ -16,7 +16,7 @@ import {
   type LogSizes,
 } from '../../../src/io/executor/process/output-log.ts';
 import { command, bench, bundled, temporaryFolder, until, onlyPipesIn } from './harness.ts';
-import type { FileShelf } from '../../../src/io/executor/node/files.ts';
+import type { BlobFileStore } from '../../../src/io/executor/node/files.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { LogPiece } from '../../../src/ports/executor.ts';
 
@@ -106,7 +106,7 @@ test('any output: whole up to the bound; beyond it beginning, one line, and the 
           assert.ok(stored.equals(bytes) && kept.cut === 0);
           return;
         }
-        const mark = Buffer.from(cutMark(kept.cut));
+        const mark = Buffer.from(truncationMarker(kept.cut));
         const from = kept.cutAt + kept.cut;
         assert.equal(kept.cutAt, sizes.headBytes);
         assert.ok(
@@ -167,7 +167,7 @@ test('a disk that does not take it ends the log, not the output', async (t) => {
   assert.ok(log.tail.text().endsWith('line\n'));
 });
 
-class Shelf implements FileShelf {
+class Shelf implements BlobFileStore {
   readonly taken: Buffer[] = [];
 
   pathOf(): string {

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { plainSuccess } from '../../../src/core/cell/state/dependency-results.ts';
+import { succeededNeed } from '../../../src/core/cell/state/dependency-results.ts';
 import { bench, bundled, lives, until } from './harness.ts';
 
 const steps = `
@@ -45,7 +45,7 @@ test('a function gets its context and gives values and tail', async (t) => {
   assert.equal(outcome.error, null);
   assert.deepEqual(outcome.values, {
     params: { a: 1 },
-    needs: { split: { ...plainSuccess, outputs: { parts: [1] } } },
+    needs: { split: { ...succeededNeed, outputs: { parts: [1] } } },
     env: { X: '1', Y: '2' },
     attempt: 3,
     fence: 99_999_999,

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { bundleModuleFile } from '../../../src/pipeline/files/bundle.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, execution, temporaryFolder } from './harness.ts';
 
@@ -80,7 +80,7 @@ test('a bundle that is a blob has its map as well', async (t) => {
   assert.ok(bytes > 1_000_000);
   const blobs = testBlobs(join(folder, 'blobs'));
   const { cid, size } = await blobs.node.putBytes(Buffer.from(source));
-  const { run } = bench(t, { files: shelfOf(blobs.store) });
+  const { run } = bench(t, { files: executorFileStore(blobs.store) });
   const outcome = await run(
     execution(
       { type: 'bundle', bundle: cid, export: 'broken', sourceName: './use.ts' },

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { moveFilesIn } from '../../../src/io/blobs/import-file.ts';
-import { shelfOf } from '../../../src/io/blobs/shelf.ts';
+import { executorFileStore } from '../../../src/io/blobs/shelf.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command } from './harness.ts';
 
@@ -21,7 +21,7 @@ test('a second word to stop it comes while what it printed becomes a blob', asyn
     await go.promise;
     return moveFilesIn(store, files);
   };
-  const { run, executor } = bench(t, { files: { ...shelfOf(store), takeFiles } });
+  const { run, executor } = bench(t, { files: { ...executorFileStore(store), takeFiles } });
   const printed = join(folder, 'printed');
   const outcome = run(command(`seq 20000; touch ${printed}; exec sleep 60`));
   const cancel = (): void =>

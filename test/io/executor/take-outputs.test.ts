@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test from 'node:test';
-import { takeOutputs } from '../../../src/io/executor/hooks/outputs.ts';
+import { collectOutputs } from '../../../src/io/executor/hooks/outputs.ts';
 
 test('a file that links lead to has its own bytes under each name, and so has every other file', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-links-'));
@@ -24,7 +24,7 @@ test('a file that links lead to has its own bytes under each name, and so has ev
     writeFileSync(join(work, name), name);
     symlinkSync(name, join(work, `link-${name}`));
   }
-  const files = await takeOutputs(work, [{ name: 'all', pattern: '**' }], join(folder, 'taken'));
+  const files = await collectOutputs(work, [{ name: 'all', pattern: '**' }], join(folder, 'taken'));
   assert.deepEqual(
     files.map(({ path, taken }) => [path, readFileSync(taken, 'utf8')]),
     [...names.map((name) => [name, name]), ...names.map((name) => [`link-${name}`, name])],
@@ -40,7 +40,7 @@ test('a folder that is named stands for all that is in it, also for what pattern
     mkdirSync(join(work, 'site', dirname(name)), { recursive: true });
     writeFileSync(join(work, 'site', name), name);
   }
-  const files = await takeOutputs(
+  const files = await collectOutputs(
     work,
     [{ name: 'site', pattern: 'site/' }],
     join(folder, 'taken'),
@@ -50,7 +50,7 @@ test('a folder that is named stands for all that is in it, also for what pattern
     [...names.map((name) => [`site/${name}`, name]), ['site', ''], ['site/.well-known', '']],
   );
   await assert.rejects(
-    takeOutputs(work, [{ name: 'none', pattern: 'sites' }], join(folder, 'taken')),
+    collectOutputs(work, [{ name: 'none', pattern: 'sites' }], join(folder, 'taken')),
     /output "none": no file matches "sites"; did you mean "site"\?$/,
   );
 });
@@ -63,7 +63,7 @@ test('an output that is optional may be missing, and nothing else may be wrong w
   writeFileSync(join(work, 'there'), '');
   symlinkSync('/etc/hostname', join(work, 'away'));
   const take = (...patterns: string[]): Promise<string[]> =>
-    takeOutputs(
+    collectOutputs(
       work,
       patterns.map((pattern) => ({ name: pattern, pattern, optional: true })),
       join(folder, 'taken'),
@@ -84,7 +84,7 @@ test('an output that nothing matches is told with what was probably meant', asyn
     ['film.mkv', 'no file matches "film.mkv"'],
     ['gone/a', 'no file matches "gone/a"'],
   ] as const)
-    await assert.rejects(takeOutputs(work, [{ name: 'o', pattern }], join(folder, 'taken')), {
+    await assert.rejects(collectOutputs(work, [{ name: 'o', pattern }], join(folder, 'taken')), {
       message: `output "o": ${says}`,
     });
 });
@@ -98,7 +98,7 @@ test('more files than one message can list are refused before any of them is mov
   for (let i = 0; i < 800; i++) writeFileSync(join(deep, String(i)), '');
   const outputs = Array.from({ length: 64 }, (_, i) => ({ name: `o${i}`, pattern: '*/*/*/*/*' }));
   await assert.rejects(
-    takeOutputs(work, outputs, join(folder, 'taken')),
+    collectOutputs(work, outputs, join(folder, 'taken')),
     /the list of all outputs is longer than/,
   );
   assert.equal(readdirSync(deep).length, 800);

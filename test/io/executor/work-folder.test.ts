@@ -16,10 +16,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { SpareFolders } from '../../../src/io/executor/workdir/directory-pool.ts';
+import { DirectoryPool } from '../../../src/io/executor/workdir/directory-pool.ts';
 import {
-  makeWorkFolder,
-  removeWorkFolder,
+  makeExecutionDirectory,
+  removeExecutionDirectory,
 } from '../../../src/io/executor/workdir/working-directory.ts';
 import { temporaryFolder, until } from './harness.ts';
 
@@ -30,7 +30,7 @@ async function gone(folder: string): Promise<void> {
 test('what a module was told is gone at once, its folders soon after, whatever is left in them', async () => {
   const root = mkdtempSync(join(tmpdir(), 'skein-work-'));
   const folders = ['empty', 'filled', 'removed', 'read-only'].map((name) =>
-    makeWorkFolder(join(root, name), '{"token":"secret"}'),
+    makeExecutionDirectory(join(root, name), '{"token":"secret"}'),
   );
   const [, filled, removed, readOnly] = folders;
   writeFileSync(join(filled!.work, 'result'), 'x');
@@ -39,7 +39,7 @@ test('what a module was told is gone at once, its folders soon after, whatever i
   mkdirSync(join(readOnly!.work, 'cache'));
   writeFileSync(join(readOnly!.work, 'cache', 'package'), 'x');
   chmodSync(join(readOnly!.work, 'cache'), 0o500);
-  for (const { path } of folders) removeWorkFolder(path);
+  for (const { path } of folders) removeExecutionDirectory(path);
   for (const { path } of folders)
     for (const name of ['params.json', 'command.sh', 'output'])
       assert.equal(existsSync(join(path, name)), false);
@@ -50,7 +50,7 @@ test('what a module was told is gone at once, its folders soon after, whatever i
 test('a spare folder is used again only when it is as good as new', async (t) => {
   const root = temporaryFolder(t);
   const removed: string[] = [];
-  const spare = new SpareFolders(['in'], (path) => removed.push(path));
+  const spare = new DirectoryPool(['in'], (path) => removed.push(path));
   const made = (name: string): string => {
     mkdirSync(join(root, name, 'in'), { recursive: true, mode: 0o700 });
     return join(root, name);
@@ -85,14 +85,14 @@ test('a spare folder is used again only when it is as good as new', async (t) =>
 test('only an abandoned folder serves again, and never its working directory', async (t) => {
   const root = temporaryFolder(t);
   for (const isAbandoned of [true, false]) {
-    const { path, work, inputs } = makeWorkFolder(join(root, `old-${isAbandoned}`), '{}');
+    const { path, work, inputs } = makeExecutionDirectory(join(root, `old-${isAbandoned}`), '{}');
     // Keep the directories open, so that their inode numbers cannot be reused.
     const held = [work, inputs].map((folder) => openSync(folder, 'r'));
     t.after(() => held.forEach((fd) => closeSync(fd)));
-    removeWorkFolder(path, isAbandoned);
+    removeExecutionDirectory(path, isAbandoned);
     while (existsSync(work) || process.getActiveResourcesInfo().includes('FSReqPromise'))
       await new Promise((resolve) => setImmediate(resolve));
-    const next = makeWorkFolder(join(root, `new-${isAbandoned}`), '{}');
+    const next = makeExecutionDirectory(join(root, `new-${isAbandoned}`), '{}');
     assert.deepEqual(
       [next.work, next.inputs].map(
         (folder, at) => statSync(folder).ino === fstatSync(held[at]!).ino,

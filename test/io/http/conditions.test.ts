@@ -2,10 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { hasAlready, partOf } from '../../../src/io/http/server/conditional-requests.ts';
+import {
+  matchesIfNoneMatch,
+  parseRangeHeader,
+} from '../../../src/io/http/server/conditional-requests.ts';
 
 const tag = '"a"';
-const part = (range: string, size = 100): unknown => partOf({ range }, tag, size);
+const part = (range: string, size = 100): unknown => parseRangeHeader({ range }, tag, size);
 
 test('one part: from a byte on, some between, the last ones', () => {
   assert.deepEqual(part('bytes=0-0'), { from: 0, to: 1 });
@@ -29,7 +32,7 @@ test('any text gives a part that lies within the file', () => {
       fc.oneof(fc.string(), fc.stringMatching(/^bytes=\d{0,4}-\d{0,4}$/)),
       fc.nat(2000),
       (range, size) => {
-        const found = partOf({ range }, tag, size);
+        const found = parseRangeHeader({ range }, tag, size);
         if (typeof found === 'object')
           assert.ok(0 <= found.from && found.from < found.to && found.to <= size);
       },
@@ -39,8 +42,8 @@ test('any text gives a part that lies within the file', () => {
 
 test('a file is known by its tag, in whichever form and among others', () => {
   for (const known of [tag, `W/${tag}`, '*', `"b" , ${tag}`])
-    assert.equal(hasAlready({ 'if-none-match': known }, tag), true, known);
+    assert.equal(matchesIfNoneMatch({ 'if-none-match': known }, tag), true, known);
   for (const known of ['', 'a', '"ab"'])
-    assert.equal(hasAlready({ 'if-none-match': known }, tag), false);
-  assert.equal(hasAlready({}, tag), false);
+    assert.equal(matchesIfNoneMatch({ 'if-none-match': known }, tag), false);
+  assert.equal(matchesIfNoneMatch({}, tag), false);
 });

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { cutMark } from '../../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../../src/core/lib/log-mark.ts';
 import { LOG_HITS_MAX } from '../../../src/io/http/limits.ts';
 import { findInLog } from '../../../src/io/http/routes/log-search.ts';
 import type { LogEvent } from '../../../src/runtime/api.ts';
@@ -63,7 +63,7 @@ test('what was written over is not found, nor what a colour only seems to separa
 });
 
 test('over executions and over what was cut out, places stay those of the log', async () => {
-  const mark = Buffer.from(cutMark(5000));
+  const mark = Buffer.from(truncationMarker(5000));
   const { places } = await findInLog(
     (async function* (): AsyncGenerator<LogEvent> {
       yield* printed('one\nno en', 4);

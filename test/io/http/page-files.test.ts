@@ -4,14 +4,14 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import fastify from 'fastify';
-import { pageRoutes } from '../../../src/io/http/server/web-files.ts';
+import { webUiRoutes } from '../../../src/io/http/server/web-files.ts';
 import { folderWith } from '../../pipeline/helpers.ts';
 
 test('who asks while the package is being updated gets the new page a moment later', async (t) => {
   const folder = await folderWith(t, { 'files.json': '["index.html"]', 'index.html': 'old' });
   const app = fastify();
   t.after(() => app.close());
-  pageRoutes(app, folder);
+  webUiRoutes(app, folder);
   const ask = async (url: string): Promise<string> => (await app.inject({ url })).body;
   assert.equal(await ask('/'), 'old');
   rmSync(path.join(folder, 'files.json'));
@@ -31,7 +31,7 @@ test('who loads the page again after an update gets the new one', async (t) => {
   });
   const app = fastify();
   t.after(() => app.close());
-  pageRoutes(app, folder);
+  webUiRoutes(app, folder);
   const ask = async (url: string): Promise<[number, string]> => {
     const { statusCode, body } = await app.inject({ url });
     return [statusCode, body];

@@ -169,7 +169,7 @@ test('a peer with the right key that speaks a newer version is refused with both
   a.start({
     ...silence,
     peerUp: (peer) => ups.push(peer),
-    foreign: (_peer, why) => told.push(why),
+    incompatiblePeer: (_peer, why) => told.push(why),
   });
   await newer.start();
   await write(newer, a.addresses()[0]!, 'raft', [

@@ -9,9 +9,9 @@ import * as fc from 'fast-check';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { MDNS_TEXT_BYTES_MAX } from '../../../src/io/libp2p/limits.ts';
 import {
-  answer,
-  heard,
-  question,
+  encodeMdnsResponse,
+  decodeMdnsPacket,
+  encodeMdnsQuery,
   serviceTag,
 } from '../../../src/io/libp2p/discovery/mdns-packets.ts';
 
@@ -40,8 +40,8 @@ test('a cluster name makes a valid DNS label', () => {
 });
 
 test('a question and an answer of the first version are understood', () => {
-  assert.deepEqual(heard(released.question, tag, ''), { type: 'question' });
-  assert.deepEqual(heard(released.answer, tag, ''), {
+  assert.deepEqual(decodeMdnsPacket(released.question, tag, ''), { type: 'question' });
+  assert.deepEqual(decodeMdnsPacket(released.answer, tag, ''), {
     type: 'answer',
     peer: self,
     addresses: ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.5/tcp/9000'].map(
@@ -51,9 +51,9 @@ test('a question and an answer of the first version are understood', () => {
 });
 
 test('the first version understands this one: the same question, and a text for each address', () => {
-  assert.deepEqual(Buffer.from(question(tag)), Buffer.from(released.question));
+  assert.deepEqual(Buffer.from(encodeMdnsQuery(tag)), Buffer.from(released.question));
   const address = `/ip4/192.168.1.5/tcp/9000/p2p/${self}`;
-  const { type, answers } = decode(Buffer.from(answer(tag, self, [address])));
+  const { type, answers } = decode(Buffer.from(encodeMdnsResponse(tag, self, [address])));
   assert.equal(type, 'response');
   assert.deepEqual(
     answers?.map((record) => [
@@ -76,7 +76,7 @@ test('an address of one link is reached by the card by which it was heard', () =
   const addresses = ['/ip6/fe80::1/tcp/9000', '/ip6/fd00::1/tcp/9000'].map(
     (address) => `${address}/p2p/${self}`,
   );
-  assert.deepEqual(heard(answer(tag, self, addresses), tag, 'eth0'), {
+  assert.deepEqual(decodeMdnsPacket(encodeMdnsResponse(tag, self, addresses), tag, 'eth0'), {
     type: 'answer',
     peer: self,
     addresses: [`/ip6zone/eth0${addresses[0]}`, addresses[1]],
@@ -88,9 +88,9 @@ test('a node with many addresses tells as many as one packet takes', () => {
     { length: 500 },
     (_, i) => `/ip4/10.0.${i >> 8}.${i & 255}/tcp/9000/p2p/${self}`,
   );
-  const packet = answer(tag, self, addresses);
+  const packet = encodeMdnsResponse(tag, self, addresses);
   assert.ok(packet.byteLength < 1280, `${packet.byteLength} bytes`);
-  const said = heard(packet, tag, '');
+  const said = decodeMdnsPacket(packet, tag, '');
   assert.ok(said?.type === 'answer' && said.addresses.length > MDNS_TEXT_BYTES_MAX / 120);
   assert.deepEqual(said.addresses, addresses.slice(0, said.addresses.length));
 });
@@ -111,10 +111,10 @@ test('what is broken or about something else is left alone', () => {
     text('dnsaddr=/ip4/10.0.0.1/tcp/9000'),
     text('dnsaddr=/ip4/10.0.0.1/tcp/9000/p2p/nobody'),
   ])
-    assert.equal(heard(packet, tag, ''), undefined);
+    assert.equal(decodeMdnsPacket(packet, tag, ''), undefined);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (junk) => {
-      assert.equal(heard(junk, tag, ''), undefined);
+      assert.equal(decodeMdnsPacket(junk, tag, ''), undefined);
     }),
   );
 });

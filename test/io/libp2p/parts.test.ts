@@ -12,7 +12,7 @@ import {
   joinAddresses,
   linkLocalAddresses,
   mergedAddresses,
-  socketPlace,
+  socketAddress,
 } from '../../../src/io/libp2p/addresses.ts';
 import { backoffMs } from '../../../src/io/libp2p/backoff.ts';
 import { FrameParser, splitPayload } from '../../../src/io/libp2p/channels/frame.ts';
@@ -33,8 +33,8 @@ import {
   REDIAL_BACKOFF_MS_MAX,
   WIRE_VERSION,
 } from '../../../src/io/libp2p/limits.ts';
-import { spokenBy } from '../../../src/io/libp2p/channels/link.ts';
-import { Notes } from '../../../src/io/libp2p/notes.ts';
+import { versionsFromIdentify } from '../../../src/io/libp2p/channels/link.ts';
+import { TransportLog } from '../../../src/io/libp2p/notes.ts';
 import { dialFailure } from '../../../src/io/libp2p/outcome.ts';
 import { SendQueue } from '../../../src/io/libp2p/channels/send-queue.ts';
 import type { Note } from '../../../src/ports/observer.ts';
@@ -113,11 +113,11 @@ test('both sides say which version to install where', () => {
 
 test('what a peer speaks is seen without its hello', () => {
   const protocols = ['/ipfs/id/1.0.0', '/skein/raft/7', '/skein/work/7'];
-  assert.deepEqual(spokenBy(protocols, 'skein/9.9.9 node/24'), {
+  assert.deepEqual(versionsFromIdentify(protocols, 'skein/9.9.9 node/24'), {
     wireVersion: 7,
     version: '9.9.9',
   });
-  assert.equal(spokenBy(['/ipfs/id/1.0.0'], 'js-libp2p/3'), undefined);
+  assert.equal(versionsFromIdentify(['/ipfs/id/1.0.0'], 'js-libp2p/3'), undefined);
 });
 
 test('a queue keeps order and counts, makes frames of bounded size, and refuses beyond its bounds', () => {
@@ -171,7 +171,7 @@ test('an address of one link is dialled by the network card that leads there, or
     known,
   );
   assert.deepEqual(hostPort(known), { host: 'fe80::1', port: 9000 });
-  assert.deepEqual(socketPlace(known), { host: 'fe80::1%eth0', port: 9000 });
+  assert.deepEqual(socketAddress(known), { host: 'fe80::1%eth0', port: 9000 });
   const others = ['/ip4/10.0.0.1/tcp/9000', '/ip6/fd00::1/tcp/9000'];
   const told = '/ip6/fe80::1/tcp/9000';
   assert.deepEqual(inZones([told, ...others], ['eth0', 'wlan0']), [
@@ -286,7 +286,7 @@ test('a peer that is back is tried again within half of the time that it was awa
 test('the same warning about the same peer is given once in a while, about another at once', () => {
   const given: Note[] = [];
   let now = 0;
-  const notes = new Notes(
+  const notes = new TransportLog(
     { notify: (note) => given.push(note) },
     {
       now: () => now,

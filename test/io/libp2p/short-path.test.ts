@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { AbstractMessageStream } from '@libp2p/utils';
-import { SHORT_PATH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../src/io/libp2p/limits.ts';
+import { FAST_PATH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../src/io/libp2p/limits.ts';
 import type { Channel } from '../../../src/ports/transport.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
 
@@ -98,7 +98,7 @@ test('small and large frames of all channels keep their order, wherever the line
     });
   };
   const channels = ['raft', 'work', 'raft', 'blob', 'work'] as const;
-  const sizes = [1, 60, 600, SHORT_PATH_BYTES_MAX - 8, SHORT_PATH_BYTES_MAX - 7, 30, 70_000];
+  const sizes = [1, 60, 600, FAST_PATH_BYTES_MAX - 8, FAST_PATH_BYTES_MAX - 7, 30, 70_000];
   const sent = Array.from({ length: 350 }, (_, i) => ({
     channel: channels[i % channels.length]!,
     bytes: numbered(i, sizes[i % sizes.length]!),

@@ -53,7 +53,13 @@ export async function makeTransport(
 }
 
 /** Event handlers that do nothing. */
-export const silence = { message() {}, peerUp() {}, peerDown() {}, foreign() {}, gossip() {} };
+export const silence = {
+  message() {},
+  peerUp() {},
+  peerDown() {},
+  incompatiblePeer() {},
+  gossip() {},
+};
 
 /** Stops transports when the test ends. */
 export async function stopAll(transports: readonly Libp2pTransport[]): Promise<void> {

@@ -9,7 +9,7 @@ import { LengthPrefixedDecoder, multiaddrConnectionPair } from '@libp2p/utils';
 import { yamux } from '@libp2p/yamux';
 import { libp2pLogger } from '../../../src/io/libp2p/logger.ts';
 import { STREAM_WINDOW_BYTES } from '../../../src/io/libp2p/limits.ts';
-import { cheapShortBuffers, sparingWindowUpdates } from '../../../src/io/libp2p/tuning.ts';
+import { avoidDecoderExceptions, batchWindowUpdates } from '../../../src/io/libp2p/tuning.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
 
@@ -45,7 +45,7 @@ test('a receiver does not answer every frame with a window update any more', asy
     (await answersTo(() => undefined)) >= FRAMES,
     'yamux does so by itself: if this fails the mend can go',
   );
-  assert.ok((await answersTo(sparingWindowUpdates)) < FRAMES / 20);
+  assert.ok((await answersTo(batchWindowUpdates)) < FRAMES / 20);
 });
 
 test('with sparing updates a stream carries many windows', async () => {
@@ -54,7 +54,7 @@ test('with sparing updates a stream carries many windows', async () => {
   const [sender, receiver] = [muxer.createStreamMuxer(near), muxer.createStreamMuxer(far)];
   let bytes = 0;
   receiver.addEventListener('stream', (event: CustomEvent<Stream>) => {
-    sparingWindowUpdates(event.detail);
+    batchWindowUpdates(event.detail);
     event.detail.addEventListener('message', (message) => (bytes += message.data.byteLength));
   });
   const stream = await sender.createStream();
@@ -75,7 +75,7 @@ test('under noise, a buffer that is too short for a length is waited for without
     return data.subarray(0, 2).reduce((sum, byte) => sum * 256 + byte, 0);
   };
   const decoder = new LengthPrefixedDecoder({ lengthDecoder, encodingLength: () => 2 });
-  const factory = cheapShortBuffers({
+  const factory = avoidDecoderExceptions({
     protocol: '/x',
     createStreamMuxer: (connection) => connection as never,
   });

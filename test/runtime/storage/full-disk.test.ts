@@ -54,12 +54,12 @@ for (const shows of ['write', 'sync'] as const)
         node.log.persist({ entries: [command(index)] }, () => (persisted = index));
       node.run(5000);
       assert.equal(persisted, 0);
-      assert.equal(node.log.waitsForRoom, true);
+      assert.equal(node.log.waitsForSpace, true);
       assert.notEqual(node.log.oldestUnsyncedSince(), undefined, 'the watchdog sees it');
       disk.isFull = false;
       node.run(1000);
       assert.equal(persisted, 9);
-      assert.equal(node.log.waitsForRoom, false);
+      assert.equal(node.log.waitsForSpace, false);
       assert.equal(node.fatal, undefined);
       const { entries, damage } = node.restart({ tornChance: 0 });
       assert.equal(damage, undefined);
@@ -158,7 +158,7 @@ test('full and with room by turns, and killed at any moment: what was acknowledg
         last = upTo;
         if (random.chance(0.2)) node.reserve.keep();
         node.run(random.pick([0.1, 1, 300]));
-        if (node.log.waitsForRoom) waited += 1;
+        if (node.log.waitsForSpace) waited += 1;
       }
       assert.equal(node.fatal, undefined);
       const kind = random.pick(['power', 'process'] as const);

@@ -7,9 +7,9 @@ import test from 'node:test';
 import { imageReader } from '../../../sim/ports/disk.ts';
 import { SNAPSHOT_FORMAT } from '../../../src/core/cell/spec/limits.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import type { Plain } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/plain.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { decodePlain, encodePlain } from '../../../src/protocol/plain-codec.ts';
+import { decodeSnapshotValue, encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
 import { inspectStorage } from '../../../src/runtime/storage/inspect.ts';
 import { LogStore } from '../../../src/runtime/storage/log-store.ts';
 import { recoverLog } from '../../../src/runtime/storage/recover.ts';
@@ -38,7 +38,7 @@ function kept(image: Image, why: RegExp): DiskNode {
   assert.deepEqual(node.image, image, 'no file has changed');
   assert.equal(node.host.member, '', 'it does not vote');
   assert.ok(node.host.holdsRuns);
-  assert.match(node.host.trouble, why);
+  assert.match(node.host.damageText, why);
   return node;
 }
 
@@ -161,9 +161,9 @@ function withNextFormat(): Image {
   for (const file of filesOf(compacted).snapshots) {
     const { meta, sections } = decodeSnapshot(image.get(file)!);
     const [header, ...runs] = sections;
-    const [format, ...rest] = decodePlain(header!) as readonly Plain[];
+    const [format, ...rest] = decodeSnapshotValue(header!) as readonly EncodedValue[];
     assert.ok(Number(format) <= SNAPSHOT_FORMAT);
-    const next = encodePlain([SNAPSHOT_FORMAT + 1, ...rest]);
+    const next = encodeSnapshotValue([SNAPSHOT_FORMAT + 1, ...rest]);
     const [...slices] = snapshotSlices({ meta, sections: [next, ...runs] });
     image.set(file, Uint8Array.from(Buffer.concat(slices)));
   }

@@ -14,10 +14,10 @@ test('S34: only who has slept may say so, once for each sleep', () => {
   world.clocks.fellAsleep(node.id, 11_000);
   world.clocks.wokeUp(node.id, 14_000);
   world.at = 14_100;
-  checker.saysItSlept(node);
+  checker.suspendReported(node);
   reports.none();
   world.at = 20_000;
-  checker.saysItSlept(node);
+  checker.suspendReported(node);
   reports.only('S34');
 });
 

@@ -265,7 +265,7 @@ test('S19: what is made again may be another only where the module varies, and a
     else again.reports.none();
   }
   const foreign = new Story();
-  foreign.ledger.onForeign?.(foreign.ledger.open(EXECUTION));
+  foreign.ledger.onForeignCheckpoint?.(foreign.ledger.open(EXECUTION));
   foreign.reports.only('S19');
 });
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { FAILURE } from '../../../src/core/cell/state/conditions.ts';
-import { UNDER_ALL } from '../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { CellEvent, Command, ModulePhase } from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
@@ -16,7 +16,7 @@ const RUN = { run: 1, runId: 'r' as RunId, at: 0 };
 const pipeline = spec([
   module('build', []),
   module('mail', [0], { condition: { text: 'failure()', under: FAILURE, open: false } }),
-  module('tidy', [0], { condition: { text: 'always()', under: UNDER_ALL, open: false } }),
+  module('tidy', [0], { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } }),
 ]);
 
 class Story {

@@ -19,7 +19,7 @@ import type {
   Role,
   SnapshotMeta,
 } from '../../../src/core/raft/types.ts';
-import { BlobShelf } from '../../../sim/ports/blob-store.ts';
+import { BlobDisk } from '../../../sim/ports/blob-store.ts';
 import { ClockRecord, type Conditions } from '../../../sim/checkers/clocks.ts';
 import type { NodeView, RaftView, ReplicaView, Report } from '../../../sim/checkers/checker.ts';
 import type { SyncedLog } from '../../../sim/synced-log.ts';
@@ -117,7 +117,7 @@ export class FakeNode implements NodeView {
   level = LEVEL;
   readonly raft = new FakeRaft();
   readonly disk = new FakeDisk();
-  readonly blobs = new BlobShelf();
+  readonly blobs = new BlobDisk();
   state: CellState = createCell(withoutParts);
   appliedIndex = 0;
   /** The process runs. */

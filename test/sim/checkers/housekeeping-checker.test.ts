@@ -6,15 +6,17 @@ import type { FilesRef, RunPhase } from '../../../src/core/cell/spec/types.ts';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';
 import { HousekeepingChecker } from '../../../sim/checkers/housekeeping.ts';
-import { made } from '../../../sim/workload/files.ts';
+import { simBlobOf } from '../../../sim/workload/files.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
 class Story {
   readonly reports = new Reports();
   readonly node = new FakeNode('a');
   readonly checker = new HousekeepingChecker(this.reports.report);
-  readonly file = made(new TextEncoder().encode('a file'));
-  readonly tree = made(encodeTree([{ path: 'p', cid: this.file.cid, size: 6, executable: false }]));
+  readonly file = simBlobOf(new TextEncoder().encode('a file'));
+  readonly tree = simBlobOf(
+    encodeTree([{ path: 'p', cid: this.file.cid, size: 6, executable: false }]),
+  );
 
   constructor() {
     for (const { cid, bytes } of [this.file, this.tree]) this.node.blobs.put(cid, bytes);
@@ -92,10 +94,10 @@ test('L11: what nobody has needed for long is gone', () => {
   const story = new Story();
   story.node.blobs.put(story.file.cid, story.file.bytes, undefined, 50);
   story.node.blobs.put(story.tree.cid, story.tree.bytes, undefined, 50);
-  story.checker.demandTidy(story.node, 40);
+  story.checker.demandSwept(story.node, 40);
   story.run(1, 'succeeded', 100);
-  story.checker.demandTidy(story.node, 90);
+  story.checker.demandSwept(story.node, 90);
   story.reports.none();
-  story.checker.demandTidy(story.node, 110);
+  story.checker.demandSwept(story.node, 110);
   story.reports.only('L11');
 });

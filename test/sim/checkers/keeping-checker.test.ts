@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
-import { KeepingChecker } from '../../../sim/checkers/keeping.ts';
+import { LogRetentionChecker } from '../../../sim/checkers/keeping.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
-function accepted(): { reports: Reports; checker: KeepingChecker; a: FakeNode; b: FakeNode } {
+function accepted(): { reports: Reports; checker: LogRetentionChecker; a: FakeNode; b: FakeNode } {
   const reports = new Reports();
-  const checker = new KeepingChecker(reports.report);
+  const checker = new LogRetentionChecker(reports.report);
   const [a, b] = [new FakeNode('a'), new FakeNode('b')];
   const submit = entry(1, 1);
   for (const node of [a, b]) {

@@ -1,7 +1,7 @@
 /** S33: room that is given back twice, or never. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { RoomChecker } from '../../../sim/checkers/room.ts';
+import { ReservationChecker } from '../../../sim/checkers/room.ts';
 import { TestCell, module } from '../../core/cell/cells.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
@@ -16,7 +16,7 @@ test('S33: what a session has reserved is neither less nor more than its claims 
     const node = new FakeNode('a');
     node.state = cell.state;
     const reports = new Reports();
-    const checker = new RoomChecker(reports.report);
+    const checker = new ReservationChecker(reports.report);
     Object.assign(cell.state.sessions.get(session)!, { memoryUsed: wrong * 1_000 });
     checker.applied({
       node,

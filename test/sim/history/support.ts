@@ -1,5 +1,5 @@
 /** Histories made by hand, and shorthand for what a run looks like. */
-import type { Call, HistoryEvent, Reply, RunSeen } from '../../../sim/history/events.ts';
+import type { Call, HistoryEvent, Reply, ObservedRun } from '../../../sim/history/events.ts';
 import { Recorder, type Pending } from '../../../sim/history/recorder.ts';
 
 export const RUN = 'abcd-cell';
@@ -58,6 +58,6 @@ export const cancelled: Reply = { type: 'cancelled' };
 export const final: Reply = { type: 'final' };
 export const unknownRun: Reply = { type: 'unknownRun' };
 
-export function looks(phase: RunSeen['phase'], ...modules: string[]): RunSeen {
+export function looks(phase: ObservedRun['phase'], ...modules: string[]): ObservedRun {
   return { type: 'run', phase, modules };
 }

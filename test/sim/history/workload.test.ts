@@ -12,7 +12,7 @@ import {
 import { bothWays } from '../../../sim/faults/partitions.ts';
 import { PIPELINE_MIX } from '../../../sim/workload/pipelines.ts';
 import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
-import { CURIOSITY, Workload } from '../../../sim/workload/workload.ts';
+import { CLIENT_ACTIVITY, Workload } from '../../../sim/workload/workload.ts';
 
 function busy(seed: string): { readonly cluster: Cluster; readonly workload: Workload } {
   const cluster = steadyCluster({ seed, nodes: 3 });
@@ -22,7 +22,7 @@ function busy(seed: string): { readonly cluster: Cluster; readonly workload: Wor
     answerTimeoutMs: 1000,
     runsMax: 100,
     pipelines: PIPELINE_MIX,
-    curiosity: { ...CURIOSITY, readEveryMs: 50 },
+    curiosity: { ...CLIENT_ACTIVITY, readEveryMs: 50 },
   };
   const workload = new Workload(cluster, mix, cluster.random.fork('workload'));
   workload.start();

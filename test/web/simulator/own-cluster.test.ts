@@ -7,8 +7,8 @@ import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/address.ts';
 import { Session } from '../../../sim/browser/session.ts';
 import type { NodeListJson } from '../../../src/io/http/views/cluster.ts';
-import { ownCluster } from '../../../src/web/simulator/own-cluster.ts';
-import { packWorks, unpackWorks } from '../../../src/web/simulator/packed-works.ts';
+import { copyCluster } from '../../../src/web/simulator/own-cluster.ts';
+import { packWorkloads, unpackWorkloads } from '../../../src/web/simulator/packed-works.ts';
 import { submittedAt, tableOf, type TestModule } from '../support/run.ts';
 
 type Node = NodeListJson['nodes'][number];
@@ -39,7 +39,7 @@ const film: readonly TestModule[] = [
 const nowMs = submittedAt + 4000;
 
 test('finished modules are omitted, and the rest take as long as similar ones did', () => {
-  const { works, remarks, story } = ownCluster(nodes, [tableOf(film, live)], '', nowMs);
+  const { works, remarks, story } = copyCluster(nodes, [tableOf(film, live)], '', nowMs);
   assert.deepEqual(works, {
     'film #w3mk': [
       { name: 'encode[1]', needs: [], durationMs: 4500, running: { on: 2, ranMs: 2500 } },
@@ -56,7 +56,7 @@ test('slot, node and effectful requirements are carried over', () => {
   const table = tableOf(film, live);
   const demands = [{ slots: 2, effectful: true, nodes: [table.nodes.indexOf('chen')] }];
   const modules = { ...table.modules, demand: [-1, -1, -1, -1, 0, -1] };
-  const { works } = ownCluster(nodes, [{ ...table, demands, modules }], '', nowMs);
+  const { works } = copyCluster(nodes, [{ ...table, demands, modules }], '', nowMs);
   const step = {
     name: 'encode[2]',
     needs: [],
@@ -70,7 +70,7 @@ test('slot, node and effectful requirements are carried over', () => {
 
 test('without a finished example, a module takes longer than it has run so far', () => {
   const first: TestModule[] = [{ name: 'render', phase: 'claimed', node: 'chen', from: 0 }];
-  const { works } = ownCluster(nodes, [tableOf(first, live)], '', submittedAt + 9000);
+  const { works } = copyCluster(nodes, [tableOf(first, live)], '', submittedAt + 9000);
   assert.deepEqual(works['film #w3mk'], [
     { name: 'render', needs: [], durationMs: 18_000, running: { on: 2, ranMs: 9000 } },
   ]);
@@ -81,14 +81,14 @@ test('long durations are scaled down, with a note', () => {
     { name: 'render-1', from: 0, to: 3_600_000 },
     { name: 'render-2', phase: 'ready' },
   ];
-  const { works, remarks } = ownCluster(nodes, [tableOf(hour, live)], '', nowMs);
+  const { works, remarks } = copyCluster(nodes, [tableOf(hour, live)], '', nowMs);
   assert.equal(works['film #w3mk']![0]!.durationMs, 20_000);
   assert.deepEqual(remarks, ['Modules run 180 times faster than in reality.']);
 });
 
 test('the chosen node fails, and its modules restart elsewhere', () => {
   const table = tableOf(film, live);
-  const { story, works } = ownCluster(nodes, [table], 'id-chen', nowMs);
+  const { story, works } = copyCluster(nodes, [table], 'id-chen', nowMs);
   const session = new Session(decodeStory(story), works);
   const before = session.view();
   assert.equal(before.machines[before.leader]!.name, 'Büro, 1;+');
@@ -111,7 +111,7 @@ test('handles duplicate names, empty names, dead nodes and too many nodes', () =
   );
   many[1] = node('pi', { nodeId: 'dead', state: 'dead' });
   many[39] = node('last', { role: 'leader' });
-  const { story, remarks } = ownCluster(many, [], 'id-m30', nowMs);
+  const { story, remarks } = copyCluster(many, [], 'id-m30', nowMs);
   const { machines, first, away, deeds } = decodeStory(story);
   assert.equal(machines.length, 25);
   assert.deepEqual(
@@ -134,19 +134,19 @@ test('a workload round-trips through a URL, and invalid input is rejected', asyn
     durationMs: 3000,
     ...(at < 24 && { effectful: true, running: { on: at % 3, ranMs: at } }),
   }));
-  const packed = await packWorks({ film: steps });
+  const packed = await packWorkloads({ film: steps });
   assert.match(packed ?? '', /^[\w-]{10,12000}$/);
-  assert.deepEqual(await unpackWorks(packed!), { film: steps });
-  assert.equal(await packWorks({}), '');
+  assert.deepEqual(await unpackWorkloads(packed!), { film: steps });
+  assert.equal(await packWorkloads({}), '');
   const noise = steps.map((step, at) => ({ ...step, name: `${Math.sin(at)} ${Math.cos(at)}` }));
-  assert.equal(await packWorks({ noise }), undefined);
+  assert.equal(await packWorkloads({ noise }), undefined);
   const damaged = [
     'x',
     '%%%',
     packed!.slice(0, 50),
-    await packWorks({ a: [{ name: 'a', needs: [0], durationMs: 1 }] }),
-    await packWorks({ a: [{ name: 'a', durationMs: -1 }] }),
-    await packWorks({ a: [{ name: 'a', durationMs: 1, running: { on: 99, ranMs: 0 } }] }),
+    await packWorkloads({ a: [{ name: 'a', needs: [0], durationMs: 1 }] }),
+    await packWorkloads({ a: [{ name: 'a', durationMs: -1 }] }),
+    await packWorkloads({ a: [{ name: 'a', durationMs: 1, running: { on: 99, ranMs: 0 } }] }),
   ];
-  for (const text of damaged) await assert.rejects(unpackWorks(text!), /is damaged/);
+  for (const text of damaged) await assert.rejects(unpackWorkloads(text!), /is damaged/);
 });

@@ -1,9 +1,9 @@
 /** Tests that a drawn line of any length partitions the nodes on its two sides. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { placesOf, sidesOf } from '../../../src/web/simulator/places.ts';
+import { nodePositions, sidesOf } from '../../../src/web/simulator/places.ts';
 
-const places = placesOf(5);
+const places = nodePositions(5);
 
 test('a short stroke is extended beyond its ends', () => {
   const level = { from: { x: 0.4, y: 0.6 }, to: { x: 0.5, y: 0.6 } };
@@ -17,5 +17,8 @@ test('a short stroke is extended beyond its ends', () => {
 
 test('a line that misses all nodes creates no partition', () => {
   assert.equal(sidesOf(places, { from: { x: -0.1, y: 0 }, to: { x: -0.1, y: 1 } }), undefined);
-  assert.equal(sidesOf(placesOf(1), { from: { x: 0.1, y: 0 }, to: { x: 0.1, y: 1 } }), undefined);
+  assert.equal(
+    sidesOf(nodePositions(1), { from: { x: 0.1, y: 0 }, to: { x: 0.1, y: 1 } }),
+    undefined,
+  );
 });

@@ -95,8 +95,8 @@ test('an action after a rewind starts a new branch', async () => {
 test('an invalid action reports an error and leaves the simulation usable', async () => {
   const player = await opened();
   await player.act({ type: 'submit', work: 'nothing' });
-  assert.match(player.refusal.value, /unknown pipeline "nothing"; choose one of thumbnails/);
+  assert.match(player.errorMessage.value, /unknown pipeline "nothing"; choose one of thumbnails/);
   await player.act({ type: 'kill', nodes: [1] });
-  assert.equal(player.refusal.value, '');
+  assert.equal(player.errorMessage.value, '');
   assert.equal(player.view.value!.machines[1]!.state, 'down');
 });

@@ -4,8 +4,8 @@ import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/address.ts';
 import { Session } from '../../../sim/browser/session.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
-import { addressOf, tales } from '../../../src/web/simulator/tales.ts';
-import { tellingOf } from '../../../src/web/simulator/telling.ts';
+import { addressOf, scenarios } from '../../../src/web/simulator/tales.ts';
+import { statusSummaryOf } from '../../../src/web/simulator/telling.ts';
 
 const LOOK_MS = 100;
 const END_MS = 60_000;
@@ -44,11 +44,11 @@ const claims: Readonly<Record<string, (seen: Seen) => void>> = {
     assert.ok(views.at(-1)!.machines.filter(({ role }) => role === 'leader').length === 1);
   },
   'Loss of quorum': ({ views }) => {
-    assert.ok(views.some((view) => tellingOf(view).text === 'No quorum.'));
+    assert.ok(views.some((view) => statusSummaryOf(view).text === 'No quorum.'));
   },
 };
 
-for (const { name, deeds } of tales)
+for (const { name, deeds } of scenarios)
   test(name, () => {
     const session = new Session(decodeStory(addressOf(deeds)));
     const views: SessionView[] = [];

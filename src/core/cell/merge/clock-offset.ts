@@ -10,7 +10,7 @@ const CLOCKS_DIFFER_MS = 60_000;
  * expire on arrival.
  * @param byMs How far this cell's clock is ahead of the source cell's.
  */
-export function takeTimes(run: RunRecord, byMs: number): void {
+export function shiftTimes(run: RunRecord, byMs: number): void {
   for (const module of run.modules as readonly Writable<ModuleRecord>[]) module.notBefore = 0;
   if (Math.abs(byMs) < CLOCKS_DIFFER_MS) return;
   // A timestamp of 0 means that the event has not happened yet.

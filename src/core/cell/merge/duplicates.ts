@@ -8,7 +8,7 @@ import { cancelRun } from '../rules/finish.ts';
 import { mergeRunPauses } from '../rules/pause.ts';
 import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { hasGivenWay } from '../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
@@ -29,7 +29,7 @@ const ranks = {
  */
 function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number {
   if (run.phase === 'succeeded') return ranks.succeeded;
-  if (hasGivenWay(state, run)) return ranks.lost;
+  if (isCancelledAsDuplicate(state, run)) return ranks.lost;
   if (run.phase === 'failed')
     return hasEffects(run, duplicate.spec) ? ranks.failedWithEffects : ranks.lost;
   if (cancelledFor(run) !== undefined) return ranks.cancelled;
@@ -70,7 +70,7 @@ export function passOnCancel(
   other: RunRecord,
   events: CellEvent[],
 ): void {
-  if (!hasGivenWay(state, own) || rankOf(state, other, own) !== ranks.cancelled) return;
+  if (!isCancelledAsDuplicate(state, own) || rankOf(state, other, own) !== ranks.cancelled) return;
   const reason = sentence('duplicateCancelled', { reason: cancelledFor(other)! });
   for (const run of state.runs.values()) {
     const isLive = !isRunFinal(run.phase) && cancelledFor(run) === undefined;

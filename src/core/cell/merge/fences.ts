@@ -15,7 +15,7 @@ const SPREAD_LEVEL = 4;
 
 /** Moves the fences of a new successor cell far ahead of its predecessor's. */
 export function leapFences(state: CellState): void {
-  state.kin.fenceShift += FENCE_GAP + spreadOf(state);
+  state.lineage.fenceShift += FENCE_GAP + spreadOf(state);
 }
 
 /**
@@ -23,14 +23,14 @@ export function leapFences(state: CellState): void {
  * source cell.
  */
 export function raiseFences(state: CellState, { modules }: RunRecord): void {
-  const { kin, appliedIndex, hooks, level } = state;
+  const { lineage, appliedIndex, hooks, level } = state;
   if (mutant(hooks, 'fences-not-raised')) return;
   let highest = 0;
   for (const { fence, hedge } of modules) highest = Math.max(highest, fence, hedge?.fence ?? 0);
   // If the merge is aborted, the source cell continues from its highest fence, so leave a gap.
   const beyond = 1 + (level >= SPREAD_LEVEL ? spreadOf(state) : 0);
   const shift = Math.floor(highest / CLAIMS_PER_BATCH_MAX) + beyond - appliedIndex;
-  kin.fenceShift = Math.max(kin.fenceShift, shift);
+  lineage.fenceShift = Math.max(lineage.fenceShift, shift);
 }
 
 /** Returns a pseudo-random offset below 2^24 log entries, derived from the cell id. */

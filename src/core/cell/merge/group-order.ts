@@ -7,7 +7,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { groupKeyOf, sortGroup } from '../state/groups.ts';
-import { homeOf } from '../state/lineage.ts';
+import { originOf } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
@@ -70,8 +70,8 @@ function holdsTurn(run: RunRecord): boolean {
  */
 export function isOlder(state: CellState, run: RunRecord, other: RunRecord): boolean {
   const later = run.number > other.number ? run : other;
-  if (!state.kin.homes.has(later.number)) return later !== run;
-  const [home, otherHome] = [homeOf(state, run.number), homeOf(state, other.number)];
+  if (!state.lineage.origins.has(later.number)) return later !== run;
+  const [home, otherHome] = [originOf(state, run.number), originOf(state, other.number)];
   if (home.cell === otherHome.cell) return home.number < otherHome.number;
   return run.submittedAt === other.submittedAt
     ? run.runId < other.runId

@@ -7,21 +7,21 @@ import { isSkeinError } from '../../../errors.ts';
 import type { CellId, NodeId, RunNumber } from '../../lib/ids.ts';
 import { runOfEntry } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
 import { specOf } from '../state/accessors.ts';
-import { takeTimes } from './clock-offset.ts';
+import { shiftTimes } from './clock-offset.ts';
 import {
   eventPosition,
-  homeOf,
-  homesOf,
-  isSameHome,
+  originOf,
+  originsOf,
+  isSameOrigin,
   namesOf,
   numberOf,
-  passEvents,
-  readRival,
-  rivalPlain,
+  advanceEvents,
+  readDivergedCell,
+  encodeDivergedCell,
 } from '../state/lineage.ts';
-import type { Home, Rival } from '../state/lineage-state.ts';
+import type { Origin, DivergedCell } from '../state/lineage-state.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { endNow, importLegacyRun, mergeLegacyRun } from './legacy-runs.ts';
@@ -36,7 +36,7 @@ import {
   type ForeignRequest,
 } from '../state/requests.ts';
 import { readForeignRun, readPause } from '../snapshot/restore.ts';
-import { absentNodes, addAbsent, setRival } from '../rules/diverged-cells.ts';
+import { absentNodes, addAbsent, setDivergedCell } from '../rules/diverged-cells.ts';
 import {
   isFinal,
   isRunFinal,
@@ -46,28 +46,28 @@ import {
   type Writable,
 } from '../state/state.ts';
 import {
-  isForgottenTwin,
+  isForgottenDuplicate,
   isPreferred,
-  isTwinKey,
-  rememberTwins,
-  twinKey,
+  isDuplicateKey,
+  rememberDuplicates,
+  duplicateKey,
 } from '../rules/duplicate-runs.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { mergeTables } from '../rules/table-rows.ts';
-import { readTables, tablesPlain } from '../tables/snapshot.ts';
-import { readWrites, rememberWrites, writesPlain } from '../state/writes.ts';
+import { readTables, encodeTables } from '../tables/snapshot.ts';
+import { readWrites, rememberWrites, encodeWrites } from '../state/writes.ts';
 
 /**
  * From this level on, when both cells track the same diverged cell, their lists of its absent nodes
  * are combined.
  */
-const UNITED_RIVALS_LEVEL = 5;
+const MERGED_ABSENT_LEVEL = 5;
 
-type Adopt = Extract<Command, { type: 'adopt' }>;
+type ImportCommand = Extract<Command, { type: 'adopt' }>;
 
 /** The cluster-wide state of the source cell, which a merge sends before the runs. */
-export interface Household {
+export interface MergeHeader {
   /** The nodes that could lead the source cell. */
   readonly absent: readonly NodeId[];
   /** Whether the source cell may be running exclusive modules. */
@@ -80,7 +80,7 @@ export interface Household {
   readonly drained: readonly NodeId[];
   readonly queuePaused: Pause | null;
   /** The diverged cells that the source cell waits for. They have copies of its runs too. */
-  readonly rivals: readonly Rival[];
+  readonly divergedCells: readonly DivergedCell[];
 }
 
 /** The progress and clock of the source cell, sent with every merge chunk. */
@@ -99,15 +99,15 @@ export function senderOf(state: CellState, now: number): Sender {
   return { position: eventPosition(state), now, partedAt: partedAt(state), level: state.level };
 }
 
-function partedAt({ kin }: CellState): number {
-  return kin.rivals.get(kin.former.at(-1)?.id as CellId)?.since ?? 0;
+function partedAt({ lineage }: CellState): number {
+  return lineage.divergedCells.get(lineage.former.at(-1)?.id as CellId)?.since ?? 0;
 }
 
-function senderPlain({ position, now, partedAt, level }: Sender): Plain {
+function senderPlain({ position, now, partedAt, level }: Sender): EncodedValue {
   return [position, now, partedAt, level];
 }
 
-export function householdPlain(sender: Sender, header: Household): Plain {
+export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedValue {
   const { absent, exclusive, requests, requestHorizon, nodeNames, drained, queuePaused } = header;
   return [
     'cell',
@@ -119,7 +119,7 @@ export function householdPlain(sender: Sender, header: Household): Plain {
     nodeNames.map(([node, name]) => [node, name]),
     drained,
     queuePaused === null ? null : [queuePaused.reason, queuePaused.at],
-    header.rivals.map(rivalPlain),
+    header.divergedCells.map(encodeDivergedCell),
   ];
 }
 
@@ -128,7 +128,11 @@ export function householdPlain(sender: Sender, header: Household): Plain {
  * @param homes All origins of the run, starting with the one that determines its id.
  * @param plain The run's snapshot section.
  */
-export function runParcel(sender: Sender, homes: readonly Home[], plain: Plain): Plain {
+export function runChunk(
+  sender: Sender,
+  homes: readonly Origin[],
+  plain: EncodedValue,
+): EncodedValue {
   return ['run', senderPlain(sender), homes.map(({ cell, number }) => [cell, number]), plain];
 }
 
@@ -136,12 +140,12 @@ export function runParcel(sender: Sender, homes: readonly Home[], plain: Plain):
  * Encodes the replicated tables as a merge chunk, with the replies to writes that a client may
  * still resend.
  */
-export function tablesParcel(sender: Sender, { tables, writes }: CellState): Plain {
-  return ['tables', senderPlain(sender), tablesPlain(tables), writesPlain(writes)];
+export function tablesChunk(sender: Sender, { tables, writes }: CellState): EncodedValue {
+  return ['tables', senderPlain(sender), encodeTables(tables), encodeWrites(writes)];
 }
 
 /** Stores one part of a merge chunk, and imports the chunk when its last part arrives. */
-export function adopt(state: CellState, command: Adopt): Applied {
+export function importChunk(state: CellState, command: ImportCommand): Applied {
   const { cell, key, part, parts, bytes } = command;
   const submit = {
     type: 'submitPart',
@@ -154,10 +158,10 @@ export function adopt(state: CellState, command: Adopt): Applied {
   const all = lastPartOf(state, submit);
   const added = addPart(state, submit, 'merge chunk');
   if (added !== 'whole') return { reply: added.reply, events: [] };
-  const plain = all === undefined ? undefined : state.hooks.decodeParcel(all);
+  const plain = all === undefined ? undefined : state.hooks.decodeMergeChunk(all);
   const events: CellEvent[] = [];
   try {
-    unpack(state, cell, new PlainReader(plain, 'merge chunk'), events);
+    unpack(state, cell, new EncodedReader(plain, 'merge chunk'), events);
   } catch (error) {
     if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
     return {
@@ -169,27 +173,27 @@ export function adopt(state: CellState, command: Adopt): Applied {
 }
 
 /** Imports a complete merge chunk. The chunk is fully validated before the state changes. */
-function unpack(state: CellState, cell: CellId, reader: PlainReader, events: CellEvent[]): void {
+function unpack(state: CellState, cell: CellId, reader: EncodedReader, events: CellEvent[]): void {
   const what = reader.text();
-  const sender = readSender(new PlainReader(reader.list(), 'sender'));
+  const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') {
-    const header = readHousehold(reader);
-    takeHousehold(state, cell, header, events);
+    const header = readMergeHeader(reader);
+    importMergeHeader(state, cell, header, events);
     if (Math.min(sender.level, state.level) < TABLES_LEVEL)
       takeLegacyFlags(state, sender, header, events);
-    passEvents(state, sender.position);
+    advanceEvents(state, sender.position);
   } else if (what === 'tables' && state.level >= TABLES_LEVEL) {
     const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
     events.push(...mergeTables(state, tables));
     rememberWrites(state, writes);
     state.sharedRevision = state.appliedIndex;
   } else if (what === 'run') {
-    const homes = reader.list().map((item): Home => {
-      const home = new PlainReader(item, 'origin of a run');
+    const homes = reader.list().map((item): Origin => {
+      const home = new EncodedReader(item, 'origin of a run');
       return { cell: home.text() as CellId, number: home.count() };
     });
     takeRun(state, sender, homes, reader.list(), events);
-    if (sender.position >= eventPosition(state)) passEvents(state, sender.position);
+    if (sender.position >= eventPosition(state)) advanceEvents(state, sender.position);
   } else throw damaged(`unknown merge chunk type ${what}`);
 }
 
@@ -200,7 +204,7 @@ function unpack(state: CellState, cell: CellId, reader: PlainReader, events: Cel
 function takeLegacyFlags(
   state: CellState,
   sender: Sender,
-  { drained, queuePaused }: Household,
+  { drained, queuePaused }: MergeHeader,
   events: CellEvent[],
 ): void {
   const pause = isNews(state, sender, queuePaused) ? queuePaused : null;
@@ -217,7 +221,7 @@ function takeLegacyFlags(
 /** Keeps event sequence numbers within the range of safe integers. */
 const POSITION_MAX = 2 ** 32;
 
-function readSender(reader: PlainReader): Sender {
+function readSender(reader: EncodedReader): Sender {
   const sender = {
     position: reader.count(),
     now: reader.count(),
@@ -237,10 +241,10 @@ function isNews(state: CellState, sender: Sender, pause: Pause | null): pause is
   return pause !== null && pause.at > (sender.partedAt || partedAt(state));
 }
 
-function readHousehold(reader: PlainReader): Household {
-  const each = (list: readonly Plain[], most: number): PlainReader[] => {
+function readMergeHeader(reader: EncodedReader): MergeHeader {
+  const each = (list: readonly EncodedValue[], most: number): EncodedReader[] => {
     if (list.length > most) throw damaged(`a list has ${list.length} items; the limit is ${most}`);
-    return list.map((item) => new PlainReader(item, 'item'));
+    return list.map((item) => new EncodedReader(item, 'item'));
   };
   const nodes = (): readonly NodeId[] =>
     each([reader.list()], 1).flatMap((list) => {
@@ -264,17 +268,17 @@ function readHousehold(reader: PlainReader): Household {
     ),
     drained: nodes(),
     queuePaused: readPause(reader.listOrNull()),
-    rivals: each(reader.list(), ITEMS_PER_ENTRY_MAX).map(readRival),
+    divergedCells: each(reader.list(), ITEMS_PER_ENTRY_MAX).map(readDivergedCell),
   };
 }
 
-function takeHousehold(
+function importMergeHeader(
   state: CellState,
   cell: CellId,
-  { absent, exclusive, requests, requestHorizon, nodeNames, rivals }: Household,
+  { absent, exclusive, requests, requestHorizon, nodeNames, divergedCells: rivals }: MergeHeader,
   events: CellEvent[],
 ): void {
-  const known = state.kin.rivals.get(cell);
+  const known = state.lineage.divergedCells.get(cell);
   // A session may predate the partition, so its node could be leading the other cell by now.
   const awaited = new Set(absentNodes(state));
   // The source cell may have copies of this cell's runs if the two share a history.
@@ -283,7 +287,7 @@ function takeHousehold(
   const isAbsent = (node: NodeId): boolean => awaited.has(node) || !state.sessionOfNode.has(node);
   const gone = absent.filter(isAbsent);
   events.push(
-    ...setRival(state, {
+    ...setDivergedCell(state, {
       cell,
       after: known?.after ?? state.appliedIndex,
       since: known?.since ?? state.now,
@@ -296,11 +300,11 @@ function takeHousehold(
       over: false,
     }),
   );
-  const { after } = state.kin.rivals.get(cell)!;
+  const { after } = state.lineage.divergedCells.get(cell)!;
   for (const rival of rivals)
     if (isUnknown(state, rival.cell) && !mutant(state.hooks, 'rivals-left-behind'))
       events.push(
-        ...setRival(state, {
+        ...setDivergedCell(state, {
           ...rival,
           after,
           since: state.now,
@@ -308,16 +312,16 @@ function takeHousehold(
         }),
       );
     // A cell that continues from a previous log may know only some nodes of the cell that it was joining.
-    else if (state.level >= UNITED_RIVALS_LEVEL && state.kin.rivals.has(rival.cell))
+    else if (state.level >= MERGED_ABSENT_LEVEL && state.lineage.divergedCells.has(rival.cell))
       addAbsent(state, rival.cell, rival.absent.filter(isAbsent));
   for (const request of requests) if (!request.isKept) endForgotten(state, request, events);
   const { keys = [], twins = [] } = Object.groupBy(requests, ({ key }) =>
-    isTwinKey(state, key) ? 'twins' : 'keys',
+    isDuplicateKey(state, key) ? 'twins' : 'keys',
   );
   rememberForeignKeys(state, keys, requestHorizon);
   // A level-3 cell mistakes a duplicate's marker key for a request key, and may have continued that
   // run.
-  rememberTwins(
+  rememberDuplicates(
     state,
     twins.filter(({ isKept }) => !isKept),
   );
@@ -329,8 +333,12 @@ function takeHousehold(
  * Whether a cell is new to this one: not this cell, a predecessor or a known diverged cell. For
  * those, local knowledge wins.
  */
-function isUnknown({ cellId, kin }: CellState, cell: CellId): boolean {
-  return cell !== cellId && !kin.rivals.has(cell) && kin.former.every(({ id }) => id !== cell);
+function isUnknown({ cellId, lineage }: CellState, cell: CellId): boolean {
+  return (
+    cell !== cellId &&
+    !lineage.divergedCells.has(cell) &&
+    lineage.former.every(({ id }) => id !== cell)
+  );
 }
 
 /**
@@ -340,8 +348,8 @@ function isUnknown({ cellId, kin }: CellState, cell: CellId): boolean {
 function endForgotten(state: CellState, request: ForeignRequest, events: CellEvent[]): void {
   const own = state.runs.get(numberOf(state, request) ?? 0);
   if (own === undefined || isRunFinal(own.phase)) return;
-  const isTwin = isTwinKey(state, request.key);
-  if (request.key !== (isTwin ? twinKey(own.requestKey, request) : own.requestKey)) return;
+  const isTwin = isDuplicateKey(state, request.key);
+  if (request.key !== (isTwin ? duplicateKey(own.requestKey, request) : own.requestKey)) return;
   if (own.modules.every((module) => isFinal(module.phase) || !specOf(module).effectful)) return;
   if (!isTwin) endNow(state, own, sentence('removedElsewhere'), events);
   else if (!isPreferred(state, own)) endNow(state, own, sentence('duplicateRemoved'), events);
@@ -350,15 +358,15 @@ function endForgotten(state: CellState, request: ForeignRequest, events: CellEve
 function takeRun(
   state: CellState,
   sender: Sender,
-  homes: readonly Home[],
-  plain: readonly Plain[],
+  homes: readonly Origin[],
+  plain: readonly EncodedValue[],
   events: CellEvent[],
 ): void {
   const [home] = homes;
   if (home === undefined) throw damaged('an imported run has no origin');
   const number = runOfEntry(state.appliedIndex);
   const run: Writable<RunRecord> = readForeignRun(state, plain, { home, number });
-  if (!mutant(state.hooks, 'foreign-times-kept')) takeTimes(run, state.now - sender.now);
+  if (!mutant(state.hooks, 'foreign-times-kept')) shiftTimes(run, state.now - sender.now);
   const isLegacy = state.level < TABLES_LEVEL;
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
@@ -368,11 +376,11 @@ function takeRun(
     if (own !== undefined && pause === null) run.pauses = null;
   }
   if (known === undefined) {
-    if (!isForgottenTwin(state, homes, run.requestKey))
+    if (!isForgottenDuplicate(state, homes, run.requestKey))
       (isLegacy ? importLegacyRun : importRun)(state, homes.filter(isFree), run, events);
   } else if (own !== undefined) {
-    const all = [...homesOf(state, known), ...homes];
-    const each = all.filter((one, at) => all.findIndex((other) => isSameHome(one, other)) === at);
+    const all = [...originsOf(state, known), ...homes];
+    const each = all.filter((one, at) => all.findIndex((other) => isSameOrigin(one, other)) === at);
     if (isLegacy) mergeLegacyRun(state, each, own, run, pause, events);
     else mergeRun(state, each, own, run, events);
   }
@@ -382,7 +390,7 @@ function takeRun(
    * Whether an origin may point to the imported run. The primary origin always does; an alias only
    * if no other run uses it.
    */
-  function isFree(one: Home): boolean {
+  function isFree(one: Origin): boolean {
     const other = numberOf(state, one);
     if (one === home || other === undefined) return true;
     // In this cell, the same log entry may have held another command, so check that no run or
@@ -400,7 +408,7 @@ function takeRun(
  */
 function knownAs(
   state: CellState,
-  homes: readonly Home[],
+  homes: readonly Origin[],
   requestKey: string,
 ): RunNumber | undefined {
   for (const [at, home] of homes.entries()) {
@@ -410,7 +418,7 @@ function knownAs(
     const isKnown =
       own === undefined
         ? state.requests.get(requestKey)?.run === number ||
-          (at === 0 && isSameHome(homeOf(state, number), home))
+          (at === 0 && isSameOrigin(originOf(state, number), home))
         : own.requestKey === requestKey;
     if (isKnown) return number;
   }

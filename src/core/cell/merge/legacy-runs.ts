@@ -5,32 +5,33 @@
 import { cancelledFor } from '../state/accessors.ts';
 import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun } from '../rules/finish.ts';
-import { setHomes } from '../state/lineage.ts';
-import type { Home } from '../state/lineage-state.ts';
+import { setOrigins } from '../state/lineage.ts';
+import type { Origin } from '../state/lineage-state.ts';
 import { runPause } from '../rules/pause.ts';
 import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { insertRun } from '../snapshot/restore.ts';
 import { dropRecord } from '../rules/retention.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
-import { hasGivenWay, isPreferred } from '../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate, isPreferred } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import { pairs, sayOneTwice, takeResults } from './shared-run.ts';
+import { pairs, noteModuleRanTwice, takeResults } from './shared-run.ts';
 import { announceLiveRun } from './runs.ts';
 
 export function importLegacyRun(
   state: CellState,
-  homes: readonly Home[],
+  homes: readonly Origin[],
   run: RunRecord,
   events: CellEvent[],
 ): void {
   const answered = answeredRun(state, run.requestKey);
-  const before = answered !== undefined && hasGivenWay(state, answered) ? undefined : answered;
-  setHomes(state, run.number, homes);
+  const before =
+    answered !== undefined && isCancelledAsDuplicate(state, answered) ? undefined : answered;
+  setOrigins(state, run.number, homes);
   insertRun(state, run);
   raiseFences(state, run);
   if (before === undefined) rememberRunOf(state, run);
-  if (!isRunFinal(run.phase)) goOn(state, run, before, events);
+  if (!isRunFinal(run.phase)) resumeImported(state, run, before, events);
   events.push({ type: 'runAdopted', run: run.number });
 }
 
@@ -38,7 +39,7 @@ export function importLegacyRun(
  * Resumes an imported live run, or cancels it as a duplicate.
  * @param before The run that its request key already pointed to in this cell.
  */
-function goOn(
+function resumeImported(
   state: CellState,
   run: RunRecord,
   before: RunRecord | undefined,
@@ -57,7 +58,7 @@ function goOn(
  */
 export function mergeLegacyRun(
   state: CellState,
-  homes: readonly Home[],
+  homes: readonly Origin[],
   own: RunRecord,
   other: RunRecord,
   pause: Pause | null,
@@ -68,9 +69,9 @@ export function mergeLegacyRun(
     return importLegacyRun(state, homes, other, events);
   }
   const run = own.number;
-  if (homes.length > 1) setHomes(state, run, homes);
+  if (homes.length > 1) setOrigins(state, run, homes);
   raiseFences(state, other);
-  unite(state, own, other, events);
+  combineLegacy(state, own, other, events);
   if (pause !== null) {
     const command = { type: 'runPause', now: 0, run, on: true, reason: pause.reason } as const;
     events.push(...runPause(state, command).events);
@@ -82,11 +83,18 @@ export function mergeLegacyRun(
  * Adds the other cell's results and cancel to a run.
  * @param other The other cell's record of the run, which is not part of the state.
  */
-function unite(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
-  if (isRunFinal(own.phase)) return sayTwice(state, own, other);
+function combineLegacy(
+  state: CellState,
+  own: RunRecord,
+  other: RunRecord,
+  events: CellEvent[],
+): void {
+  if (isRunFinal(own.phase)) return noteRanTwice(state, own, other);
   takeResults(state, own, other, events);
   const reason =
-    hasGivenWay(state, other) && isPreferred(state, own) ? undefined : cancelledFor(other);
+    isCancelledAsDuplicate(state, other) && isPreferred(state, own)
+      ? undefined
+      : cancelledFor(other);
   // A cancel on either side stands, but is applied only once, because a second cancel would stop
   // the clean-up.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
@@ -96,9 +104,10 @@ function unite(state: CellState, own: RunRecord, other: RunRecord, events: CellE
   maybeEndRun(state, own, events);
 }
 
-function sayTwice(state: CellState, own: RunRecord, other: RunRecord): void {
+function noteRanTwice(state: CellState, own: RunRecord, other: RunRecord): void {
   for (let template = 0; template < own.spec.modules.length; template++)
-    for (const [module, theirs] of pairs(own, other, template)) sayOneTwice(state, module, theirs);
+    for (const [module, theirs] of pairs(own, other, template))
+      noteModuleRanTwice(state, module, theirs);
 }
 
 /** Cancels a run at once, skipping its clean-up modules. */

@@ -21,7 +21,7 @@ export interface CellRank {
  * generation, so that returning nodes join the side that continued; then the older cell; then the
  * lower id. Returns false if both are the same cell.
  */
-export function isSenior(a: CellRank, b: CellRank): boolean {
+export function outranks(a: CellRank, b: CellRank): boolean {
   if (a.established !== b.established) return a.established;
   const by = (a.generation ?? 0) - (b.generation ?? 0);
   if (by !== 0) return by > 0;

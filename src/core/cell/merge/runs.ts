@@ -4,13 +4,13 @@
  */
 import { cancelledFor } from '../state/accessors.ts';
 import { forgetResultsOf } from '../rules/cache.ts';
-import { awaitCarrier, isUnderWay } from '../rules/carried-claims.ts';
+import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
 import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
 import { producersOf } from '../state/foreach.ts';
 import { lastTurn } from '../state/groups.ts';
-import { setHomes } from '../state/lineage.ts';
-import type { Home } from '../state/lineage-state.ts';
+import { setOrigins } from '../state/lineage.ts';
+import type { Origin } from '../state/lineage-state.ts';
 import { editModule, editRun } from '../state/mutate.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import { mergeRunPauses } from '../rules/pause.ts';
@@ -19,9 +19,9 @@ import { insertRun } from '../snapshot/restore.ts';
 import { dropRecord } from '../rules/retention.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { hasGivenWay, isPreferred } from '../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate, isPreferred } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
-import { pairs, sameResults, sayOneTwice, takeResults } from './shared-run.ts';
+import { pairs, sameResults, noteModuleRanTwice, takeResults } from './shared-run.ts';
 import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
@@ -32,18 +32,18 @@ import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
  */
 export function importRun(
   state: CellState,
-  homes: readonly Home[],
+  homes: readonly Origin[],
   run: RunRecord,
   events: CellEvent[],
   cancelled?: string,
 ): void {
   const answered = answeredRun(state, run.requestKey);
   const mayHaveDuplicates = state.requests.has(run.requestKey);
-  setHomes(state, run.number, homes);
+  setOrigins(state, run.number, homes);
   editRun(state, run).turn = isRunFinal(run.phase) ? 0 : lastTurn(state, run);
   insertRun(state, run);
   raiseFences(state, run);
-  if (answered === undefined || hasGivenWay(state, answered)) rememberRunOf(state, run);
+  if (answered === undefined || isCancelledAsDuplicate(state, answered)) rememberRunOf(state, run);
   if (!isRunFinal(run.phase)) announceLiveRun(state, run, events);
   if (cancelled !== undefined && cancelledFor(run) === undefined)
     cancelRun(state, run, cancelled, events);
@@ -59,7 +59,7 @@ export function importRun(
  * for the nodes that are running them.
  */
 export function announceLiveRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  for (const module of run.modules) if (isUnderWay(module)) awaitCarrier(state, module);
+  for (const module of run.modules) if (wasRunning(module)) reserveForNode(state, module);
   events.push({ type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now });
   for (const module of run.modules)
     if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
@@ -71,7 +71,7 @@ export function announceLiveRun(state: CellState, run: RunRecord, events: CellEv
  */
 export function mergeRun(
   state: CellState,
-  homes: readonly Home[],
+  homes: readonly Origin[],
   own: RunRecord,
   other: RunRecord,
   events: CellEvent[],
@@ -81,7 +81,7 @@ export function mergeRun(
     dropRecord(state, own);
     return importRun(state, homes, other, events, own.reason);
   }
-  if (homes.length > 1) setHomes(state, own.number, homes);
+  if (homes.length > 1) setOrigins(state, own.number, homes);
   raiseFences(state, other);
   passOnCancel(state, own, other, events);
   const hadSucceeded = own.phase === 'succeeded';
@@ -98,7 +98,8 @@ export function mergeRun(
  * still has to clean up.
  */
 function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolean {
-  if (own.phase !== 'cancelled' || own.startedAt !== 0 || hasGivenWay(state, own)) return false;
+  if (own.phase !== 'cancelled' || own.startedAt !== 0 || isCancelledAsDuplicate(state, own))
+    return false;
   return other.flow !== null && other.startedAt !== 0;
 }
 
@@ -148,7 +149,7 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
     if (own.phase === 'queued') writable.phase = 'running';
   }
   if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
-  const gaveWay = hasGivenWay(state, other);
+  const gaveWay = isCancelledAsDuplicate(state, other);
   const reason = gaveWay && isPreferred(state, own) ? undefined : cancelledFor(other);
   // A cancel on each side counts as one, because a second one would stop the clean-up.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
@@ -177,7 +178,7 @@ function keepResults(
       if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
     }
     for (const [module, theirs] of pairs(own, other, template)) {
-      sayOneTwice(state, module, theirs);
+      noteModuleRanTwice(state, module, theirs);
       if (isFinal(module.phase) || theirs.phase === 'succeeded') keepHistory(state, module, theirs);
     }
     same[template] = sameResults(state, own, other, template) ? 1 : 0;

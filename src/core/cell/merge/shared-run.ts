@@ -8,7 +8,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { liveFences, specOf } from '../state/accessors.ts';
 import { giveKey } from '../rules/cache.ts';
-import { awaitCarrier, isUnderWay } from '../rules/carried-claims.ts';
+import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
 import { keepHolders } from '../state/copies.ts';
 import { endModule, expandAs, failList, moduleEvent } from '../rules/finish.ts';
 import { valuesBytes } from '../rules/summary.ts';
@@ -51,8 +51,8 @@ export function takeResults(
     if (isSettled && mustRunOwnItems(state, own.modules[template]!, other)) continue;
     if (isSettled) takeItems(state, own.modules[template]!, other, events);
     for (const [module, theirs] of pairs(own, other, template)) {
-      if (isFinal(module.phase)) sayOneTwice(state, module, theirs);
-      else if (isUnderWay(theirs)) takeClaim(state, module, theirs, events);
+      if (isFinal(module.phase)) noteModuleRanTwice(state, module, theirs);
+      else if (wasRunning(theirs)) takeClaim(state, module, theirs, events);
       else take(state, module, theirs, isSettled, events);
     }
     same.delete(template);
@@ -128,7 +128,7 @@ function settledThere(
 }
 
 function hasBegun(module: ModuleRecord): boolean {
-  return hasEnded(module) || isUnderWay(module);
+  return hasEnded(module) || wasRunning(module);
 }
 
 function hasEnded({ phase }: ModuleRecord): boolean {
@@ -228,7 +228,7 @@ function takeClaim(
   if (module.session !== 0 || module.fence > fence || module.generation !== generation) return;
   if (module.countedFence === fence) return;
   Object.assign(editModule(state, module), { fence, nodeId, startedAt, attempt });
-  awaitCarrier(state, module);
+  reserveForNode(state, module);
   events.push(moduleEvent(state, module));
 }
 
@@ -238,7 +238,11 @@ const elsewhere = sentence('ranElsewhere');
  * Notes that a module succeeded on both sides of a partition. The result recorded in this cell
  * stands.
  */
-export function sayOneTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
+export function noteModuleRanTwice(
+  state: CellState,
+  module: ModuleRecord,
+  theirs: ModuleRecord,
+): void {
   if (module.phase !== 'succeeded' || theirs.phase !== 'succeeded') return;
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
   if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;

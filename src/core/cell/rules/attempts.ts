@@ -22,7 +22,7 @@ import {
   setOutcome,
   setPhase,
 } from '../state/mutate.ts';
-import { ownFailure, printedOf } from './outcome.ts';
+import { ownFailure, logOfOutcome } from './outcome.ts';
 import { memoryForNext, raiseMemory } from '../state/raised-memory.ts';
 import { restPhase } from '../state/waves.ts';
 import { isWorthRetry, retryWaitMs } from './retry.ts';
@@ -34,13 +34,13 @@ import { sentence } from '../spec/sentences.ts';
  * Keeps the log of an execution whose result does not count. Does nothing if the log is empty or
  * already stored.
  */
-export function keepPrinted(
+export function keepExecutionLog(
   state: CellState,
   module: ModuleRecord,
   fence: Fence,
   outcome: Outcome,
 ): void {
-  const printed = printedOf(outcome);
+  const printed = logOfOutcome(outcome);
   const before = module.executions.find((execution) => execution.fence === fence);
   if ((printed.tail === '' && printed.log === null) || (before !== undefined && !isLost(before)))
     return;
@@ -58,14 +58,14 @@ export function keepPrinted(
  * Keeps the log of an execution that was presumed lost with its node but later reported a failure.
  * A newer execution may be running.
  */
-export function keepLatePrinted(
+export function keepLateLog(
   state: CellState,
   module: ModuleRecord,
   fence: Fence,
   outcome: Outcome,
 ): void {
   if (module.executions.some((execution) => execution.fence === fence && isLost(execution)))
-    keepPrinted(state, module, fence, outcome);
+    keepExecutionLog(state, module, fence, outcome);
 }
 
 function isLost({ code }: EarlierExecution): boolean {
@@ -76,7 +76,7 @@ function isLost({ code }: EarlierExecution): boolean {
  * Requeues a module at once, without counting an attempt or a loss.
  * @param outcome The outcome that its node reported, if any.
  */
-export function returnClaim(
+export function requeueClaim(
   state: CellState,
   module: ModuleRecord,
   note: string,
@@ -103,7 +103,7 @@ function readyAgain(
  */
 export function declineClaim(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   editModule(state, module).notBefore = state.now + DECLINED_WAIT_MS;
-  returnClaim(state, module, sentence('declined'), events);
+  requeueClaim(state, module, sentence('declined'), events);
 }
 
 /**
@@ -121,11 +121,11 @@ export function missedInput(
   writable.inputsMissed++;
   if (module.inputsMissed >= INPUTS_MISSED_MAX)
     return failAttempt(state, module, fence, outcome, 0, true, events);
-  keepPrinted(state, module, fence, outcome);
+  keepExecutionLog(state, module, fence, outcome);
   writable.countedFence = fence;
   writable.notBefore = state.now + INPUT_MISSED_WAIT_MS;
   const note = outcome.error?.message ?? sentence('inputMissing');
-  returnClaim(state, module, note, events, outcome);
+  requeueClaim(state, module, note, events, outcome);
 }
 
 /**
@@ -161,7 +161,7 @@ export function loseClaim(
 }
 
 /** Undoes the loss counted for the last claim, because its execution turned out to be alive. */
-export function takeBackLoss(state: CellState, module: ModuleRecord): void {
+export function undoLoss(state: CellState, module: ModuleRecord): void {
   if (module.lostFence === 0 || module.lostFence !== module.fence) return;
   const writable = editModule(state, module);
   writable.losses--;

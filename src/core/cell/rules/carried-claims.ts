@@ -8,7 +8,7 @@ import { findRun, specOf } from '../state/accessors.ts';
 import { aheadOf } from '../state/groups.ts';
 import { editModule } from '../state/mutate.ts';
 import { modulePolicy } from '../spec/policy.ts';
-import { hasFreeSeat } from '../state/permits.ts';
+import { hasFreePermit } from '../state/permits.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -37,7 +37,7 @@ export function placeClaims(
   const placed: PlacedClaim[] = [];
   for (const [runId, ofRun] of Map.groupBy(claims, (claim) => claim.runId)) {
     const run = findRun(state, runId);
-    if (run === undefined || !mayGoOn(state, run)) continue;
+    if (run === undefined || !mayContinue(state, run)) continue;
     const fences = new Set(ofRun.map(({ fence }) => fence));
     for (const module of run.modules) {
       const { index, fence, generation, nodeId } = module;
@@ -52,7 +52,7 @@ export function placeClaims(
  * Whether a run's carried executions may continue. If two runs of a concurrency group started on
  * different sides, the later one stops.
  */
-function mayGoOn(state: CellState, run: RunRecord): boolean {
+function mayContinue(state: CellState, run: RunRecord): boolean {
   return run.shared && aheadOf(state, run) === undefined;
 }
 
@@ -65,14 +65,14 @@ export function isLeftOpen({ phase, session, fence, countedFence }: ModuleRecord
 }
 
 /** Whether an imported module was still running when its source cell sent the run. */
-export function isUnderWay(module: ModuleRecord): boolean {
+export function wasRunning(module: ModuleRecord): boolean {
   return isLeftOpen(module) && module.lostFence !== module.fence;
 }
 
 /**
  * Delays new claims of a module until the node that is running it has had time to join this cell.
  */
-export function awaitCarrier(state: CellState, module: ModuleRecord): void {
+export function reserveForNode(state: CellState, module: ModuleRecord): void {
   const writable = editModule(state, module);
   writable.notBefore = state.now + CARRIED_WAIT_MS;
   writable.note = sentence('awaitingMergedNode');
@@ -84,12 +84,12 @@ export function awaitCarrier(state: CellState, module: ModuleRecord): void {
  */
 export function mayTake(state: CellState, module: ModuleRecord): boolean {
   const { limits } = modulePolicy(specOf(module));
-  return limits.every((limit) => hasFreeSeat(state, limit)) && !isFenceTaken(state, module.fence);
+  return limits.every((limit) => hasFreePermit(state, limit)) && !isFenceTaken(state, module.fence);
 }
 
-function isFenceTaken({ kin, sessions, ending }: CellState, fence: Fence): boolean {
+function isFenceTaken({ lineage, sessions, ending }: CellState, fence: Fence): boolean {
   // Fences are unique within one cell's history, so only a cell that has merged or has a
   // predecessor can have a collision.
-  if (kin.homes.size === 0 && kin.former.length === 0) return false;
+  if (lineage.origins.size === 0 && lineage.former.length === 0) return false;
   return ending.has(fence) || [...sessions.values()].some(({ claims }) => claims.has(fence));
 }

@@ -4,9 +4,9 @@
  * depends on it, so losing one only costs time.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { PlainReader, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import { liveFences, specOf } from '../state/accessors.ts';
-import { filesRefPlain, isSound, readFilesRefPlain } from '../spec/files.ts';
+import { encodeFilesRef, isSound, decodeFilesRef } from '../spec/files.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { editModule } from '../state/mutate.ts';
@@ -47,15 +47,15 @@ export function checkpointFor(state: CellState, module: ModuleRecord): FilesRef 
     : null;
 }
 
-export function checkpointPlain(kept: Checkpoint | null): Plain {
-  return kept === null ? null : [kept.inputsHash, filesRefPlain(kept.files)];
+export function encodeCheckpoint(kept: Checkpoint | null): EncodedValue {
+  return kept === null ? null : [kept.inputsHash, encodeFilesRef(kept.files)];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readCheckpointPlain(plain: readonly Plain[] | null): Checkpoint | null {
+export function readCheckpoint(plain: readonly EncodedValue[] | null): Checkpoint | null {
   if (plain === null) return null;
-  const reader = new PlainReader(plain, 'checkpoint');
-  const kept = { inputsHash: reader.text(), files: readFilesRefPlain(reader.list()) };
+  const reader = new EncodedReader(plain, 'checkpoint');
+  const kept = { inputsHash: reader.text(), files: decodeFilesRef(reader.list()) };
   reader.end();
   return kept;
 }

@@ -7,7 +7,7 @@ import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex } from '../../lib/ids.t
 import { mutant } from '../../lib/mutants.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { admissionProblem } from '../state/admission.ts';
-import { declineClaim, failAttempt, loseClaim, returnClaim } from './attempts.ts';
+import { declineClaim, failAttempt, loseClaim, requeueClaim } from './attempts.ts';
 import { moduleEvent } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo } from './hedges.ts';
 import { fenceAt } from '../state/lineage.ts';
@@ -194,7 +194,7 @@ function releaseOne(
         session,
         why: 'released',
       });
-      return returnClaim(state, module, sentence('released'), events);
+      return requeueClaim(state, module, sentence('released'), events);
     case 'lost':
       return loseClaim(state, module, sentence('contactLost'), events);
     case 'timeout':

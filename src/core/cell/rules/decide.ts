@@ -5,14 +5,14 @@
  */
 import { begin, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, UNDER_ALL } from '../spec/limits.ts';
+import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
 import { ownFailure } from './outcome.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Command, Decision } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import { isAsked } from '../state/waves.ts';
+import { awaitsCondition } from '../state/waves.ts';
 
 export function decide(state: CellState, { items }: Extract<Command, { type: 'decide' }>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
@@ -27,7 +27,7 @@ export function decide(state: CellState, { items }: Extract<Command, { type: 'de
     // evaluates the condition again.
     if (
       module === undefined ||
-      !isAsked(module) ||
+      !awaitsCondition(module) ||
       item.inputsHash !== inputsHashOfModule(state, module)
     )
       continue;
@@ -44,7 +44,7 @@ function answer(
   events: CellEvent[],
 ): void {
   const { run, index } = module;
-  const isSound = Number.isInteger(under) && under >= 0 && under <= UNDER_ALL;
+  const isSound = Number.isInteger(under) && under >= 0 && under <= ALL_STATUSES_MASK;
   if (problem !== '' || !isSound || items.length > FOREACH_ITEMS_MAX) {
     const message = problem === '' ? sentence('conditionInvalid') : problem;
     setOutcome(state, module, ownFailure('MODULE_CONDITION', message), 0);

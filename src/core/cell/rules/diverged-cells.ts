@@ -6,23 +6,23 @@
  */
 import type { CellId, NodeId } from '../../lib/ids.ts';
 import { NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
-import type { Rival } from '../state/lineage-state.ts';
+import type { DivergedCell } from '../state/lineage-state.ts';
 import { clip } from '../state/mutate.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellState } from '../state/state.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 
 /** Returns the nodes that could still lead a diverged cell. */
-export function absentNodes({ kin }: CellState): NodeId[] {
-  return [...new Set([...kin.rivals.values()].flatMap(({ absent }) => absent))];
+export function absentNodes({ lineage }: CellState): NodeId[] {
+  return [...new Set([...lineage.divergedCells.values()].flatMap(({ absent }) => absent))];
 }
 
 /**
  * Adds or replaces a diverged cell.
  * @returns An event that makes the planner reconsider waiting modules.
  */
-export function setRival(state: CellState, rival: Rival): CellEvent[] {
-  state.kin.rivals.set(rival.cell, rival);
+export function setDivergedCell(state: CellState, rival: DivergedCell): CellEvent[] {
+  state.lineage.divergedCells.set(rival.cell, rival);
   return [changed(state)];
 }
 
@@ -30,8 +30,8 @@ export function setRival(state: CellState, rival: Rival): CellEvent[] {
  * Adds nodes that could lead another cell. If that cell is not tracked yet, it is added without
  * blocking any modules.
  */
-export function addAbsent(state: CellState, cell: CellId, nodes: readonly NodeId[]): Rival {
-  const known: Rival = state.kin.rivals.get(cell) ?? {
+export function addAbsent(state: CellState, cell: CellId, nodes: readonly NodeId[]): DivergedCell {
+  const known: DivergedCell = state.lineage.divergedCells.get(cell) ?? {
     cell,
     after: 0,
     since: state.now,
@@ -43,7 +43,7 @@ export function addAbsent(state: CellState, cell: CellId, nodes: readonly NodeId
   };
   const added = nodes.filter((node) => !known.vouched.has(node));
   const rival = { ...known, absent: [...new Set([...known.absent, ...added])] };
-  state.kin.rivals.set(cell, rival);
+  state.lineage.divergedCells.set(cell, rival);
   return rival;
 }
 
@@ -52,14 +52,14 @@ function changed(state: CellState): CellEvent {
 }
 
 /** Records that a node has joined this cell, so it can no longer lead a diverged cell. */
-export function nodeCameOver(state: CellState, node: NodeId): CellEvent[] {
+export function nodeJoined(state: CellState, node: NodeId): CellEvent[] {
   const events: CellEvent[] = [];
-  for (const rival of state.kin.rivals.values()) {
+  for (const rival of state.lineage.divergedCells.values()) {
     if (!rival.absent.includes(node) && !rival.vouched.has(node)) continue;
     const vouched = new Map(rival.vouched);
     vouched.delete(node);
     const absent = rival.absent.filter((one) => one !== node);
-    events.push(...setRival(state, { ...rival, absent, vouched }));
+    events.push(...setDivergedCell(state, { ...rival, absent, vouched }));
   }
   return events;
 }
@@ -67,16 +67,19 @@ export function nodeCameOver(state: CellState, node: NodeId): CellEvent[] {
 /**
  * Records a confirmation that a node is off (manual fencing), so that modules stop waiting for it.
  */
-export function vouch(state: CellState, command: Extract<Command, { type: 'vouch' }>): Applied {
+export function confirmNodeOff(
+  state: CellState,
+  command: Extract<Command, { type: 'vouch' }>,
+): Applied {
   const { node, by } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
     return { reply: refuse('NODE_NOT_FOUND', 'the node id is not valid'), events: [] };
   const events: CellEvent[] = [];
-  for (const rival of state.kin.rivals.values()) {
+  for (const rival of state.lineage.divergedCells.values()) {
     if (!rival.absent.includes(node)) continue;
     const vouched = new Map(rival.vouched).set(node, clip(by, REASON_LENGTH_MAX));
     const absent = rival.absent.filter((one) => one !== node);
-    events.push(...setRival(state, { ...rival, absent, vouched }));
+    events.push(...setDivergedCell(state, { ...rival, absent, vouched }));
   }
   if (events.length === 0)
     return {
@@ -93,8 +96,8 @@ export function vouch(state: CellState, command: Extract<Command, { type: 'vouch
  * Resumes the runs that were left to diverged cells, after an operator has declared those cells
  * permanently lost.
  */
-export function insist(state: CellState): Applied {
-  const yielding = [...state.kin.rivals.values()].filter(({ yields }) => yields);
+export function recoverRuns(state: CellState): Applied {
+  const yielding = [...state.lineage.divergedCells.values()].filter(({ yields }) => yields);
   if (yielding.length === 0)
     return {
       reply: refuse(
@@ -103,12 +106,12 @@ export function insist(state: CellState): Applied {
       ),
       events: [],
     };
-  state.kin.generation += 1;
+  state.lineage.generation += 1;
   return {
     reply: ok,
     // A cell that was being imported may also still be alive and running exclusive modules.
     events: yielding.flatMap((rival) =>
-      setRival(state, { ...rival, yields: false, exclusive: true }),
+      setDivergedCell(state, { ...rival, yields: false, exclusive: true }),
     ),
   };
 }
@@ -118,19 +121,19 @@ export function insist(state: CellState): Applied {
  * means that its executions have ended too; before proposing that, the leader waits as long as an
  * execution can outlive its lease.
  */
-export function endRival(
+export function endDivergedCell(
   state: CellState,
   { cell, to }: Extract<Command, { type: 'rival' }>,
 ): Applied {
-  const rival = state.kin.rivals.get(cell);
+  const rival = state.lineage.divergedCells.get(cell);
   if (rival === undefined) return { reply: ok, events: [] };
-  if (to === 'over') return { reply: ok, events: setRival(state, { ...rival, over: true }) };
+  if (to === 'over') return { reply: ok, events: setDivergedCell(state, { ...rival, over: true }) };
   if (!isSilent(rival))
     return {
       reply: refuse('REQUEST_INVALID', 'the diverged cell still has nodes that could lead it'),
       events: [],
     };
-  state.kin.rivals.delete(cell);
+  state.lineage.divergedCells.delete(cell);
   return { reply: ok, events: [changed(state)] };
 }
 
@@ -138,6 +141,6 @@ export function endRival(
  * Whether a diverged cell can no longer grant claims, because it has closed or has no node left
  * that could lead it.
  */
-export function isSilent({ absent, over }: Rival): boolean {
+export function isSilent({ absent, over }: DivergedCell): boolean {
   return over || absent.length === 0;
 }

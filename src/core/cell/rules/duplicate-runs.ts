@@ -5,58 +5,62 @@
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor } from '../state/accessors.ts';
-import { homesOf, isSameHome } from '../state/lineage.ts';
-import type { Home } from '../state/lineage-state.ts';
+import { originsOf, isSameOrigin } from '../state/lineage.ts';
+import type { Origin } from '../state/lineage-state.ts';
 import { forgetKeys, requestEntry, type ForeignRequest } from '../state/requests.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { beginsAs } from '../spec/sentences.ts';
 
-const TWINS_LEVEL = 4;
+const DUPLICATES_LEVEL = 4;
 
-type Twin = Omit<ForeignRequest, 'isKept'>;
+type Duplicate = Omit<ForeignRequest, 'isKept'>;
 
-export function twinKey(requestKey: string, { cell, number }: Home): string {
+export function duplicateKey(requestKey: string, { cell, number }: Origin): string {
   return `\0${cell} ${number} ${requestKey}`;
 }
 
-export function isTwinKey({ level }: CellState, key: string): boolean {
-  return level >= TWINS_LEVEL && key.startsWith('\0');
+export function isDuplicateKey({ level }: CellState, key: string): boolean {
+  return level >= DUPLICATES_LEVEL && key.startsWith('\0');
 }
 
 /**
  * Leaves marker keys for a run if it is a duplicate. Call it before the run is removed, while its
  * origins are still known.
  */
-export function rememberIfTwin(state: CellState, { number, requestKey }: RunRecord): void {
+export function rememberIfDuplicate(state: CellState, { number, requestKey }: RunRecord): void {
   const request = state.requests.get(requestKey);
-  if (state.level < TWINS_LEVEL || request === undefined || request.run === number) return;
+  if (state.level < DUPLICATES_LEVEL || request === undefined || request.run === number) return;
   if (mutant(state.hooks, 'twins-forgotten')) return;
-  const named = (home: Home): Twin => ({ ...home, key: twinKey(requestKey, home), at: state.now });
-  rememberTwins(state, homesOf(state, number).map(named));
+  const named = (home: Origin): Duplicate => ({
+    ...home,
+    key: duplicateKey(requestKey, home),
+    at: state.now,
+  });
+  rememberDuplicates(state, originsOf(state, number).map(named));
 }
 
-export function rememberTwins(state: CellState, twins: readonly Twin[]): void {
+export function rememberDuplicates(state: CellState, twins: readonly Duplicate[]): void {
   for (const { key, cell, number, at } of twins)
     if (!state.requests.has(key))
       state.requests.set(key, requestEntry(state, { key, run: 0, at, home: { cell, number } }));
   forgetKeys(state);
 }
 
-export function isForgottenTwin(
+export function isForgottenDuplicate(
   state: CellState,
-  homes: readonly Home[],
+  homes: readonly Origin[],
   requestKey: string,
 ): boolean {
-  if (state.level < TWINS_LEVEL) return false;
-  return homes.some((home) => state.requests.has(twinKey(requestKey, home)));
+  if (state.level < DUPLICATES_LEVEL) return false;
+  return homes.some((home) => state.requests.has(duplicateKey(requestKey, home)));
 }
 
 /**
  * Whether a run was cancelled in favour of its duplicate. Such a run must never cause its duplicate
  * to be cancelled.
  */
-export function hasGivenWay({ level, hooks }: CellState, run: RunRecord): boolean {
-  if (level < TWINS_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
+export function isCancelledAsDuplicate({ level, hooks }: CellState, run: RunRecord): boolean {
+  if (level < DUPLICATES_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
   return beginsAs(cancelledFor(run) ?? '', 'duplicate');
 }
 
@@ -65,12 +69,13 @@ export function hasGivenWay({ level, hooks }: CellState, run: RunRecord): boolea
  * another cell made the opposite choice.
  */
 export function isPreferred(state: CellState, { number, requestKey }: RunRecord): boolean {
-  if (state.level < TWINS_LEVEL || state.requests.get(requestKey)?.run !== number) return false;
+  if (state.level < DUPLICATES_LEVEL || state.requests.get(requestKey)?.run !== number)
+    return false;
   for (const run of state.runs.values())
-    if (run.requestKey === requestKey && hasGivenWay(state, run)) return true;
-  const homes = homesOf(state, number);
+    if (run.requestKey === requestKey && isCancelledAsDuplicate(state, run)) return true;
+  const homes = originsOf(state, number);
   for (const [key, { home }] of state.requests)
-    if (home !== undefined && key === twinKey(requestKey, home))
-      if (!homes.some((own) => isSameHome(own, home))) return true;
+    if (home !== undefined && key === duplicateKey(requestKey, home))
+      if (!homes.some((own) => isSameOrigin(own, home))) return true;
   return false;
 }

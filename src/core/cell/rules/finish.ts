@@ -10,7 +10,7 @@ import {
   FINISHED_MODULES_MAX,
   LIVE_MODULES_MAX,
   REASON_LENGTH_MAX,
-  UNDER_ALL,
+  ALL_STATUSES_MASK,
 } from '../spec/limits.ts';
 import {
   CANCELLED,
@@ -20,7 +20,7 @@ import {
   isDone,
   isFault,
   judge,
-  standingOf,
+  statusOfEnded,
   SUCCESS,
 } from '../state/conditions.ts';
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
@@ -110,7 +110,7 @@ function closeModule(
   if (module.item !== -1) return;
   const { waves, flow } = module.run;
   if (waves !== null) waves.open[waves.of[module.index]!]!--;
-  if (flow !== null) flow.standings[module.index] = standingOf(module, flow);
+  if (flow !== null) flow.statuses[module.index] = statusOfEnded(module, flow);
 }
 
 /**
@@ -198,7 +198,7 @@ function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]
 /** Returns the final phase and the note for a module that will not run. */
 function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
   const { run } = module;
-  const { ending, standings } = run.flow!;
+  const { ending, statuses: standings } = run.flow!;
   if (ending !== null) return ['cancelled', endingNote(ending)];
   const spec = specOf(module);
   const { condition } = spec;
@@ -296,7 +296,7 @@ function expand(
   if (template.waitingOn > 0) return false;
   const { run } = template;
   const count = countItems(run, specOf(template).foreach!);
-  const problem = typeof count !== 'number' ? count.problem : roomProblem(state, run, count);
+  const problem = typeof count !== 'number' ? count.problem : capacityProblem(state, run, count);
   if (typeof count !== 'number' || problem !== '') {
     setOutcome(state, template, ownFailure('MODULE_FOREACH', problem), 0);
     closeModule(state, template, 'failed', problem, events);
@@ -351,7 +351,7 @@ export function expandAs(
 ): void {
   const { run } = template;
   const expansion = addItems(state, template, skipped.length, events);
-  run.flow?.answers.set(template.index, UNDER_ALL);
+  run.flow?.answers.set(template.index, ALL_STATUSES_MASK);
   for (const item of itemsOf(run, expansion)) {
     if (skipped[item.item]) {
       closeModule(state, item, 'skipped', sentence('conditionFalse'), events);
@@ -384,7 +384,11 @@ function skipItems(
  * Returns why `count` more modules do not fit, or ''. A run larger than the retention limit would
  * be removed as soon as it finished.
  */
-function roomProblem({ liveModules }: CellState, { modules }: RunRecord, count: number): string {
+function capacityProblem(
+  { liveModules }: CellState,
+  { modules }: RunRecord,
+  count: number,
+): string {
   if (liveModules + count > LIVE_MODULES_MAX)
     return sentence('listExceedsCell', { count, max: LIVE_MODULES_MAX });
   return modules.length + count > FINISHED_MODULES_MAX

@@ -9,7 +9,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { moduleName, openNeeds, specOf } from '../state/accessors.ts';
 import { forgetResult } from './cache.ts';
 import { judge } from '../state/conditions.ts';
-import { areFilesMissed, presentHolders } from '../state/copies.ts';
+import { mustRebuildIfLost, presentHolders } from '../state/copies.ts';
 import { failRun, moduleEvent } from './finish.ts';
 import { valuesBytes } from './summary.ts';
 import { expansionOf, producersOf } from '../state/foreach.ts';
@@ -55,7 +55,7 @@ export function invalidate(
  * rule.
  */
 export function invalidateProblem(state: CellState, module: ModuleRecord): string {
-  if (!areFilesMissed(module)) return 'its outputs are no longer needed';
+  if (!mustRebuildIfLost(module)) return 'its outputs are no longer needed';
   return presentHolders(state, module).length > 0 ? 'a live node still has its outputs' : '';
 }
 
@@ -137,7 +137,7 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
   Object.assign(writable, { outcome: null, holders: [], valuesDigest: null, reusedFrom: 0 });
   if (module.item !== -1) return reopenItem(state, module, loss, events);
   const holdsWaves = run.waves !== null && reopenWave(run.waves, module.index);
-  if (run.flow !== null) run.flow.standings[module.index] = 0;
+  if (run.flow !== null) run.flow.statuses[module.index] = 0;
   setPhase(state, module, restPhase(module), sentence('rebuilding', { loss }));
   events.push(moduleEvent(state, module));
   holdChildren(state, module, events);
@@ -165,7 +165,7 @@ function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: 
       generation: template.generation + 1,
     });
     holdsWaves = run.waves !== null && reopenWave(run.waves, template.index);
-    if (run.flow !== null) run.flow.standings[template.index] = 0;
+    if (run.flow !== null) run.flow.statuses[template.index] = 0;
     setPhase(
       state,
       template,

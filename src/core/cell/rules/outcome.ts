@@ -172,7 +172,7 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
 }
 
 /** Returns the log tail and log reference to keep for an execution whose result does not count. */
-export function printedOf({ tail, log }: Outcome): Pick<EarlierExecution, 'tail' | 'log'> {
+export function logOfOutcome({ tail, log }: Outcome): Pick<EarlierExecution, 'tail' | 'log'> {
   return {
     tail: clip(tail.slice(-TAIL_LENGTH_MAX), TAIL_LENGTH_MAX),
     log: isSoundLog(log) ? log : null,

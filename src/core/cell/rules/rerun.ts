@@ -13,7 +13,7 @@ import { valuesBytes } from './summary.ts';
 import { appendItems, countItems } from '../state/foreach.ts';
 import { orderInSlices } from '../spec/needs.ts';
 import { cachedNote, reused } from './reuse.ts';
-import { isLookedAt, newRunInSlices } from '../state/run-record.ts';
+import { needsEvaluation, newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
 import {
   countOf,
@@ -136,7 +136,7 @@ function* takeOver(
   for (const module of run.modules) {
     if (module.phase === 'succeeded' || module.phase === 'skipped') continue;
     (module as Writable<ModuleRecord>).checkpoint = oldOf(before, module)?.checkpoint ?? null;
-    const looked = module.item === -1 && isLookedAt(specOf(module));
+    const looked = module.item === -1 && needsEvaluation(specOf(module));
     if (module.item === -1 && run.expansions.has(module.index)) {
       setPhase(run, module, 'expanded');
       (module as Writable<ModuleRecord>).startedAt = run.submittedAt;
@@ -234,7 +234,7 @@ function take(
   // exist.
   if (outcome?.files !== undefined && !specOf(module).effectful) run.unconfirmed.add(module.index);
   if (module.item !== -1) return;
-  if (run.flow !== null) run.flow.standings[module.index] = SUCCESS;
+  if (run.flow !== null) run.flow.statuses[module.index] = SUCCESS;
   if (run.waves !== null) run.waves.open[run.waves.of[module.index]!]!--;
   const { childStart, childList, modules } = run;
   for (let c = childStart[module.index]!; c < childStart[module.index + 1]!; c++)

@@ -8,11 +8,11 @@ import { liveFences, specOf } from '../state/accessors.ts';
 import {
   declineClaim,
   failAttempt,
-  keepLatePrinted,
-  keepPrinted,
+  keepLateLog,
+  keepExecutionLog,
   missedInput,
-  returnClaim,
-  takeBackLoss,
+  requeueClaim,
+  undoLoss,
 } from './attempts.ts';
 import { rememberResult } from './cache.ts';
 import { keepHolders, lacksCopies } from '../state/copies.ts';
@@ -24,7 +24,7 @@ import { ERROR_MESSAGE_LENGTH_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts
 import { clip, dropClaim, editModule, keepPast, setOutcome } from '../state/mutate.ts';
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
-import { isInVain } from './retry.ts';
+import { isNeverRetried } from './retry.ts';
 import { endingIsOver } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
@@ -33,7 +33,7 @@ import { sentence } from '../spec/sentences.ts';
 /**
  * From this level on, a failure listed in `retry.never` ends both executions of a hedged module.
  */
-const IN_VAIN_LEVEL = 3;
+const NEVER_ENDS_BOTH_LEVEL = 3;
 
 export function results(state: CellState, command: Extract<Command, { type: 'results' }>): Applied {
   const { items, jitter } = command;
@@ -81,7 +81,7 @@ function endedBefore(state: CellState, module: ModuleRecord, item: ResultItem): 
     item.generation === module.generation &&
     item.fence !== 0 &&
     item.fence === module.fence;
-  if (stopped) keepPrinted(state, module, item.fence, item.outcome);
+  if (stopped) keepExecutionLog(state, module, item.fence, item.outcome);
   return recordAgain(state, module, item) ? 'accepted' : 'duplicate';
 }
 
@@ -133,7 +133,7 @@ function underLastFence(
   // The reporting execution now holds the only live claim, if any.
   for (const fence of liveFences(module)) dropClaim(state, module, fence, true);
   if (kept.outcome.ok) {
-    takeBackLoss(state, module);
+    undoLoss(state, module);
     succeed(state, module, item, kept, events);
   } else failed(state, module, item, kept, jitter, events);
   return 'accepted';
@@ -144,7 +144,7 @@ function underLastFence(
  * execution too.
  */
 function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome): boolean {
-  return level >= IN_VAIN_LEVEL && isInVain(specOf(module).retry, outcome);
+  return level >= NEVER_ENDS_BOTH_LEVEL && isNeverRetried(specOf(module).retry, outcome);
 }
 
 /**
@@ -168,7 +168,7 @@ function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem
  * Error codes which mean that the node stopped the module or ran out of resources. The module is
  * requeued without counting an attempt.
  */
-const handsBack: ReadonlySet<string> = new Set([
+const requeueCodes: ReadonlySet<string> = new Set([
   'NODE_STOPPING',
   'MODULE_CANCELLED',
   'MODULE_FENCED',
@@ -184,13 +184,13 @@ function failed(
   events: CellEvent[],
 ): void {
   const code = kept.outcome.error?.code ?? '';
-  if (handsBack.has(code)) {
+  if (requeueCodes.has(code)) {
     // MODULE_FENCED confirms that the node lost contact, so a loss that was already counted stands.
-    if (code !== 'MODULE_FENCED') takeBackLoss(state, module);
-    keepPrinted(state, module, item.fence, kept.outcome);
+    if (code !== 'MODULE_FENCED') undoLoss(state, module);
+    keepExecutionLog(state, module, item.fence, kept.outcome);
     editModule(state, module).countedFence = item.fence;
     if (code === 'NODE_EXHAUSTED') return declineClaim(state, module, events);
-    return returnClaim(
+    return requeueClaim(
       state,
       module,
       sentence(code === 'MODULE_FENCED' ? 'fenced' : 'released'),
@@ -198,7 +198,7 @@ function failed(
       kept.outcome,
     );
   }
-  takeBackLoss(state, module);
+  undoLoss(state, module);
   // If the outputs were lost before they were recorded, the module is requeued, unless it is
   // effectful and must not run twice.
   const lost = code === 'OUTPUT_LOST' && !specOf(module).effectful;
@@ -219,8 +219,7 @@ function underEarlierFence(
 ): ResultVerdict {
   const claim = module.earlier.find((earlier) => earlier.fence === item.fence);
   const once = specOf(module).effectful && !mutant(state.hooks, 'effectful-late-result');
-  if (claim !== undefined && !item.outcome.ok)
-    keepLatePrinted(state, module, item.fence, item.outcome);
+  if (claim !== undefined && !item.outcome.ok) keepLateLog(state, module, item.fence, item.outcome);
   if (claim === undefined || !item.outcome.ok || once) return 'stale';
   if (item.inputsHash !== inputsHashOfModule(state, module)) return 'stale';
   const kept = keptOutcome(module, item.outcome);

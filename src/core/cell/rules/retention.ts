@@ -7,10 +7,10 @@ import {
   FINISHED_MODULES_MAX,
   FINISHED_RUNS_MAX,
 } from '../spec/limits.ts';
-import { madeBlobRefs } from '../state/blob-refs.ts';
+import { producedBlobRefs } from '../state/blob-refs.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
-import { forgetHome } from '../state/lineage.ts';
-import { rememberIfTwin } from './duplicate-runs.ts';
+import { forgetOrigin } from '../state/lineage.ts';
+import { rememberIfDuplicate } from './duplicate-runs.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
@@ -68,8 +68,8 @@ export function removeRun(state: CellState, number: RunNumber): Applied {
 }
 
 function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
-  const blobs = asked ? [...madeBlobRefs(run)] : [];
-  rememberIfTwin(state, run);
+  const blobs = asked ? [...producedBlobRefs(run)] : [];
+  rememberIfDuplicate(state, run);
   dropRecord(state, run);
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }
@@ -83,7 +83,7 @@ export function dropRecord(state: CellState, run: RunRecord): void {
   dropSource(state, run);
   state.finished.delete(run.number);
   state.runs.delete(run.number);
-  forgetHome(state, run.number, run.requestKey);
+  forgetOrigin(state, run.number, run.requestKey);
   state.finishedModules -= run.modules.length;
   state.finishedBytes -= run.valuesBytes + run.tailsLength;
 }

@@ -1,4 +1,4 @@
-import { unitOf } from '../../lib/hash.ts';
+import { hashToUnit } from '../../lib/hash.ts';
 import { specOf } from '../state/accessors.ts';
 import type { ModuleRecord } from '../state/state.ts';
 import type { Outcome, RetrySpec } from '../spec/types.ts';
@@ -18,7 +18,7 @@ export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
     wait = Math.min(wait * retry.factor, retry.capMs);
   if (retry.jitter) {
     const unit =
-      unitOf(module.run.number, module.index, module.failures) +
+      hashToUnit(module.run.number, module.index, module.failures) +
       (entryJitter >= 0 && entryJitter < 1 ? entryJitter : 0);
     wait *= 0.5 + (unit % 1);
   }
@@ -29,7 +29,7 @@ export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
 export function isWorthRetry(retry: RetrySpec, outcome: Outcome): boolean {
   const { only } = retry;
   const isNamed = only === undefined || isAmong(only, outcome) || hasThrown(retry, outcome);
-  return isNamed && !isInVain(retry, outcome);
+  return isNamed && !isNeverRetried(retry, outcome);
 }
 
 /**
@@ -49,7 +49,7 @@ function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Outco
  * Whether `retry.never` lists this failure, meaning that another execution would fail in the same
  * way.
  */
-export function isInVain({ never }: RetrySpec, outcome: Outcome): boolean {
+export function isNeverRetried({ never }: RetrySpec, outcome: Outcome): boolean {
   return never !== undefined && isAmong(never, outcome);
 }
 

@@ -5,7 +5,7 @@
 import { nodeCapabilities } from '../../../records/capabilities.ts';
 import { assert } from '../../lib/assert.ts';
 import { sessionOfEntry, type LogIndex, type NodeId } from '../../lib/ids.ts';
-import { loseClaim, returnClaim, takeBackLoss } from './attempts.ts';
+import { loseClaim, requeueClaim, undoLoss } from './attempts.ts';
 import { mayTake } from './carried-claims.ts';
 import { moduleEvent } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, moveHedge } from './hedges.ts';
@@ -21,7 +21,7 @@ import { undrainDeparted } from './pause.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
-import { nodeCameOver } from './diverged-cells.ts';
+import { nodeJoined } from './diverged-cells.ts';
 import { endingsAreOver, moveEnding } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, Command, RunningClaim } from '../spec/types.ts';
@@ -82,7 +82,7 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
   state.sessions.set(session.id, session);
   state.sessionOfNode.set(node, session.id);
   rememberName(state, node, name);
-  events.push({ type: 'sessionOpened', session: session.id, node }, ...nodeCameOver(state, node));
+  events.push({ type: 'sessionOpened', session: session.id, node }, ...nodeJoined(state, node));
   for (const claim of running) {
     if (before !== undefined) moveEnding(state, claim, before.id, session.id);
     maybeClaimAgain(state, session, claim, events);
@@ -144,7 +144,7 @@ function maybeClaimAgain(
     // Another claim may have taken the permit. By then this node has killed the execution; if not,
     // the leader stops it.
     if (!mayTake(state, record)) return;
-    takeBackLoss(state, record);
+    undoLoss(state, record);
     setClaim(state, record, session, fence, sentence('reconnected'));
     editModule(state, record).notBefore = 0;
   }
@@ -196,7 +196,7 @@ function closeSession(
       session: session.id,
       why: 'released',
     });
-    returnClaim(state, module, note, events);
+    requeueClaim(state, module, note, events);
   }
   endingsAreOver(state, session.id, events);
   assert(session.claims.size === 0, 'a closed session must have no claims');

@@ -1,50 +1,50 @@
 /** The encoded form of the fields of a live run that exist for merges and upgrades. */
 import type { NodeId, RunId } from '../../lib/ids.ts';
-import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
-import { outcomePlain, readOutcome } from '../spec/outcome-encoding.ts';
+import { encodeOutcome, readOutcome } from '../spec/outcome-encoding.ts';
 import { textsOf } from '../spec/record-encoding.ts';
 import type { ForeignResult, RunRecord, Writable } from '../state/state.ts';
-import { readTable, tablePlain } from '../tables/snapshot.ts';
+import { readTable, encodeTable } from '../tables/snapshot.ts';
 import { resultKey } from '../rules/foreign-results.ts';
 
 /**
  * Encodes the merge fields of a run.
  * @returns undefined if all of them have their defaults, as in most runs.
  */
-export function mergeFieldsPlain(run: RunRecord): Plain | undefined {
+export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred } = run;
   if (legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null)
     return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
-  return [legacyKeyPrefix, turn, pauses === null ? null : tablePlain(pauses), results];
+  return [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
 }
 
-function resultPlain(result: ForeignResult): Plain {
+function resultPlain(result: ForeignResult): EncodedValue {
   const { template, item, items, outcome, holders, nodeId, fence, attempt } = result;
   const { startedAt, finishedAt, sameInputs } = result;
   const execution = [holders, nodeId, fence, attempt, startedAt, finishedAt, sameInputs];
-  return [template, item + 1, items + 1, outcomePlain(outcome), ...execution];
+  return [template, item + 1, items + 1, encodeOutcome(outcome), ...execution];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readMergeFields(run: Writable<RunRecord>, plain: readonly Plain[]): void {
-  const reader = new PlainReader(plain, 'merge fields of a run');
+export function readMergeFields(run: Writable<RunRecord>, plain: readonly EncodedValue[]): void {
+  const reader = new EncodedReader(plain, 'merge fields of a run');
   run.legacyKeyPrefix = reader.text() as RunId | '';
   run.turn = reader.count();
   const pauses = reader.listOrNull();
   run.pauses = pauses === null ? null : readTable('pauses', pauses);
-  const results = reader.list().map((item) => readResult(run, new PlainReader(item, 'result')));
+  const results = reader.list().map((item) => readResult(run, new EncodedReader(item, 'result')));
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
 }
 
-function readResult(run: RunRecord, reader: PlainReader): ForeignResult {
+function readResult(run: RunRecord, reader: EncodedReader): ForeignResult {
   const result = {
     template: reader.count(),
     item: reader.count() - 1,
     items: reader.count() - 1,
-    outcome: readOutcome(new PlainReader(reader.list(), 'outcome')),
+    outcome: readOutcome(new EncodedReader(reader.list(), 'outcome')),
     holders: textsOf(reader.list()) as NodeId[],
     nodeId: reader.text() as NodeId | '',
     fence: reader.count(),

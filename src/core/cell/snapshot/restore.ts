@@ -2,7 +2,7 @@
  * Rebuilds a cell from the sections of a snapshot, and validates everything. An inconsistent
  * snapshot raises LOG_DAMAGED, and one in an unknown newer format raises LOG_NEWER.
  */
-import { readCheckpointPlain } from '../rules/checkpoints.ts';
+import { readCheckpoint } from '../rules/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
 import { readLogRef } from '../spec/files.ts';
 import { appendItems, expansionOf } from '../state/foreach.ts';
@@ -18,17 +18,17 @@ import {
   type SessionId,
 } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/hedges.ts';
-import { fenceAt, homeOf, publicIdOf, readKin } from '../state/lineage.ts';
-import type { Home } from '../state/lineage-state.ts';
+import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage.ts';
+import type { Origin } from '../state/lineage-state.ts';
 import { LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import {
   FOREACH_ITEMS_MAX,
   SNAPSHOT_FORMAT,
   SNAPSHOT_FORMAT_MIN,
-  UNDER_ALL,
+  ALL_STATUSES_MASK,
 } from '../spec/limits.ts';
 import { tailsOf } from '../state/mutate.ts';
 import { readMergeFields } from './merge-fields.ts';
@@ -38,7 +38,7 @@ import { raiseMemory } from '../state/raised-memory.ts';
 import { newRun } from '../state/run-record.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import { capabilitiesFit } from '../rules/sessions.ts';
-import { addSeat, takeSeats } from '../state/permits.ts';
+import { addPermit, takePermits } from '../state/permits.ts';
 import { addSource } from '../state/stored-specs.ts';
 import { textsOf } from '../spec/record-encoding.ts';
 import { readSpec } from '../spec/spec-encoding.ts';
@@ -74,11 +74,15 @@ import { nextWave, restPhase } from '../state/waves.ts';
  * @param runs The encoded run sections, in any order.
  * @throws SkeinError LOG_DAMAGED if the reducer could not have reached this state, or LOG_NEWER.
  */
-export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellHooks): CellState {
+export function fromSections(
+  header: EncodedValue,
+  runs: readonly EncodedValue[],
+  hooks: CellHooks,
+): CellState {
   const state = createCell(hooks);
   try {
-    const expected = readHeader(state, new PlainReader(header, 'header'));
-    const records = runs.map((plain) => readRun(state, new PlainReader(plain, 'run')));
+    const expected = readHeader(state, new EncodedReader(header, 'header'));
+    const records = runs.map((plain) => readRun(state, new EncodedReader(plain, 'run')));
     for (const run of records.sort((a, b) => a.number - b.number)) {
       if (state.runs.has(run.number)) throw damaged(`run ${run.number} appears twice`);
       state.runs.set(run.number, run);
@@ -103,9 +107,9 @@ export function fromSections(header: Plain, runs: readonly Plain[], hooks: CellH
  * Restores a cell from a snapshot's header alone, without runs.
  * @throws SkeinError like `fromSections`.
  */
-export function headerOf(header: Plain, hooks: CellHooks): CellState {
+export function headerOf(header: EncodedValue, hooks: CellHooks): CellState {
   const state = createCell(hooks);
-  readHeader(state, new PlainReader(header, 'header'), 'pieces');
+  readHeader(state, new EncodedReader(header, 'header'), 'pieces');
   return state;
 }
 
@@ -114,12 +118,16 @@ export function headerOf(header: Plain, hooks: CellHooks): CellState {
  * unknown sessions are dropped.
  * @throws SkeinError like `fromSections`, if the header cannot be read.
  */
-export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHooks): CellState {
-  const attempt = (some: readonly Plain[]): CellState => {
+export function fromPieces(
+  header: EncodedValue,
+  runs: readonly EncodedValue[],
+  hooks: CellHooks,
+): CellState {
+  const attempt = (some: readonly EncodedValue[]): CellState => {
     const state = createCell(hooks);
-    readHeader(state, new PlainReader(header, 'header'), 'pieces');
+    readHeader(state, new EncodedReader(header, 'header'), 'pieces');
     for (const plain of some) {
-      const run = readRun(state, new PlainReader(plain, 'run'));
+      const run = readRun(state, new EncodedReader(plain, 'run'));
       for (const module of run.modules) giveUpLost(state, module);
       state.runs.set(run.number, run);
     }
@@ -128,7 +136,7 @@ export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHoo
     derive(state);
     return state;
   };
-  const fits = (some: readonly Plain[]): boolean => {
+  const fits = (some: readonly EncodedValue[]): boolean => {
     try {
       attempt(some);
       return true;
@@ -138,7 +146,7 @@ export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHoo
   };
   // Bisect to find the damaged runs, because they are few and every attempt rereads the possibly
   // large header.
-  const fitting = (some: readonly Plain[]): readonly Plain[] => {
+  const fitting = (some: readonly EncodedValue[]): readonly EncodedValue[] => {
     if (fits(some)) return some;
     if (some.length <= 1) return [];
     const middle = some.length >> 1;
@@ -151,8 +159,8 @@ export function fromPieces(header: Plain, runs: readonly Plain[], hooks: CellHoo
 }
 
 /** Sorts run sections by run number, which is their first field. */
-function inOrder(runs: readonly Plain[]): readonly Plain[] {
-  const numberOf = (run: Plain): number => new PlainReader(run, 'run').count();
+function inOrder(runs: readonly EncodedValue[]): readonly EncodedValue[] {
+  const numberOf = (run: EncodedValue): number => new EncodedReader(run, 'run').count();
   return runs.toSorted((a, b) => numberOf(a) - numberOf(b));
 }
 
@@ -165,8 +173,8 @@ function giveUpLost(state: CellState, module: ModuleRecord): void {
   setPhase(module, 'ready');
 }
 
-function* each(list: readonly Plain[], what: string): Generator<PlainReader> {
-  for (const item of list) yield new PlainReader(item, what);
+function* each(list: readonly EncodedValue[], what: string): Generator<EncodedReader> {
+  for (const item of list) yield new EncodedReader(item, what);
 }
 
 /**
@@ -176,7 +184,7 @@ function* each(list: readonly Plain[], what: string): Generator<PlainReader> {
  */
 function readHeader(
   state: CellState,
-  reader: PlainReader,
+  reader: EncodedReader,
   of: 'whole' | 'pieces' = 'whole',
 ): number {
   const format = readFormat(reader);
@@ -212,8 +220,8 @@ function readHeader(
   if (format > SNAPSHOT_FORMAT_MIN) state.level = reader.count();
   if (state.level > LEVEL)
     throw newer(`has level ${state.level}, but this version supports levels up to ${LEVEL}`);
-  const kin = reader.remaining > 0 ? reader.listOrNull() : null;
-  if (kin !== null) readKin(state, kin);
+  const lineage = reader.remaining > 0 ? reader.listOrNull() : null;
+  if (lineage !== null) readLineage(state, lineage);
   if (reader.remaining > 0) {
     state.sharedRevision = reader.count();
     Object.assign(state.tables, readTables(reader.list()));
@@ -224,7 +232,7 @@ function readHeader(
   return runs;
 }
 
-function readRequests(state: CellState, list: readonly Plain[]): void {
+function readRequests(state: CellState, list: readonly EncodedValue[]): void {
   for (const item of each(list, 'request')) {
     const key = item.text();
     const run = item.count();
@@ -238,7 +246,7 @@ function readRequests(state: CellState, list: readonly Plain[]): void {
   }
 }
 
-function readFormat(reader: PlainReader): number {
+function readFormat(reader: EncodedReader): number {
   const format = reader.count();
   if (format > SNAPSHOT_FORMAT)
     throw newer(`has format ${format}, but this version reads formats up to ${SNAPSHOT_FORMAT}`);
@@ -260,15 +268,15 @@ function newer(what: string): SkeinError {
   );
 }
 
-export function readPause(plain: readonly Plain[] | null): Pause | null {
+export function readPause(plain: readonly EncodedValue[] | null): Pause | null {
   if (plain === null) return null;
-  const reader = new PlainReader(plain, 'pause');
+  const reader = new EncodedReader(plain, 'pause');
   const pause = { reason: reader.text(), at: reader.count() };
   reader.end();
   return pause;
 }
 
-function readEnding(state: CellState, reader: PlainReader): void {
+function readEnding(state: CellState, reader: EncodedReader): void {
   const claim = {
     run: reader.count(),
     module: reader.count(),
@@ -285,10 +293,10 @@ function readEnding(state: CellState, reader: PlainReader): void {
   )
     throw damaged(`the stopping claim ${claim.fence} is invalid`);
   state.ending.set(claim.fence, { ...claim, keys });
-  for (const key of keys) addSeat(state, key, claim);
+  for (const key of keys) addPermit(state, key, claim);
 }
 
-function readSessions(state: CellState, list: readonly Plain[]): void {
+function readSessions(state: CellState, list: readonly EncodedValue[]): void {
   for (const item of each(list, 'session')) {
     const id = item.count();
     const nodeId = item.text() as NodeId;
@@ -319,7 +327,7 @@ function readSessions(state: CellState, list: readonly Plain[]): void {
   }
 }
 
-function readUnfinished(state: CellState, list: readonly Plain[]): void {
+function readUnfinished(state: CellState, list: readonly EncodedValue[]): void {
   for (const item of each(list, 'unfinished submit')) {
     const key = item.text();
     const parts = item.count();
@@ -341,7 +349,7 @@ function pick<T>(values: readonly T[], ordinal: number, what: string): T {
 
 /** The origin of an imported run, and its number in this cell. */
 export interface Place {
-  readonly home: Home;
+  readonly home: Origin;
   readonly number: RunNumber;
 }
 
@@ -354,14 +362,14 @@ const INDEX_MAX = 2 ** 41 - 1;
  */
 export function readForeignRun(
   { hooks, level }: CellState,
-  plain: readonly Plain[],
+  plain: readonly EncodedValue[],
   place: Place,
 ): RunRecord {
   const source = createCell(hooks);
   source.level = level;
   source.cellId = place.home.cell;
   source.appliedIndex = INDEX_MAX;
-  const run = readRun(source, new PlainReader(plain, 'run'), place);
+  const run = readRun(source, new EncodedReader(plain, 'run'), place);
   if (run.waves !== null) deriveWaves(run, run.waves);
   for (const module of run.modules) {
     (module as Writable<ModuleRecord>).waitingOn = countUnmet(module);
@@ -390,10 +398,10 @@ export function insertRun(state: CellState, run: RunRecord): void {
   if (isRunFinal(run.phase)) addFinished(state, run);
 }
 
-function readRun(state: CellState, reader: PlainReader, place?: Place): RunRecord {
+function readRun(state: CellState, reader: EncodedReader, place?: Place): RunRecord {
   const stored = reader.count();
   const revision = reader.count();
-  const { home, number } = place ?? { home: homeOf(state, stored), number: stored };
+  const { home, number } = place ?? { home: originOf(state, stored), number: stored };
   if (stored < 1 || stored > state.appliedIndex || revision > state.appliedIndex)
     throw damaged(`run ${stored} at revision ${revision} is newer than the snapshot`);
   const requestKey = reader.text();
@@ -437,19 +445,19 @@ function readRun(state: CellState, reader: PlainReader, place?: Place): RunRecor
   if (run.rerunOf !== 0) run.rerunOfId = publicIdOf(state, run.rerunOf);
   for (const index of reader.list()) readUnconfirmed(run, index as number);
   if (isRunFinal(phase)) run.flow = null;
-  if (run.flow !== null) run.flow = readFlow(run, new PlainReader(reader.list(), 'flow'));
+  if (run.flow !== null) run.flow = readFlow(run, new EncodedReader(reader.list(), 'flow'));
   if (reader.remaining > 0) run.shared = reader.flag();
   if (reader.remaining > 0 && state.level >= TABLES_LEVEL) readMergeFields(run, reader.list());
   reader.end();
   return run;
 }
 
-function readFlow({ number, spec, modules }: RunRecord, reader: PlainReader): Flow {
+function readFlow({ number, spec, modules }: RunRecord, reader: EncodedReader): Flow {
   const standings = reader.bytesOrNull();
   const pairs = reader.list() as readonly number[];
   const ending = reader.listOrNull();
   reader.end();
-  if (standings?.length !== spec.modules.length || standings.some((one) => one > UNDER_ALL))
+  if (standings?.length !== spec.modules.length || standings.some((one) => one > ALL_STATUSES_MASK))
     throw damaged(`the module statuses of run ${number} are invalid`);
   const answers = new Map<number, number>();
   for (let at = 0; at < pairs.length; at += 2) {
@@ -459,14 +467,14 @@ function readFlow({ number, spec, modules }: RunRecord, reader: PlainReader): Fl
     answers.set(position, under);
   }
   return {
-    standings: standings.slice(),
+    statuses: standings.slice(),
     answers,
     ending: ending === null ? null : readEnd(ending),
   };
 }
 
-function readEnd(plain: readonly Plain[]): Ending {
-  const reader = new PlainReader(plain, 'ending');
+function readEnd(plain: readonly EncodedValue[]): Ending {
+  const reader = new EncodedReader(plain, 'ending');
   const phase = reader.flag() ? 'failed' : 'cancelled';
   const ending = { phase, reason: reader.text(), cancelled: reader.flag() } as const;
   reader.end();
@@ -490,7 +498,7 @@ function readUnconfirmed({ number, phase, modules, unconfirmed }: RunRecord, ind
  * @param modulesMax The number of modules in the section, which bounds how many records are
  * created.
  */
-function readExpansions(run: RunRecord, list: readonly Plain[], modulesMax: number): void {
+function readExpansions(run: RunRecord, list: readonly EncodedValue[], modulesMax: number): void {
   for (const item of each(list, 'expansion')) {
     const template = run.modules[item.count()];
     const count = item.count();
@@ -513,11 +521,11 @@ function readExpansions(run: RunRecord, list: readonly Plain[], modulesMax: numb
 function readModule(
   state: CellState,
   module: ModuleRecord,
-  plain: Plain,
+  plain: EncodedValue,
   nodes: readonly NodeId[],
 ): void {
   if (typeof plain === 'number') return setPhase(module, pick(modulePhases, plain, 'module phase'));
-  const reader = new PlainReader(plain, 'module');
+  const reader = new EncodedReader(plain, 'module');
   setPhase(module, pick(modulePhases, reader.count(), 'module phase'));
   const writable = module as Writable<ModuleRecord>;
   writable.generation = reader.count();
@@ -537,15 +545,15 @@ function readModule(
     earlier.push({ fence: item.count(), nodeId: item.text() as NodeId });
   writable.earlier = earlier;
   const hedge = reader.listOrNull();
-  writable.hedge = hedge === null ? null : readHedge(new PlainReader(hedge, 'hedge'));
+  writable.hedge = hedge === null ? null : readHedge(new EncodedReader(hedge, 'hedge'));
   writable.hedged = reader.flag();
   writable.notBefore = reader.count();
   writable.startedAt = reader.count();
   writable.finishedAt = reader.count();
   const outcome = reader.listOrNull();
-  writable.outcome = outcome === null ? null : readOutcome(new PlainReader(outcome, 'outcome'));
+  writable.outcome = outcome === null ? null : readOutcome(new EncodedReader(outcome, 'outcome'));
   writable.note = reader.text();
-  writable.checkpoint = readCheckpointPlain(reader.listOrNull());
+  writable.checkpoint = readCheckpoint(reader.listOrNull());
   writable.cacheKey = reader.text();
   writable.reusedFrom = reader.count();
   writable.executions = Array.from(each(reader.list(), 'execution'), readExecution);
@@ -560,7 +568,7 @@ function readModule(
   reader.end();
 }
 
-function readPast(reader: PlainReader): PastExecution {
+function readPast(reader: EncodedReader): PastExecution {
   const execution = {
     fence: reader.count(),
     attempt: reader.count(),
@@ -578,7 +586,7 @@ function readPast(reader: PlainReader): PastExecution {
   return execution;
 }
 
-function readExecution(reader: PlainReader): EarlierExecution {
+function readExecution(reader: EncodedReader): EarlierExecution {
   const execution = {
     fence: reader.count(),
     attempt: reader.count(),
@@ -591,7 +599,7 @@ function readExecution(reader: PlainReader): EarlierExecution {
   return execution;
 }
 
-function readHedge(reader: PlainReader): HedgeClaim {
+function readHedge(reader: EncodedReader): HedgeClaim {
   const hedge = {
     fence: reader.count(),
     session: reader.count(),
@@ -732,5 +740,5 @@ function deriveClaim(
   holder.milliCpuUsed += module.requirement.milliCpu;
   holder.memoryUsed += module.requirement.memory;
   (module.run as Writable<RunRecord>).milliCpuUsed += module.requirement.milliCpu;
-  takeSeats(state, module, id, fence);
+  takePermits(state, module, id, fence);
 }

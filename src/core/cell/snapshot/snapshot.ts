@@ -7,15 +7,15 @@ import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { hashPlain, type Plain } from '../../lib/plain.ts';
-import { drained, type Slice } from '../../lib/slice.ts';
-import { checkpointPlain } from '../rules/checkpoints.ts';
-import { logPlain } from '../spec/files.ts';
-import { kinPlain } from '../state/lineage.ts';
+import { hashEncodedValue, type EncodedValue } from '../../lib/plain.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
+import { encodeCheckpoint } from '../rules/checkpoints.ts';
+import { encodeLogRef } from '../spec/files.ts';
+import { encodeLineage } from '../state/lineage.ts';
 import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../spec/limits.ts';
-import { mergeFieldsPlain } from './merge-fields.ts';
-import { beginningPlain, memoryPlain, outcomePlain } from '../spec/outcome-encoding.ts';
-import { specPlain } from '../spec/spec-encoding.ts';
+import { encodeMergeFields } from './merge-fields.ts';
+import { encodeBeginning, encodeMemory, encodeOutcome } from '../spec/outcome-encoding.ts';
+import { encodeSpecInSlices } from '../spec/spec-encoding.ts';
 import {
   executionEnds,
   phaseOrdinal,
@@ -27,8 +27,8 @@ import {
   type Pause,
   type RunRecord,
 } from '../state/state.ts';
-import { tablesPlain } from '../tables/snapshot.ts';
-import { writesPlain } from '../state/writes.ts';
+import { encodeTables } from '../tables/snapshot.ts';
+import { encodeWrites } from '../state/writes.ts';
 
 export { fromPieces, fromSections } from './restore.ts';
 
@@ -43,32 +43,37 @@ export interface RunSection {
    * Encodes the section. Call it before the next `apply`, because it reads the live state and must
    * match the header.
    */
-  readonly plain: () => Plain;
+  readonly encode: () => EncodedValue;
   /** Like `plain`, but in slices. All slices must run before the next `apply`. */
-  readonly plainInSlices: (slice: Slice) => Generator<undefined, Plain>;
+  readonly encodeInSlices: (slice: Slice) => Generator<undefined, EncodedValue>;
 }
 
 export interface Sections {
-  readonly header: Plain;
+  readonly header: EncodedValue;
   /** The run sections, ordered by run number. */
   readonly runs: readonly RunSection[];
 }
 
 export function toSections(state: CellState): Sections {
-  return { header: headerPlain(state), runs: Array.from(state.runs.values(), sectionOf) };
+  return { header: encodeHeader(state), runs: Array.from(state.runs.values(), sectionOf) };
 }
 
 export function sectionOf(run: RunRecord): RunSection {
   const { revision } = run;
-  const plainInSlices = function* (slice: Slice): Generator<undefined, Plain> {
-    const plain = yield* runPlain(run, slice);
+  const plainInSlices = function* (slice: Slice): Generator<undefined, EncodedValue> {
+    const plain = yield* encodeRun(run, slice);
     assert(run.revision === revision, 'a run must not change while its section is encoded');
     return plain;
   };
-  return { run: run.number, revision, plain: () => drained(plainInSlices), plainInSlices };
+  return {
+    run: run.number,
+    revision,
+    encode: () => runToCompletion(plainInSlices),
+    encodeInSlices: plainInSlices,
+  };
 }
 
-function headerPlain(state: CellState): Plain {
+function encodeHeader(state: CellState): EncodedValue {
   return [
     state.level === 0 ? SNAPSHOT_FORMAT_MIN : SNAPSHOT_FORMAT,
     state.cellId,
@@ -119,27 +124,27 @@ function headerPlain(state: CellState): Plain {
  * Encodes the fields that later levels appended. A cell that uses none of them is encoded exactly
  * as in older versions.
  */
-function optionalPlain(state: CellState): Plain[] {
-  const kin = kinPlain(state);
-  if (state.sharedRevision === 0 && state.writes.size === 0) return kin;
+function optionalPlain(state: CellState): EncodedValue[] {
+  const lineage = encodeLineage(state);
+  if (state.sharedRevision === 0 && state.writes.size === 0) return lineage;
   return [
-    kin[0] ?? null,
+    lineage[0] ?? null,
     state.sharedRevision,
-    tablesPlain(state.tables),
-    writesPlain(state.writes),
+    encodeTables(state.tables),
+    encodeWrites(state.writes),
   ];
 }
 
-function pausePlain(pause: Pause | null): Plain {
+function pausePlain(pause: Pause | null): EncodedValue {
   return pause === null ? null : [pause.reason, pause.at];
 }
 
 /** The `Slice` steps charged for encoding one module. */
 const MODULE_STEPS = 10;
 
-function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
-  const spec = yield* specPlain(run.spec, run.summary, slice);
-  const modules: Plain[] = [];
+function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedValue> {
+  const spec = yield* encodeSpecInSlices(run.spec, run.summary, slice);
+  const modules: EncodedValue[] = [];
   // Holders are stored as indexes into a table, because node ids are long and repeat across many
   // modules.
   const nodes = new Map<NodeId, number>();
@@ -149,10 +154,10 @@ function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
     return known;
   };
   for (const module of run.modules) {
-    modules.push(modulePlain(module, numberOf));
+    modules.push(encodeModule(module, numberOf));
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }
-  const mergeFields = mergeFieldsPlain(run);
+  const mergeFields = encodeMergeFields(run);
   return [
     run.number,
     run.revision,
@@ -176,7 +181,7 @@ function* runPlain(run: RunRecord, slice: Slice): Generator<undefined, Plain> {
   ];
 }
 
-function flowPlain({ standings, answers, ending }: Flow): Plain {
+function flowPlain({ statuses: standings, answers, ending }: Flow): EncodedValue {
   return [
     // Copy the array, because the state may change while the snapshot is being written.
     standings.slice(),
@@ -189,7 +194,7 @@ function flowPlain({ standings, answers, ending }: Flow): Plain {
  * Encodes a module. One that is still untouched, with no checkpoint from a previous run, is encoded
  * as just its phase.
  */
-function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): Plain {
+function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number): EncodedValue {
   const phase = phaseOrdinal[module.phase];
   if (
     module.fence === 0 &&
@@ -222,9 +227,9 @@ function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): 
     module.notBefore,
     module.startedAt,
     module.finishedAt,
-    module.outcome === null ? null : outcomePlain(module.outcome),
+    module.outcome === null ? null : encodeOutcome(module.outcome),
     module.note,
-    checkpointPlain(module.checkpoint),
+    encodeCheckpoint(module.checkpoint),
     module.cacheKey,
     module.reusedFrom,
     module.executions.map(({ fence, attempt, nodeId, code, tail, log }) => [
@@ -233,7 +238,7 @@ function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): 
       nodeId,
       code,
       tail,
-      logPlain(log),
+      encodeLogRef(log),
     ]),
     module.holders.map(numberOf),
     module.staleFence,
@@ -246,12 +251,12 @@ function modulePlain(module: ModuleRecord, numberOf: (node: NodeId) => number): 
  * Encodes the optional trailing fields of a module. So that older versions can read the snapshot,
  * there are none below level 2, and no `memoryRaised` below level 3.
  */
-function restPlain({ readyAt, past, memoryRaised }: ModuleRecord): Plain[] {
+function restPlain({ readyAt, past, memoryRaised }: ModuleRecord): EncodedValue[] {
   if (readyAt === 0 && past.length === 0 && memoryRaised === 0) return [];
   return [readyAt, past.map(pastPlain), ...(memoryRaised === 0 ? [] : [memoryRaised])];
 }
 
-function pastPlain(execution: PastExecution): Plain {
+function pastPlain(execution: PastExecution): EncodedValue {
   const { fence, attempt, nodeId, end, code, durationMs, beginning } = execution;
   return [
     fence,
@@ -263,8 +268,8 @@ function pastPlain(execution: PastExecution): Plain {
     execution.claimedAt,
     execution.endedAt,
     durationMs,
-    beginningPlain(beginning),
-    ...memoryPlain(execution),
+    encodeBeginning(beginning),
+    ...encodeMemory(execution),
   ];
 }
 
@@ -274,7 +279,7 @@ function pastPlain(execution: PastExecution): Plain {
  */
 export function stateHash(state: CellState): string {
   const hasher = new Hasher();
-  hashPlain(hasher, headerPlain(state));
+  hashEncodedValue(hasher, encodeHeader(state));
   for (const run of state.runs.values())
     for (const word of runDigest(state, run)) hasher.word(word);
   return hasher.hex();
@@ -284,9 +289,9 @@ function runDigest(state: CellState, run: RunRecord): readonly number[] {
   const known = state.runHashes.get(run);
   if (known?.revision === run.revision) return known.digest;
   const hasher = new Hasher();
-  hashPlain(
+  hashEncodedValue(
     hasher,
-    drained((slice) => runPlain(run, slice)),
+    runToCompletion((slice) => encodeRun(run, slice)),
   );
   const digest = hasher.digest();
   state.runHashes.set(run, { revision: run.revision, digest });

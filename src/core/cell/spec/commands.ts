@@ -18,7 +18,7 @@ import {
   union,
   values,
   whole,
-  type ByHandShape,
+  type CustomCodecShape,
   type Infer,
 } from '../../../records/shape.ts';
 import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
@@ -112,7 +112,7 @@ export type ReleaseReason = Infer<typeof releaseReason>;
  * The result of a module's `if` condition. It is valid only while the module's inputs match
  * `inputsHash`.
  */
-const decision = (bytes: ByHandShape<Uint8Array>) =>
+const decision = (bytes: CustomCodecShape<Uint8Array>) =>
   struct({
     run,
     module: count,
@@ -130,15 +130,15 @@ export type Decision = Infer<ReturnType<typeof decision>>;
  * The fields of commands that have hand-written codecs. Most are on the hot path of every module.
  */
 export interface CommandParts {
-  readonly bytes: ByHandShape<Uint8Array>;
-  readonly capabilities: ByHandShape<Capabilities>;
-  readonly claim: ByHandShape<RunningClaim>;
-  readonly claims: ByHandShape<readonly ClaimItem[]>;
-  readonly files: ByHandShape<FilesRef>;
-  readonly lost: ByHandShape<readonly LostItem[]>;
-  readonly results: ByHandShape<readonly ResultItem[]>;
-  readonly running: ByHandShape<readonly RunningClaim[]>;
-  readonly spec: ByHandShape<RunSpec>;
+  readonly bytes: CustomCodecShape<Uint8Array>;
+  readonly capabilities: CustomCodecShape<Capabilities>;
+  readonly claim: CustomCodecShape<RunningClaim>;
+  readonly claims: CustomCodecShape<readonly ClaimItem[]>;
+  readonly files: CustomCodecShape<FilesRef>;
+  readonly lost: CustomCodecShape<readonly LostItem[]>;
+  readonly results: CustomCodecShape<readonly ResultItem[]>;
+  readonly running: CustomCodecShape<readonly RunningClaim[]>;
+  readonly spec: CustomCodecShape<RunSpec>;
 }
 
 export type Command = Infer<ReturnType<typeof commandShape>>;

@@ -2,7 +2,7 @@
  * The input and output files of modules as the log records them: names and digests, never contents.
  */
 import { Hasher } from '../../lib/hash.ts';
-import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import type { Cid } from '../../lib/ids.ts';
 import { own } from '../../lib/own.ts';
 import {
@@ -140,7 +140,7 @@ export function bundleBlobs(bundles: RunSpec['bundles']): ReadonlyMap<string, Fi
  * Yields everything that was submitted with a run but is not stored in the log: file parameters and
  * large bundles.
  */
-export function* broughtFiles({
+export function* submittedBlobs({
   params,
   bundles,
 }: Pick<RunSpec, 'params' | 'bundles'>): Generator<FilesRef> {
@@ -356,15 +356,15 @@ export function isSound({ kind, cid, name, size, count, marks, details }: FilesR
  * Encodes the file outputs of a result, sorted by name so that the order in which a worker reports
  * them does not matter.
  */
-export function outcomeFilesPlain(files: Outcome['files']): Plain {
+export function encodeOutcomeFiles(files: Outcome['files']): EncodedValue {
   if (files === undefined) return null;
   return Object.keys(files)
     .sort()
-    .map((output) => [output, ...filesRefPlain(files[output]!)]);
+    .map((output) => [output, ...encodeFilesRef(files[output]!)]);
 }
 
 /** Encodes the digests of a result, sorted by output name. */
-export function digestsPlain(digests: Outcome['digests']): Plain {
+export function encodeDigests(digests: Outcome['digests']): EncodedValue {
   return digests === undefined
     ? null
     : Object.keys(digests)
@@ -373,7 +373,7 @@ export function digestsPlain(digests: Outcome['digests']): Plain {
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readDigests(plain: readonly Plain[] | null): Outcome['digests'] {
+export function readDigests(plain: readonly EncodedValue[] | null): Outcome['digests'] {
   if (plain === null) return undefined;
   return Object.fromEntries(
     plain.map((item) =>
@@ -386,7 +386,7 @@ export function readDigests(plain: readonly Plain[] | null): Outcome['digests'] 
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readOutcomeFiles(plain: readonly Plain[] | null): Outcome['files'] {
+export function readOutcomeFiles(plain: readonly EncodedValue[] | null): Outcome['files'] {
   if (plain === null) return undefined;
   return Object.fromEntries(
     plain.map((item) =>
@@ -398,7 +398,7 @@ export function readOutcomeFiles(plain: readonly Plain[] | null): Outcome['files
   );
 }
 
-export function filesRefPlain(ref: FilesRef): Plain[] {
+export function encodeFilesRef(ref: FilesRef): EncodedValue[] {
   return [ref.kind, ref.cid, ref.name, ref.size, ref.count, ...knownFields(ref)];
 }
 
@@ -452,11 +452,11 @@ function withFiles(
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readFilesRefPlain(plain: readonly Plain[]): FilesRef {
+export function decodeFilesRef(plain: readonly EncodedValue[]): FilesRef {
   return read(plain, 'files', readRef);
 }
 
-function readRef(reader: PlainReader): FilesRef {
+function readRef(reader: EncodedReader): FilesRef {
   const word = reader.text();
   const kind = kinds.find((known) => known === word);
   if (kind === undefined) throw damaged(`unknown kind of files: ${word}`);
@@ -473,19 +473,19 @@ function readRef(reader: PlainReader): FilesRef {
     : { ...ref, marks: { mode: reader.count(), changedUs: reader.count() } };
 }
 
-function read<T>(plain: Plain, what: string, fields: (reader: PlainReader) => T): T {
-  const reader = new PlainReader(plain, what);
+function read<T>(plain: EncodedValue, what: string, fields: (reader: EncodedReader) => T): T {
+  const reader = new EncodedReader(plain, what);
   const value = fields(reader);
   reader.end();
   return value;
 }
 
-export function logPlain(log: LogRef | null | undefined): Plain {
+export function encodeLogRef(log: LogRef | null | undefined): EncodedValue {
   return log === null || log === undefined ? null : [log.cid, log.size, log.cut, log.cutAt];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readLogRef(plain: readonly Plain[] | null): LogRef | null {
+export function readLogRef(plain: readonly EncodedValue[] | null): LogRef | null {
   return plain === null
     ? null
     : read([...plain], 'log', (reader) => ({

@@ -83,7 +83,7 @@ export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;
  * The total length of the descriptive text kept for the modules of one finished run. A run with
  * more keeps none.
  */
-export const SUMMARY_WORDS_LENGTH_MAX = 16 * 1024;
+export const SUMMARY_TEXT_LENGTH_MAX = 16 * 1024;
 /** Size of the spec of a finished run that can still be rerun. @limit cluster */
 export const SOURCE_BYTES_MAX = 16 * 1024 * 1024;
 /**

@@ -2,7 +2,7 @@
  * The dependency graph of a run, as flat arrays. The algorithms are generators, so that a caller
  * can process a large graph in slices or drain it at once.
  */
-import { drained, type Slice } from '../../lib/slice.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
 
 export type Graph = readonly { readonly needs: readonly number[] }[];
 
@@ -22,7 +22,7 @@ export interface Children {
 const NEW_PER_STEP = 8;
 
 export function childrenOf(modules: Graph): Children {
-  return drained((slice) => childrenInSlices(modules, slice));
+  return runToCompletion((slice) => childrenInSlices(modules, slice));
 }
 
 export function* childrenInSlices(modules: Graph, slice: Slice): Generator<undefined, Children> {
@@ -48,7 +48,7 @@ export function* childrenInSlices(modules: Graph, slice: Slice): Generator<undef
  * than `modules` if there is a cycle.
  */
 export function topologicalOrder(modules: Graph): Int32Array {
-  return drained((slice) => orderInSlices(modules, slice));
+  return runToCompletion((slice) => orderInSlices(modules, slice));
 }
 
 export function* orderInSlices(

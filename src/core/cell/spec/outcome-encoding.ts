@@ -1,21 +1,21 @@
 /** The encoded form of an outcome in a snapshot. */
 import { jsonText } from '../../lib/json-text.ts';
-import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import {
-  digestsPlain,
-  logPlain,
-  outcomeFilesPlain,
+  encodeDigests,
+  encodeLogRef,
+  encodeOutcomeFiles,
   readDigests,
   readLogRef,
   readOutcomeFiles,
 } from './files.ts';
 import type { Beginning, Outcome, MemoryTaken } from './types.ts';
 
-export function memoryPlain({ memoryUsed, memoryAsked = 0 }: MemoryTaken): Plain[] {
+export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): EncodedValue[] {
   return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
 }
 
-export function beginningPlain(beginning: Beginning | undefined): Plain {
+export function encodeBeginning(beginning: Beginning | undefined): EncodedValue {
   return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
 }
 
@@ -25,7 +25,7 @@ function valuesText(values: Outcome['values']): string {
   return '';
 }
 
-export function outcomePlain(outcome: Outcome): Plain {
+export function encodeOutcome(outcome: Outcome): EncodedValue {
   const {
     ok,
     values,
@@ -47,45 +47,45 @@ export function outcomePlain(outcome: Outcome): Plain {
     tail,
     startedAt,
     durationMs,
-    outcomeFilesPlain(files),
+    encodeOutcomeFiles(files),
     valuesCut === true,
-    logPlain(log),
-    digestsPlain(digests),
+    encodeLogRef(log),
+    encodeDigests(digests),
     ...lastPlain(outcome),
   ];
 }
 
 /** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
-function lastPlain(outcome: Outcome): Plain[] {
+function lastPlain(outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed } = outcome;
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
-    ...(beginning !== undefined || isNamed ? [beginningPlain(beginning)] : []),
+    ...(beginning !== undefined || isNamed ? [encodeBeginning(beginning)] : []),
     ...(isNamed ? [names === undefined ? null : sortedPairs(names)] : []),
-    ...memoryPlain(outcome),
+    ...encodeMemory(outcome),
   ];
 }
 
-function sortedPairs(texts: Readonly<Record<string, string>>): Plain {
+function sortedPairs(texts: Readonly<Record<string, string>>): EncodedValue {
   return Object.keys(texts)
     .sort()
     .flatMap((name) => [name, texts[name]!]);
 }
 
-export function readMemory(reader: PlainReader): MemoryTaken {
+export function readMemory(reader: EncodedReader): MemoryTaken {
   return reader.remaining === 0 ? {} : { memoryUsed: reader.count(), memoryAsked: reader.count() };
 }
 
-export function readBeginning(reader: PlainReader): Beginning | undefined {
+export function readBeginning(reader: EncodedReader): Beginning | undefined {
   const plain = reader.listOrNull();
   if (plain === null) return undefined;
-  const times = new PlainReader(plain, 'beginning of an execution');
+  const times = new EncodedReader(plain, 'beginning of an execution');
   const beginning = { filesMs: times.number(), beganMs: times.number() };
   times.end();
   return beginning;
 }
 
-export function readOutcome(reader: PlainReader): Outcome {
+export function readOutcome(reader: EncodedReader): Outcome {
   const ok = reader.flag();
   const values = readValues(reader.text());
   const error = reader.listOrNull();
@@ -104,7 +104,7 @@ export function readOutcome(reader: PlainReader): Outcome {
   return {
     ok,
     values,
-    error: error === null ? null : readError(new PlainReader(error, 'error')),
+    error: error === null ? null : readError(new EncodedReader(error, 'error')),
     exitCode,
     tail,
     startedAt,
@@ -119,8 +119,8 @@ export function readOutcome(reader: PlainReader): Outcome {
   };
 }
 
-function readNames(plain: readonly Plain[]): Record<string, string> {
-  const reader = new PlainReader(plain, 'names of files');
+function readNames(plain: readonly EncodedValue[]): Record<string, string> {
+  const reader = new EncodedReader(plain, 'names of files');
   const names: [string, string][] = [];
   while (reader.remaining > 0) names.push([reader.text(), reader.text()]);
   return Object.fromEntries(names);
@@ -128,13 +128,13 @@ function readNames(plain: readonly Plain[]): Record<string, string> {
 
 function readValues(text: string): Outcome['values'] {
   if (text === '') return {};
-  const values = new PlainReader([text], 'values').json();
+  const values = new EncodedReader([text], 'values').json();
   if (typeof values !== 'object' || values === null || Array.isArray(values))
     throw damaged('the output values are not a JSON object');
   return values as Outcome['values'];
 }
 
-function readError(reader: PlainReader): { code: string; message: string } {
+function readError(reader: EncodedReader): { code: string; message: string } {
   const error = { code: reader.text(), message: reader.text() };
   reader.end();
   return error;

@@ -3,33 +3,36 @@
  * are stored as strings, and maps with user-chosen keys as JSON text.
  */
 import { jsonText } from '../../lib/json-text.ts';
-import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
 import { positional, type Form, type Item, type Positional } from '../../../records/positional.ts';
 import type { FieldsShape, Infer } from '../../../records/shape.ts';
 
-export interface RecordPlain<T> extends Positional<T, PlainReader> {
-  readonly fields: (value: T) => Plain[];
+export interface SnapshotCodec<T> extends Positional<T, EncodedReader> {
+  readonly fields: (value: T) => EncodedValue[];
 }
 
 /**
  * Builds the codec for a shape.
  * @param what The record's name in messages about damaged data.
  */
-export function plainOf<S extends FieldsShape>(shape: S, what: string): RecordPlain<Infer<S>> {
-  return positional(plain, shape, what) as RecordPlain<Infer<S>>;
+export function recordCodecOf<S extends FieldsShape>(
+  shape: S,
+  what: string,
+): SnapshotCodec<Infer<S>> {
+  return positional(plain, shape, what) as SnapshotCodec<Infer<S>>;
 }
 
-const same = (value: Plain): Plain => value;
+const same = (value: EncodedValue): EncodedValue => value;
 
-const plain: Form<PlainReader> = {
-  saysWhich: true,
-  list: (reader, what) => new PlainReader(reader.list(), what),
-  lists: (reader, what) => reader.list().map((one) => new PlainReader(one, what)),
+const plain: Form<EncodedReader> = {
+  tagsVariants: true,
+  list: (reader, what) => new EncodedReader(reader.list(), what),
+  lists: (reader, what) => reader.list().map((one) => new EncodedReader(one, what)),
   listOrNull: (reader, what) => {
     const list = reader.listOrNull();
-    return list === null ? null : new PlainReader(list, what);
+    return list === null ? null : new EncodedReader(list, what);
   },
-  value: (shape, what): Item<PlainReader> => {
+  value: (shape, what): Item<EncodedReader> => {
     switch (shape.kind) {
       case 'text':
         return { write: same, read: (reader) => reader.text() };
@@ -68,16 +71,16 @@ export function recordText(record: Readonly<Record<string, unknown>>): string {
   return '';
 }
 
-export function readRecord(reader: PlainReader): Readonly<Record<string, unknown>> {
+export function readRecord(reader: EncodedReader): Readonly<Record<string, unknown>> {
   const text = reader.text();
   if (text === '') return {};
-  const value = new PlainReader([text], 'record').json();
+  const value = new EncodedReader([text], 'record').json();
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw damaged('a map in the spec is not a JSON object');
   return value as Record<string, unknown>;
 }
 
-export function textsOf(list: readonly Plain[]): string[] {
+export function textsOf(list: readonly EncodedValue[]): string[] {
   return list.map((item) => {
     if (typeof item !== 'string') throw damaged('a list of strings contains another type');
     return item;

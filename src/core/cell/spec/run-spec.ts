@@ -8,7 +8,7 @@ import { bundleBlob, inputsProblem } from './files.ts';
 import { foreachProblem, itemNameProblem } from './foreach-spec.ts';
 import { isOwnKey } from './policy.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
-import { drained, type Slice } from '../../lib/slice.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { moduleTemplate } from '../../../records/module.ts';
 import { runRest } from '../../../records/run.ts';
 import {
@@ -222,7 +222,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
 
 /** Returns why a spec cannot become a run, or undefined if it is valid. */
 export function specProblem(spec: RunSpec): SpecProblem | undefined {
-  const checked = drained((slice) => checkInSlices(spec, slice));
+  const checked = runToCompletion((slice) => checkInSlices(spec, slice));
   return 'code' in checked ? checked : undefined;
 }
 

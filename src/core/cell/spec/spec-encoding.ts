@@ -2,17 +2,17 @@
  * Encodes run specs. The encoding is positional, so hashes and bytes do not depend on the order of
  * keys.
  */
-import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { moduleSummary, moduleTemplate } from '../../../records/module.ts';
 import { runRest } from '../../../records/run.ts';
-import { plainOf, readRecord, recordText } from './record-encoding.ts';
+import { recordCodecOf, readRecord, recordText } from './record-encoding.ts';
 import { summaryModule } from './summary-spec.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 
-const template = plainOf(moduleTemplate, 'module spec');
-const summaryPlain = plainOf(moduleSummary, 'module summary');
-const restPlain = plainOf(runRest, 'spec');
+const template = recordCodecOf(moduleTemplate, 'module spec');
+const summaryPlain = recordCodecOf(moduleSummary, 'module summary');
+const restPlain = recordCodecOf(runRest, 'spec');
 
 /** The `Slice` steps charged for encoding one module. */
 const MODULE_STEPS = 20;
@@ -21,12 +21,12 @@ const MODULE_STEPS = 20;
  * Encodes a spec in slices.
  * @param summary Whether it is the reduced spec of a finished run.
  */
-export function* specPlain(
+export function* encodeSpecInSlices(
   spec: RunSpec,
   summary: boolean,
   slice: Slice,
-): Generator<undefined, Plain> {
-  const modules: Plain[] = [];
+): Generator<undefined, EncodedValue> {
+  const modules: EncodedValue[] = [];
   for (const module of spec.modules) {
     modules.push([
       module.name,
@@ -49,21 +49,21 @@ export function* specPlain(
  * Decodes a spec. The caller must still validate it with `specProblem`.
  * @throws SkeinError LOG_DAMAGED
  */
-export function readSpec(plain: Plain, summary: boolean): RunSpec {
-  const reader = new PlainReader(plain, 'spec');
+export function readSpec(plain: EncodedValue, summary: boolean): RunSpec {
+  const reader = new EncodedReader(plain, 'spec');
   const name = reader.text();
   const params = readRecord(reader) as RunSpec['params'];
   const env = readRecord(reader) as RunSpec['env'];
   const bundles = readRecord(reader) as RunSpec['bundles'];
   const modules = reader
     .list()
-    .map((item) => readModule(new PlainReader(item, 'module spec'), summary));
+    .map((item) => readModule(new EncodedReader(item, 'module spec'), summary));
   const rest = restPlain.read(reader);
   reader.end();
   return { name, params, env, bundles, modules, ...rest };
 }
 
-function readModule(reader: PlainReader, summary: boolean): ModuleSpec {
+function readModule(reader: EncodedReader, summary: boolean): ModuleSpec {
   const name = reader.text();
   const needs = numbers(reader.list());
   const module = summary
@@ -73,7 +73,7 @@ function readModule(reader: PlainReader, summary: boolean): ModuleSpec {
   return module;
 }
 
-function numbers(list: readonly Plain[]): number[] {
+function numbers(list: readonly EncodedValue[]): number[] {
   return list.map((item) => {
     if (typeof item !== 'number') throw damaged('the dependencies of a module are not numbers');
     return item;

@@ -1,16 +1,20 @@
 /** Reduces the spec of a finished run to the summary that the cell keeps. */
 import { bundleBlobs } from './files.ts';
-import { SUMMARY_WORDS_LENGTH_MAX } from './limits.ts';
+import { SUMMARY_TEXT_LENGTH_MAX } from './limits.ts';
 import { anyRequires } from './matching.ts';
 import type { ModuleAction, ModuleSpec, RetrySpec, RunSpec } from './types.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { wordsOf, type ModuleSummary, type ModuleWords } from '../../../records/module.ts';
+import {
+  passthroughFieldsOf,
+  type ModuleSummary,
+  type PassthroughFields,
+} from '../../../records/module.ts';
 import { restOf } from '../../../records/run.ts';
 
 const noRetry: RetrySpec = { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
 
 const noEnv = {};
-const noWords: ModuleWords = {};
+const noDescription: PassthroughFields = {};
 const noAction: ModuleAction = { type: 'run', command: '' };
 
 /**
@@ -20,7 +24,7 @@ const noAction: ModuleAction = { type: 'run', command: '' };
 export function summaryModule(
   name: string,
   needs: readonly number[],
-  words: ModuleSummary = noWords,
+  words: ModuleSummary = noDescription,
 ): ModuleSpec {
   return {
     name,
@@ -40,10 +44,14 @@ export function summaryModule(
  * Returns a function that selects the descriptive fields to keep for a module. If they exceed the
  * run's budget, none are kept.
  */
-function keptWords(modules: readonly ModuleSpec[]): (module: ModuleSpec) => ModuleWords {
-  const said = modules.map(wordsOf).filter((words) => Object.keys(words).length > 0);
+function keptDescriptions(
+  modules: readonly ModuleSpec[],
+): (module: ModuleSpec) => PassthroughFields {
+  const said = modules.map(passthroughFieldsOf).filter((words) => Object.keys(words).length > 0);
   const length = said.reduce((sum, words) => sum + jsonText(words).length, 0);
-  return length === 0 || length > SUMMARY_WORDS_LENGTH_MAX ? () => noWords : wordsOf;
+  return length === 0 || length > SUMMARY_TEXT_LENGTH_MAX
+    ? () => noDescription
+    : passthroughFieldsOf;
 }
 
 /**
@@ -57,9 +65,9 @@ export function keptConditions({ modules }: RunSpec): (position: number) => Modu
   );
   return (position) => {
     const { condition, continueOnError, excusedItems } = modules[position]!;
-    if ((condition ?? continueOnError ?? excusedItems) === undefined) return noWords;
+    if ((condition ?? continueOnError ?? excusedItems) === undefined) return noDescription;
     return {
-      ...(condition === undefined || length > SUMMARY_WORDS_LENGTH_MAX ? {} : { condition }),
+      ...(condition === undefined || length > SUMMARY_TEXT_LENGTH_MAX ? {} : { condition }),
       ...(continueOnError === true ? { continueOnError } : {}),
       ...(excusedItems === undefined ? {} : { excusedItems }),
     };
@@ -72,10 +80,10 @@ export function keptConditions({ modules }: RunSpec): (position: number) => Modu
  */
 export function summarySpec(
   spec: RunSpec,
-  itemNames: (position: number) => ModuleSummary = () => noWords,
-  conditions: (position: number) => ModuleSummary = () => noWords,
+  itemNames: (position: number) => ModuleSummary = () => noDescription,
+  conditions: (position: number) => ModuleSummary = () => noDescription,
 ): RunSpec {
-  const words = keptWords(spec.modules);
+  const words = keptDescriptions(spec.modules);
   const modules = spec.modules.map((module, position) =>
     summaryModule(module.name, module.needs, {
       ...words(module),

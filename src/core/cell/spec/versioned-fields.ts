@@ -11,50 +11,50 @@ import { requiresOfItems } from './foreach-spec.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 
-interface NewerWord {
+interface VersionedFeature {
   /** The first level that supports the feature. */
   readonly since: number;
   /** The name of the feature in error messages. */
   readonly name: string;
   /** Returns how a spec uses the feature, or undefined if it does not. */
-  readonly said: (spec: RunSpec) => unknown;
+  readonly usage: (spec: RunSpec) => unknown;
 }
 
 /** The level-3 features that the executing node must support, and not just the leader. */
-const wordsOfExecution: readonly {
+const executionFeatures: readonly {
   readonly name: string;
-  readonly said: (module: ModuleSpec) => unknown;
+  readonly usage: (module: ModuleSpec) => unknown;
 }[] = [
-  { name: '`grace`', said: ({ graceMs }) => graceMs },
+  { name: '`grace`', usage: ({ graceMs }) => graceMs },
   {
     name: '`result` of a reusable pipeline with many modules',
-    said: ({ env, condition }) =>
+    usage: ({ env, condition }) =>
       [condition?.text ?? '', ...Object.values(env)].some((text) => text.includes(`/*'].result`))
         ? true
         : undefined,
   },
   {
     name: 'an input with files from several modules',
-    said: ({ files }) => {
+    usage: ({ files }) => {
       const variables = (files?.inputs ?? []).map(({ variable }) => variable);
       return new Set(variables).size === variables.length ? undefined : true;
     },
   },
   {
     name: '`optional` of an output',
-    said: ({ files }) => {
+    usage: ({ files }) => {
       const optional = (files?.outputs ?? []).filter((output) => output.optional === true);
       return optional.length === 0 ? undefined : optional.map(({ name }) => name);
     },
   },
-  { name: '`cache` with a key', said: ({ caches }) => caches },
+  { name: '`cache` with a key', usage: ({ caches }) => caches },
 ];
 
-const words: readonly NewerWord[] = [
+const features: readonly VersionedFeature[] = [
   {
     since: 2,
     name: '`if` or `continue-on-error`',
-    said: ofModules(({ condition, continueOnError }) =>
+    usage: ofModules(({ condition, continueOnError }) =>
       condition === undefined && continueOnError !== true
         ? undefined
         : [condition ?? null, continueOnError === true],
@@ -63,52 +63,52 @@ const words: readonly NewerWord[] = [
   {
     since: 2,
     name: 'a `requires` that differs between items',
-    said: ofModules(({ foreach }) => requiresOfItems(foreach)),
+    usage: ofModules(({ foreach }) => requiresOfItems(foreach)),
   },
   {
     since: 2,
     name: '`only` or `never` of `retry`',
-    said: ofModules(({ retry: { only, never } }) =>
+    usage: ofModules(({ retry: { only, never } }) =>
       (only ?? never) === undefined ? undefined : [only ?? null, never ?? null],
     ),
   },
-  { since: 3, name: '`concurrency`', said: ({ concurrency }) => concurrency },
-  { since: 3, name: '`memory` of `retry`', said: ofModules(({ retry }) => retry.memoryFactor) },
+  { since: 3, name: '`concurrency`', usage: ({ concurrency }) => concurrency },
+  { since: 3, name: '`memory` of `retry`', usage: ofModules(({ retry }) => retry.memoryFactor) },
   {
     since: 3,
     name: '`after`, or a matrix of `uses: ./other.yaml`',
-    said: ofModules(({ after, together }) =>
+    usage: ofModules(({ after, together }) =>
       (after ?? together) === undefined ? undefined : [after ?? null, together ?? null],
     ),
   },
   {
     since: 3,
     name: 'a `continue-on-error` that differs between items',
-    said: ofModules(({ excusedItems }) => excusedItems),
+    usage: ofModules(({ excusedItems }) => excusedItems),
   },
   {
     since: 3,
     name: 'a whole `matrix` taken from the output of a module',
-    said: ofModules(({ foreach }) =>
+    usage: ofModules(({ foreach }) =>
       foreach?.source.type === 'value' ? foreach.source.matrix : undefined,
     ),
   },
-  ...wordsOfExecution.map(({ name, said }) => ({ since: 3, name, said: ofModules(said) })),
+  ...executionFeatures.map(({ name, usage }) => ({ since: 3, name, usage: ofModules(usage) })),
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */
 export function needsLevel3(module: ModuleSpec): boolean {
-  return wordsOfExecution.some(({ said }) => said(module) !== undefined);
+  return executionFeatures.some(({ usage }) => usage(module) !== undefined);
 }
 
 /**
  * Turns a test of one module into a test of a spec, which lists each module that uses the feature
  * with its value.
  */
-function ofModules(said: (module: ModuleSpec) => unknown): NewerWord['said'] {
+function ofModules(usage: (module: ModuleSpec) => unknown): VersionedFeature['usage'] {
   return ({ modules }) => {
     const all = modules.flatMap((module) => {
-      const value = said(module);
+      const value = usage(module);
       return value === undefined ? [] : [[module.name, value] as const];
     });
     return all.length === 0 ? undefined : all;
@@ -120,7 +120,8 @@ function ofModules(said: (module: ModuleSpec) => unknown): NewerWord['said'] {
  * undefined.
  */
 export function unknownAt(level: number, spec: RunSpec): string | undefined {
-  return words.find(({ since, said }) => since > level && said(spec) !== undefined)?.name;
+  return features.find(({ since, usage: usage }) => since > level && usage(spec) !== undefined)
+    ?.name;
 }
 
 /**
@@ -148,7 +149,7 @@ export function reducedTo(level: number, given: RunSpec): RunSpec {
  * Removes the modules of reusable pipelines, such as `build/compile`, because different versions
  * compile them differently.
  */
-function withoutParts(spec: RunSpec): RunSpec {
+function withoutReusable(spec: RunSpec): RunSpec {
   return { ...spec, modules: spec.modules.filter(({ name }) => !name.includes('/')) };
 }
 
@@ -156,9 +157,11 @@ function withoutParts(spec: RunSpec): RunSpec {
  * Returns a fingerprint of the versioned features that a spec uses. It does not depend on the
  * cell's level at the time of submission.
  */
-export function newerWords(spec: RunSpec): string {
-  const own = withoutParts(spec);
+export function versionedFingerprint(spec: RunSpec): string {
+  const own = withoutReusable(spec);
   // Subfields added after a feature's own level may have been dropped on submission, so ignore
   // them.
-  return jsonText(words.map(({ since, said }) => (said(specAtLevel(own, since)) ?? null) as never));
+  return jsonText(
+    features.map(({ since, usage: usage }) => (usage(specAtLevel(own, since)) ?? null) as never),
+  );
 }

@@ -1,5 +1,5 @@
 /** Lists the blobs that a run refers to. */
-import { blobsOf, blobsOfOutcome, broughtFiles, type BlobRef } from '../spec/files.ts';
+import { blobsOf, blobsOfOutcome, submittedBlobs, type BlobRef } from '../spec/files.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 
 /**
@@ -7,15 +7,15 @@ import type { ModuleRecord, RunRecord } from './state.ts';
  * files listed by the trees among them, are all that the run can still need or serve.
  */
 export function* blobRefs(run: RunRecord): Generator<BlobRef> {
-  for (const files of broughtFiles(run.spec)) yield* blobsOf(files);
-  yield* madeBlobRefs(run);
+  for (const files of submittedBlobs(run.spec)) yield* blobsOf(files);
+  yield* producedBlobRefs(run);
 }
 
 /**
  * Yields the blobs that a run's modules produced. Blobs submitted with the run are excluded,
  * because they belong to the user.
  */
-export function* madeBlobRefs(run: RunRecord): Generator<BlobRef> {
+export function* producedBlobRefs(run: RunRecord): Generator<BlobRef> {
   for (const module of run.modules) yield* moduleBlobRefs(module);
 }
 

@@ -52,7 +52,7 @@ export function countingNeeds({ needs, after }: ModuleSpec): readonly number[] {
 
 export function newFlow(modules: readonly ModuleSpec[]): Flow | null {
   return hasConditions(modules)
-    ? { standings: new Uint8Array(modules.length), answers: new Map(), ending: null }
+    ? { statuses: new Uint8Array(modules.length), answers: new Map(), ending: null }
     : null;
 }
 
@@ -62,13 +62,16 @@ export function conditionText({ condition }: Pick<ModuleSpec, 'condition'>): str
 }
 
 /** A module's `if` and `continue-on-error`, as shown to users. */
-export interface Terms {
+export interface ConditionFields {
   readonly if?: string;
   readonly continueOnError?: boolean;
 }
 
 /** Returns the `Terms` of a module, which are empty for most modules. */
-export function termsOf(module: ModuleSpec, mayFail = module.continueOnError === true): Terms {
+export function conditionFieldsOf(
+  module: ModuleSpec,
+  mayFail = module.continueOnError === true,
+): ConditionFields {
   const text = conditionText(module);
   return {
     ...(text === '' ? {} : { if: text }),
@@ -113,21 +116,21 @@ export function countUnmet(module: ModuleRecord): number {
 }
 
 /** Returns the combined status of a module's dependencies that have ended so far. */
-export function standingOfNeeds(module: ModuleRecord): number {
+export function statusOfNeeds(module: ModuleRecord): number {
   const { flow } = module.run;
   if (flow === null) return SUCCESS;
   if (flow.ending !== null) return flow.ending.cancelled ? CANCELLED : FAILURE;
   return worst(flow, countingNeeds(specOf(module)));
 }
 
-function worst({ standings }: Flow, needs: readonly number[]): number {
+function worst({ statuses: standings }: Flow, needs: readonly number[]): number {
   let all = 0;
   for (const need of needs) all |= standings[need]!;
   return (all & FAILURE) !== 0 ? FAILURE : (all & SKIPPED) !== 0 ? SKIPPED : SUCCESS;
 }
 
 /** Returns the status of a module that has just ended. */
-export function standingOf(module: ModuleRecord, flow: Flow): number {
+export function statusOfEnded(module: ModuleRecord, flow: Flow): number {
   const above = worst(flow, countingNeeds(specOf(module)));
   if (isFault(module)) return FAILURE;
   const ownSuccess = module.phase === 'succeeded' || module.phase === 'failed';
@@ -145,7 +148,7 @@ export function judge(module: ModuleRecord): 'run' | 'skip' | 'ask' {
   const { run, index, template } = module;
   if (run.flow === null) return 'run';
   const { under, open } = specOf(module).condition ?? ordinary;
-  const standing = standingOfNeeds(module);
+  const standing = statusOfNeeds(module);
   const answer = run.flow.answers.get(index) ?? run.flow.answers.get(template);
   if ((under & standing) === 0) return 'skip';
   if (open && answer === undefined) return 'ask';
@@ -167,9 +170,7 @@ export function isUnanswered({ run, template }: ModuleRecord): boolean {
 /** Whether a module will start as soon as its remaining dependencies succeed. */
 export function followsSuccess(module: ModuleRecord): boolean {
   const { condition } = specOf(module);
-  return (
-    module.run.flow === null || (condition === undefined && standingOfNeeds(module) === SUCCESS)
-  );
+  return module.run.flow === null || (condition === undefined && statusOfNeeds(module) === SUCCESS);
 }
 
 /**

@@ -22,7 +22,7 @@ const SAFE_COPIES = 2;
  * Returns the file outputs of other modules that a module consumes, as inputs or as its `foreach`
  * list.
  */
-export function takenFiles(
+export function consumedFiles(
   module: ModuleSpec,
 ): { readonly module: number; readonly output: string }[] {
   const taken = filesOf(module).inputs.flatMap((input) => ('param' in input ? [] : [input]));
@@ -35,13 +35,13 @@ const givenBySpec = new WeakMap<RunSpec, ReadonlySet<number>>();
  * Returns the positions of the modules that produce final artifacts, which are file outputs that no
  * other module consumes.
  */
-function givenModules(spec: RunSpec): ReadonlySet<number> {
+function finalArtifactModules(spec: RunSpec): ReadonlySet<number> {
   const known = givenBySpec.get(spec);
   if (known !== undefined) return known;
   const given = new Set<number>();
   const taken = new Set(
     spec.modules.flatMap((module) =>
-      takenFiles(module).map((input) => `${input.module} ${input.output}`),
+      consumedFiles(module).map((input) => `${input.module} ${input.output}`),
     ),
   );
   for (const [index, module] of spec.modules.entries())
@@ -58,7 +58,7 @@ function givenModules(spec: RunSpec): ReadonlySet<number> {
 export function copiesWanted(spec: RunSpec, index: number): number {
   const module = spec.modules[index]!;
   if (filesOf(module).outputs.length === 0) return 0;
-  return module.effectful || givenModules(spec).has(index) ? SAFE_COPIES : 1;
+  return module.effectful || finalArtifactModules(spec).has(index) ? SAFE_COPIES : 1;
 }
 
 /** Returns the holders of a module's files that have an open session. */
@@ -111,14 +111,14 @@ export function keepHolders(
  * Whether an unfinished module consumes a file output of this module. With `idle`, running
  * consumers are ignored.
  */
-function hasTakers({ run, template }: ModuleRecord, idle: boolean): boolean {
+function hasConsumers({ run, template }: ModuleRecord, idle: boolean): boolean {
   for (let at = run.childStart[template]!; at < run.childStart[template + 1]!; at++) {
     const child = run.modules[run.childList[at]!]!;
     if (isFinal(child.phase) || (idle && child.phase === 'claimed')) continue;
     const expansion = child.phase === 'expanded' ? run.expansions.get(child.index)! : undefined;
     // Use the counters instead of scanning, because there may be 10,000 items and as many calls.
     if (expansion !== undefined && expansion.open - (idle ? expansion.claimed : 0) === 0) continue;
-    if (takenFiles(specOf(child)).some((input) => input.module === template)) return true;
+    if (consumedFiles(specOf(child)).some((input) => input.module === template)) return true;
   }
   return false;
 }
@@ -144,7 +144,7 @@ function isLeftOver({ run, template, item }: ModuleRecord): boolean {
 export function areFilesWanted(module: ModuleRecord): boolean {
   return (
     mayBeOfUse(module) &&
-    (givenModules(module.run.spec).has(module.template) || hasTakers(module, false))
+    (finalArtifactModules(module.run.spec).has(module.template) || hasConsumers(module, false))
   );
 }
 
@@ -152,7 +152,7 @@ export function areFilesWanted(module: ModuleRecord): boolean {
  * Whether a module's lost files stay lost. Modules that clean up or continue after a failure run
  * with the files that are left.
  */
-export function isNotMadeAgain(module: ModuleRecord): boolean {
+export function isNeverRebuilt(module: ModuleRecord): boolean {
   return isLeftOver(module) || (module.run.flow?.ending ?? null) !== null;
 }
 
@@ -161,11 +161,13 @@ export function isNotMadeAgain(module: ModuleRecord): boolean {
  * they belong to an unconfirmed reused result, or if a consumer has not started. A running consumer
  * may already have them, and reports it if not.
  */
-export function areFilesMissed(module: ModuleRecord): boolean {
+export function mustRebuildIfLost(module: ModuleRecord): boolean {
   const { run, index, template } = module;
-  if (isNotMadeAgain(module)) return false;
+  if (isNeverRebuilt(module)) return false;
   return (
     mayBeOfUse(module) &&
-    (givenModules(run.spec).has(template) || run.unconfirmed.has(index) || hasTakers(module, true))
+    (finalArtifactModules(run.spec).has(template) ||
+      run.unconfirmed.has(index) ||
+      hasConsumers(module, true))
   );
 }

@@ -23,7 +23,7 @@ export interface NeedEnd {
   readonly failures: readonly string[];
 }
 
-export const plainSuccess: NeedEnd = { result: 'success', outcome: 'success', failures: [] };
+export const succeededNeed: NeedEnd = { result: 'success', outcome: 'success', failures: [] };
 
 /**
  * Surrounds a module's title in the entry of `NeedEnd.failures` that reports lost artifacts. The
@@ -33,7 +33,7 @@ export const LOST_FILES_TEXT = { prefix: 'the files of ', suffix: ' are lost' } 
 
 export function needEnd(run: RunRecord, position: number): NeedEnd {
   const need = run.modules[position]!;
-  if (need.phase === 'succeeded' || run.flow === null) return plainSuccess;
+  if (need.phase === 'succeeded' || run.flow === null) return succeededNeed;
   const outcome =
     need.phase === 'skipped' || need.phase === 'cancelled' ? need.phase : ('failure' as const);
   const failed = producersOf(run, position).filter(({ phase }) => phase === 'failed');

@@ -18,7 +18,7 @@ export function keepsTimes({ level }: CellState): boolean {
  * Returns a module's history with an ended execution added. If the execution is already listed,
  * because it was presumed lost, only the details of its end are updated.
  */
-export function pastWith(
+export function historyWith(
   state: CellState,
   module: ModuleRecord,
   fence: Fence,

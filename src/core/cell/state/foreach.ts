@@ -10,13 +10,13 @@ import { jsonProblem, jsonText } from '../../lib/json-text.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { combinationsOfValue, MatrixProblem } from '../../lib/matrix.ts';
 import { own } from '../../lib/own.ts';
-import { notedList, parseNoted, type Noted } from '../../lib/written.ts';
+import { spelledList, parseSpelled, type SpelledValue } from '../../lib/written.ts';
 import { specOf } from './accessors.ts';
 import { namesIn } from '../spec/file-names.ts';
 import { contentText, filesOfParam } from '../spec/files.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
-import { newModule, shared } from './run-record.ts';
+import { newModule, internRequirement } from './run-record.ts';
 import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from './state.ts';
 import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
 import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
@@ -25,7 +25,7 @@ import { sentence } from '../spec/sentences.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
-  | ({ readonly type: 'value' } & Noted)
+  | ({ readonly type: 'value' } & SpelledValue)
   | { readonly type: 'file'; readonly files: FilesRef; readonly position: number };
 
 const NAMES_SHOWN_MAX = 5;
@@ -57,34 +57,34 @@ export function itemsOf(
   return modules.slice(first, first + count);
 }
 
-/** Memoises `giversOf` by the outcome of the `foreach` module. */
-const giversByOutcome = new WeakMap<Outcome, readonly ModuleRecord[]>();
+/** Memoises `contributorsOf` by the outcome of the `foreach` module. */
+const contributorsByOutcome = new WeakMap<Outcome, readonly ModuleRecord[]>();
 
 /**
  * Like `producersOf`, but without failed, skipped and cancelled modules, which contribute no
  * outputs.
  */
-function giversOf(run: RunRecord, position: number): readonly ModuleRecord[] {
+function contributorsOf(run: RunRecord, position: number): readonly ModuleRecord[] {
   if (run.flow === null) return producersOf(run, position);
   const { outcome } = run.modules[position]!;
-  const known = outcome === null ? undefined : giversByOutcome.get(outcome);
+  const known = outcome === null ? undefined : contributorsByOutcome.get(outcome);
   if (known !== undefined) return known;
-  const givers = producersOf(run, position).filter(mayGive);
-  if (outcome !== null) giversByOutcome.set(outcome, givers);
+  const givers = producersOf(run, position).filter(mayContribute);
+  if (outcome !== null) contributorsByOutcome.set(outcome, givers);
   return givers;
 }
 
-/** Returns `giversOf(run, position)[at]`, without building the list where possible. */
-function giverAt(run: RunRecord, position: number, at: number): ModuleRecord | undefined {
+/** Returns `contributorsOf(run, position)[at]`, without building the list where possible. */
+function contributorAt(run: RunRecord, position: number, at: number): ModuleRecord | undefined {
   return run.flow === null
     ? run.modules[(run.expansions.get(position)?.first ?? position) + at]
-    : giversOf(run, position)[at];
+    : contributorsOf(run, position)[at];
 }
 
 /**
  * Whether a module has outputs or may still produce them, for example because it is running again.
  */
-function mayGive({ phase }: ModuleRecord): boolean {
+function mayContribute({ phase }: ModuleRecord): boolean {
   return phase === 'succeeded' || !isFinal(phase);
 }
 
@@ -93,7 +93,7 @@ function mayGive({ phase }: ModuleRecord): boolean {
  * it.
  */
 export function filesOfNeed(run: RunRecord, position: number, output: string): FilesRef[] {
-  return giversOf(run, position).flatMap(({ outcome }) => own(outcome?.files, output) ?? []);
+  return contributorsOf(run, position).flatMap(({ outcome }) => own(outcome?.files, output) ?? []);
 }
 
 /**
@@ -112,7 +112,7 @@ export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'
   if (!isFinal(phase) || !run.expansions.has(position)) return outcome?.values ?? {};
   const known = gathered.get(outcome ?? module);
   if (known !== undefined) return known;
-  const items = giversOf(run, position);
+  const items = contributorsOf(run, position);
   const names = new Set(items.flatMap((item) => Object.keys(item.outcome?.values ?? {})));
   const values = Object.fromEntries(
     Array.from(names)
@@ -131,7 +131,7 @@ export function forgetGathered(template: ModuleRecord): void {
   const { outcome } = template;
   gathered.delete(outcome ?? template);
   if (outcome === null) return;
-  giversByOutcome.delete(outcome);
+  contributorsByOutcome.delete(outcome);
   startsByOutcome.delete(outcome);
 }
 
@@ -197,7 +197,7 @@ function startsOf(
   const known = outcome === null ? undefined : startsByOutcome.get(outcome)?.get(source.output);
   if (known !== undefined) return known;
   const starts = [0];
-  for (const producer of giversOf(run, source.module))
+  for (const producer of contributorsOf(run, source.module))
     starts.push(starts.at(-1)! + (own(producer.outcome?.files, source.output)?.count ?? 0));
   if (outcome !== null)
     startsByOutcome.set(
@@ -227,7 +227,7 @@ function fileAt(run: RunRecord, source: FilesSource, item: number): ListedFile |
     if (starts[middle]! <= item) from = middle;
     else to = middle;
   }
-  const producer = giverAt(run, source.module, from)!;
+  const producer = contributorAt(run, source.module, from)!;
   const { outcome, holders } = producer;
   return {
     files: own(outcome?.files, source.output)!,
@@ -245,7 +245,7 @@ function countValues(
   if (source.type === 'list') return source.values.length;
   const expansion = run.expansions.get(source.module);
   if (expansion !== undefined)
-    return run.flow === null ? expansion.count : giversOf(run, source.module).length;
+    return run.flow === null ? expansion.count : contributorsOf(run, source.module).length;
   const list = listOf(run, source);
   return isProblem(list) ? list : list.values.length;
 }
@@ -293,7 +293,7 @@ function parsedList(text: string, what: OutputName, noted: boolean): NotedList |
   let value: Json;
   let written: Json | undefined;
   try {
-    ({ value, written } = parseNoted(text));
+    ({ value, written } = parseSpelled(text));
     // Level-0 versions use plain `JSON.parse`, so counts and hashes must be based on the same
     // values.
     if (!noted) value = JSON.parse(text) as Json;
@@ -309,10 +309,10 @@ function parsedList(text: string, what: OutputName, noted: boolean): NotedList |
 
 function parsedMatrix(text: string, what: OutputName): NotedList | ListProblem {
   try {
-    const given = parseNoted(text);
+    const given = parseSpelled(text);
     const problem = jsonProblem(given.value);
     return problem === undefined
-      ? notedList(combinationsOfValue(given, FOREACH_ITEMS_MAX))
+      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX))
       : { problem: sentence('listInvalid', { ...what, problem }) };
   } catch (error) {
     if (error instanceof MatrixProblem)
@@ -338,7 +338,7 @@ function valueItem(
 ): ItemSource {
   if (source.type === 'list') return valueAt(source, at);
   if (run.expansions.has(source.module)) {
-    const giver = giverAt(run, source.module, at);
+    const giver = contributorAt(run, source.module, at);
     return { type: 'value', value: own(giver?.outcome?.values, source.output) ?? null };
   }
   const list = listOf(run, source);
@@ -368,7 +368,7 @@ function valueAt({ values, written }: NotedList, position: number): ItemSource {
 /** Returns the names of the files in a list, with '' for each file whose name was not reported. */
 export function namesOfFiles(run: RunRecord, source: FilesSource): readonly string[] {
   if (source.type === 'param') return namesIn(source.names ?? '').slice(0, countFiles(run, source));
-  return giversOf(run, source.module).flatMap(({ outcome }) => {
+  return contributorsOf(run, source.module).flatMap(({ outcome }) => {
     const count = own(outcome?.files, source.output)?.count ?? 0;
     const names = own(outcome?.names, source.output);
     return names === undefined ? Array.from({ length: count }, () => '') : namesIn(names);
@@ -478,7 +478,9 @@ export function appendItems(run: RunRecord, template: ModuleRecord, count: numbe
  */
 function requirementsOfItems({ action, foreach }: ModuleSpec): readonly Requirement[] | undefined {
   const known = new Map<string, Requirement>();
-  return requiresOfItems(foreach)?.map((requires) => shared(known, { action, requires }));
+  return requiresOfItems(foreach)?.map((requires) =>
+    internRequirement(known, { action, requires }),
+  );
 }
 
 function newExpansion(run: RunRecord, template: number, count: number): Expansion {

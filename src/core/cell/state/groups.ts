@@ -7,14 +7,14 @@
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ownKey } from '../spec/policy.ts';
-import type { CellState, RunRecord, Seat, Group } from './state.ts';
+import type { CellState, RunRecord, Permit, Group } from './state.ts';
 import type { CellEvent, Concurrency } from '../spec/types.ts';
 
 /** The run that another run of the same group is waiting for. */
 export interface Ahead {
   readonly run: RunNumber;
   /** Set if that run has ended, but this execution of it has not stopped yet. */
-  readonly seat?: Seat;
+  readonly seat?: Permit;
 }
 
 /**
@@ -57,7 +57,7 @@ export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]
   group.runs.delete(run);
   (run as { group: Group | null }).group = null;
   if (group.runs.size === 0) state.groups.delete(group.key);
-  else if (hadItsTurn) tellTurn(state, group.key, events);
+  else if (hadItsTurn) announceTurn(state, group.key, events);
 }
 
 /** Counts the runs that are waiting in a group. */
@@ -77,7 +77,7 @@ export function aheadOf(state: CellState, { group, number }: RunRecord): Ahead |
   if (group === null || mutant(state.hooks, 'group-ignored')) return undefined;
   const first = firstOf(group);
   if (first !== undefined && first.number !== number) return { run: first.number };
-  for (const seat of state.seats.get(group.key)?.values() ?? [])
+  for (const seat of state.permits.get(group.key)?.values() ?? [])
     if (seat.run !== number) return { run: seat.run, seat };
   return undefined;
 }
@@ -94,7 +94,7 @@ export function waitsForTurn(state: CellState, run: RunRecord): boolean {
  * Emits `runTurn` if the first run of a group is no longer blocked. Call it when a run or an
  * execution of the group ends.
  */
-export function tellTurn(state: CellState, key: string, events: CellEvent[]): void {
+export function announceTurn(state: CellState, key: string, events: CellEvent[]): void {
   const group = state.groups.get(key);
   const next = group === undefined ? undefined : firstOf(group);
   // A started run needs the event only if it started in another cell, since it may have had to wait

@@ -9,7 +9,7 @@ import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
 import {
   ITEM_NAME_LENGTH_MAX,
   LONG_LIST_NAME_LENGTH_MAX,
-  SUMMARY_WORDS_LENGTH_MAX,
+  SUMMARY_TEXT_LENGTH_MAX,
 } from '../spec/limits.ts';
 import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
@@ -129,7 +129,7 @@ export function keptItemNames(
   run: RunRecord,
   level: number,
 ): (position: number) => Pick<ModuleSpec, 'itemNames'> {
-  let left = SUMMARY_WORDS_LENGTH_MAX;
+  let left = SUMMARY_TEXT_LENGTH_MAX;
   const kept = new Map<number, readonly string[]>();
   for (const { template } of run.expansions.values()) {
     const { foreach } = run.spec.modules[template]!;

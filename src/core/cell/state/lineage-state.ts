@@ -13,7 +13,7 @@ export interface FormerCell {
 }
 
 /** The origin of a run: the cell that it was submitted to, and its number there. */
-export interface Home {
+export interface Origin {
   readonly cell: CellId;
   readonly number: RunNumber;
 }
@@ -22,7 +22,7 @@ export interface Home {
  * A diverged cell: another cell that has copies of this cell's runs and may still run them
  * (`diverged-cells.ts`).
  */
-export interface Rival {
+export interface DivergedCell {
   readonly cell: CellId;
   /**
    * For a cell that is being imported, the index of its merge header; only runs with higher numbers
@@ -51,7 +51,7 @@ export interface Rival {
   readonly over: boolean;
 }
 
-export interface Kin {
+export interface Lineage {
   /**
    * How many times the cell has continued without its former quorum. The cell with the higher
    * generation is the merge target.
@@ -73,23 +73,23 @@ export interface Kin {
    * The origins of runs that were imported, or that may have another id in another cell. The first
    * origin determines the run's id, and the others are aliases.
    */
-  readonly homes: Map<RunNumber, readonly Home[]>;
+  readonly origins: Map<RunNumber, readonly Origin[]>;
   /** Derived: run numbers by each of their origins (`keyOf`). */
-  readonly byHome: Map<string, RunNumber>;
-  readonly rivals: Map<CellId, Rival>;
+  readonly byOrigin: Map<string, RunNumber>;
+  readonly divergedCells: Map<CellId, DivergedCell>;
   /** The cell that this one is merging into, or ''. No new work starts during the merge. */
-  movingTo: CellId | '';
+  mergingInto: CellId | '';
 }
 
-export function noKin(): Kin {
+export function emptyLineage(): Lineage {
   return {
     generation: 0,
     fenceShift: 0,
     eventShift: 0,
     former: [],
-    homes: new Map(),
-    byHome: new Map(),
-    rivals: new Map(),
-    movingTo: '',
+    origins: new Map(),
+    byOrigin: new Map(),
+    divergedCells: new Map(),
+    mergingInto: '',
   };
 }

@@ -6,91 +6,95 @@
 import type { CellId, Fence, LogIndex, NodeId, RunId, RunNumber } from '../../lib/ids.ts';
 import { fenceOf } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { PlainReader, damaged, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import type { CellState } from './state.ts';
-import type { Home, Rival } from './lineage-state.ts';
+import type { Origin, DivergedCell } from './lineage-state.ts';
 
 const FORMER_KEPT_MIN = 8;
 
 /** Returns the fence of the claim at `position` in log entry `index`. */
-export function fenceAt({ kin }: CellState, index: LogIndex, position: number): Fence {
-  return fenceOf(index + kin.fenceShift, position);
+export function fenceAt({ lineage }: CellState, index: LogIndex, position: number): Fence {
+  return fenceOf(index + lineage.fenceShift, position);
 }
 
 /** The number of entries that another cell may have appended beyond the last one known here. */
 const EVENT_GAP = 2 ** 16;
 
 /** Returns the current position of the event sequence, in log entries. */
-export function eventPosition({ appliedIndex, kin }: CellState): number {
-  return appliedIndex + kin.eventShift;
+export function eventPosition({ appliedIndex, lineage }: CellState): number {
+  return appliedIndex + lineage.eventShift;
 }
 
 /**
  * Advances the event sequence past all events of this cell, and past those of another cell that has
  * reached `position`.
  */
-export function passEvents(state: CellState, position: number): void {
+export function advanceEvents(state: CellState, position: number): void {
   if (mutant(state.hooks, 'events-go-back')) return;
   const before = Math.max(eventPosition(state), position);
-  state.kin.eventShift = before + EVENT_GAP - state.appliedIndex;
+  state.lineage.eventShift = before + EVENT_GAP - state.appliedIndex;
 }
 
-export function homeOf({ cellId, kin }: CellState, number: RunNumber): Home {
-  const home = kin.homes.get(number)?.[0];
+export function originOf({ cellId, lineage }: CellState, number: RunNumber): Origin {
+  const home = lineage.origins.get(number)?.[0];
   if (home !== undefined) return home;
-  const former = kin.former.find(({ last }) => number <= last);
+  const former = lineage.former.find(({ last }) => number <= last);
   return { cell: former?.id ?? (cellId as CellId), number };
 }
 
 export function publicIdOf(state: CellState, number: RunNumber): RunId {
-  const home = homeOf(state, number);
+  const home = originOf(state, number);
   return runIdOf(home.cell, home.number);
 }
 
 /** Returns all origins of a run, starting with the one that determines its id. */
-export function homesOf(state: CellState, number: RunNumber): readonly Home[] {
-  return state.kin.homes.get(number) ?? [homeOf(state, number)];
+export function originsOf(state: CellState, number: RunNumber): readonly Origin[] {
+  return state.lineage.origins.get(number) ?? [originOf(state, number)];
 }
 
 /**
  * Sets the origins of a run, and removes them from any other run that had them. An empty list
  * deletes the entry.
  */
-export function setHomes({ kin }: CellState, number: RunNumber, homes: readonly Home[]): void {
-  for (const home of kin.homes.get(number) ?? []) kin.byHome.delete(keyOf(home));
-  if (homes.length === 0) kin.homes.delete(number);
-  else kin.homes.set(number, homes);
+export function setOrigins(
+  { lineage }: CellState,
+  number: RunNumber,
+  homes: readonly Origin[],
+): void {
+  for (const home of lineage.origins.get(number) ?? []) lineage.byOrigin.delete(keyOf(home));
+  if (homes.length === 0) lineage.origins.delete(number);
+  else lineage.origins.set(number, homes);
   for (const home of homes) {
     const key = keyOf(home);
-    const other = kin.byHome.get(key);
+    const other = lineage.byOrigin.get(key);
     if (other !== undefined && other !== number) {
-      const rest = kin.homes.get(other)!.filter((one) => !isSameHome(one, home));
-      if (rest.length === 0) kin.homes.delete(other);
-      else kin.homes.set(other, rest);
+      const rest = lineage.origins.get(other)!.filter((one) => !isSameOrigin(one, home));
+      if (rest.length === 0) lineage.origins.delete(other);
+      else lineage.origins.set(other, rest);
     }
-    kin.byHome.set(key, number);
+    lineage.byOrigin.set(key, number);
   }
 }
 
-export function isSameHome(one: Home, other: Home): boolean {
+export function isSameOrigin(one: Origin, other: Origin): boolean {
   return one.cell === other.cell && one.number === other.number;
 }
 
-function keyOf({ cell, number }: Home): string {
+function keyOf({ cell, number }: Origin): string {
   return `${number} ${cell}`;
 }
 
 /** Returns the local run number for an origin, or undefined. The run itself may not exist. */
-export function numberOf(state: CellState, home: Home): RunNumber | undefined {
-  const { kin, cellId } = state;
-  const own = kin.byHome.get(keyOf(home));
+export function numberOf(state: CellState, home: Origin): RunNumber | undefined {
+  const { lineage, cellId } = state;
+  const own = lineage.byOrigin.get(keyOf(home));
   if (own !== undefined) return own;
   const { cell, number } = home;
-  if (kin.homes.has(number) || homeOf(state, number).cell !== cell) return undefined;
+  if (lineage.origins.has(number) || originOf(state, number).cell !== cell) return undefined;
   // After the last committed entry, the predecessor may have had a different entry at the same
   // index.
-  const agreed = kin.former.find(({ id }) => id === cell)?.agreed ?? 0;
+  const agreed = lineage.former.find(({ id }) => id === cell)?.agreed ?? 0;
   return cell === cellId || number <= agreed ? number : undefined;
 }
 
@@ -102,33 +106,35 @@ export function renameUncertain(state: CellState, successor: CellId, agreed: Log
   const numbers = new Set(state.runs.keys());
   for (const { run } of state.requests.values()) numbers.add(run);
   for (const number of numbers)
-    if (number > agreed && !state.kin.homes.has(number))
-      setHomes(state, number, [{ cell: successor, number }, homeOf(state, number)]);
+    if (number > agreed && !state.lineage.origins.has(number))
+      setOrigins(state, number, [{ cell: successor, number }, originOf(state, number)]);
 }
 
 /** Deletes the origins of a run once both the run and its request key have been removed. */
-export function forgetHome(state: CellState, number: RunNumber, key: string): void {
+export function forgetOrigin(state: CellState, number: RunNumber, key: string): void {
   if (!state.runs.has(number) && state.requests.get(key)?.run !== number)
-    setHomes(state, number, []);
+    setOrigins(state, number, []);
 }
 
 /**
  * Drops the predecessors that no run or request key refers to. The newest ones are kept, because
  * other nodes recognise this cell by them.
  */
-export function forgetNames({ kin, runs, requests }: CellState): void {
+export function forgetPredecessors({ lineage, runs, requests }: CellState): void {
   let oldest = Infinity;
-  for (const number of runs.keys()) if (!kin.homes.has(number)) oldest = Math.min(oldest, number);
+  for (const number of runs.keys())
+    if (!lineage.origins.has(number)) oldest = Math.min(oldest, number);
   for (const { run } of requests.values())
-    if (run !== 0 && !kin.homes.has(run)) oldest = Math.min(oldest, run);
-  while (kin.former.length > FORMER_KEPT_MIN && kin.former[0]!.last < oldest) kin.former.shift();
+    if (run !== 0 && !lineage.origins.has(run)) oldest = Math.min(oldest, run);
+  while (lineage.former.length > FORMER_KEPT_MIN && lineage.former[0]!.last < oldest)
+    lineage.former.shift();
 }
 
 /** Returns the ids of all cells that runs in this cell may originate from. */
-export function namesOf({ cellId, kin }: CellState): ReadonlySet<CellId> {
+export function namesOf({ cellId, lineage }: CellState): ReadonlySet<CellId> {
   const names = new Set<CellId>(cellId === '' ? [] : [cellId]);
-  for (const { id } of kin.former) names.add(id);
-  for (const homes of kin.homes.values()) for (const { cell } of homes) names.add(cell);
+  for (const { id } of lineage.former) names.add(id);
+  for (const homes of lineage.origins.values()) for (const { cell } of homes) names.add(cell);
   return names;
 }
 
@@ -138,8 +144,16 @@ export function namesOf({ cellId, kin }: CellState): ReadonlySet<CellId> {
  * Encodes the lineage. It is empty for a cell that never split or merged, which is the format of
  * older versions.
  */
-export function kinPlain({ kin }: CellState): Plain[] {
-  const { generation, fenceShift, eventShift, former, homes, rivals, movingTo } = kin;
+export function encodeLineage({ lineage }: CellState): EncodedValue[] {
+  const {
+    generation,
+    fenceShift,
+    eventShift,
+    former,
+    origins: homes,
+    divergedCells: rivals,
+    mergingInto: movingTo,
+  } = lineage;
   const isPlain =
     generation === 0 &&
     fenceShift + eventShift === 0 &&
@@ -152,43 +166,43 @@ export function kinPlain({ kin }: CellState): Plain[] {
       fenceShift,
       former.map(({ id, last, agreed }) => [id, last, agreed]),
       [...homes].flatMap(([own, all]) => all.map(({ cell, number }) => [own, cell, number])),
-      Array.from(rivals.values(), rivalPlain),
+      Array.from(rivals.values(), encodeDivergedCell),
       movingTo,
       eventShift,
     ],
   ];
 }
 
-export function rivalPlain(rival: Rival): Plain {
+export function encodeDivergedCell(rival: DivergedCell): EncodedValue {
   const { cell, after, since, absent, vouched, exclusive, yields, over } = rival;
   const words = [...vouched].map(([node, why]) => [node, why]);
   return [cell, after, since, absent, words, exclusive, yields, over];
 }
 
-export function readKin(state: CellState, plain: readonly Plain[]): void {
-  const { kin } = state;
-  const reader = new PlainReader(plain, 'lineage');
-  kin.generation = reader.count();
-  kin.fenceShift = reader.count();
+export function readLineage(state: CellState, plain: readonly EncodedValue[]): void {
+  const { lineage } = state;
+  const reader = new EncodedReader(plain, 'lineage');
+  lineage.generation = reader.count();
+  lineage.fenceShift = reader.count();
   for (const item of readers(reader.list(), 'former cell'))
-    kin.former.push({ id: item.text() as CellId, last: item.count(), agreed: item.count() });
+    lineage.former.push({ id: item.text() as CellId, last: item.count(), agreed: item.count() });
   for (const item of readers(reader.list(), 'origin of a run')) {
     const own = item.count();
     const home = { cell: item.text() as CellId, number: item.count() };
-    setHomes(state, own, [...(kin.homes.get(own) ?? []), home]);
+    setOrigins(state, own, [...(lineage.origins.get(own) ?? []), home]);
   }
   for (const item of readers(reader.list(), 'diverged cell')) {
-    const rival = readRival(item);
-    kin.rivals.set(rival.cell, rival);
+    const rival = readDivergedCell(item);
+    lineage.divergedCells.set(rival.cell, rival);
   }
-  kin.movingTo = reader.text() as CellId | '';
-  kin.eventShift = reader.count();
+  lineage.mergingInto = reader.text() as CellId | '';
+  lineage.eventShift = reader.count();
   reader.end();
-  if (kin.former.some(({ last }, at) => last <= (kin.former[at - 1]?.last ?? 0)))
+  if (lineage.former.some(({ last }, at) => last <= (lineage.former[at - 1]?.last ?? 0)))
     throw damaged('the predecessor cells are out of order');
 }
 
-export function readRival(reader: PlainReader): Rival {
+export function readDivergedCell(reader: EncodedReader): DivergedCell {
   const rival = {
     cell: reader.text() as CellId,
     after: reader.count(),
@@ -205,6 +219,6 @@ export function readRival(reader: PlainReader): Rival {
   return rival;
 }
 
-function readers(list: readonly Plain[], what: string): PlainReader[] {
-  return list.map((item) => new PlainReader(item, what));
+function readers(list: readonly EncodedValue[], what: string): EncodedReader[] {
+  return list.map((item) => new EncodedReader(item, what));
 }

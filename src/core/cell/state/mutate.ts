@@ -12,9 +12,9 @@ import {
   SUMMARY_TAILS_LENGTH_MAX,
   TAILS_PER_RUN_LENGTH_MAX,
 } from '../spec/limits.ts';
-import { keepsTimes, pastWith } from './execution-history.ts';
+import { keepsTimes, historyWith } from './execution-history.ts';
 import { lowerMemory } from './raised-memory.ts';
-import { leaveSeats, takeSeats } from './permits.ts';
+import { releasePermits, takePermits } from './permits.ts';
 import {
   phaseOrdinal,
   type CellState,
@@ -80,7 +80,7 @@ export function keepPast(
   outcome?: Outcome,
 ): void {
   if (keepsTimes(state))
-    editModule(state, module).past = pastWith(state, module, fence, end, outcome);
+    editModule(state, module).past = historyWith(state, module, fence, end, outcome);
 }
 
 /** Reserves (`by` is 1) or releases (`by` is -1) the CPU and memory of a claim. */
@@ -100,7 +100,7 @@ function reserve(
 function hold(state: CellState, module: ModuleRecord, session: SessionRecord, fence: Fence): void {
   reserve(state, module, session, 1);
   session.claims.set(fence, module);
-  takeSeats(state, module, session.id, fence);
+  takePermits(state, module, session.id, fence);
 }
 
 /**
@@ -118,12 +118,12 @@ export function freeClaim(
     'only a live claim can release its resources, and only once',
   );
   reserve(state, module, session, -1);
-  leaveSeats(state, module, session.id, fence, true);
+  releasePermits(state, module, session.id, fence, true);
   state.awaitingCopies.add(fence);
   editRun(state, module.run).awaitingCopies++;
 }
 
-function letGo(
+function releaseClaim(
   state: CellState,
   module: ModuleRecord,
   id: SessionId,
@@ -136,7 +136,7 @@ function letGo(
   if (state.awaitingCopies.delete(fence)) {
     editRun(state, module.run).awaitingCopies--;
     if (!mutant(state.hooks, 'room-freed-twice')) return;
-  } else leaveSeats(state, module, id, fence, over);
+  } else releasePermits(state, module, id, fence, over);
   reserve(state, module, session, -1);
 }
 
@@ -211,7 +211,7 @@ export function moveClaim(
     'only a live claim can move to another session',
   );
   const isFree = state.awaitingCopies.has(fence);
-  letGo(state, module, first ? module.session : hedge!.session, fence, true);
+  releaseClaim(state, module, first ? module.session : hedge!.session, fence, true);
   const writable = editModule(state, module);
   if (first) writable.session = session.id;
   else writable.hedge = { ...hedge!, session: session.id };
@@ -244,7 +244,7 @@ export function dropClaim(
   const first = fence === module.fence;
   const id = first ? module.session : hedge?.fence === fence ? hedge.session : 0;
   if (id === 0) return 0;
-  letGo(state, module, id, fence, over);
+  releaseClaim(state, module, id, fence, over);
   const writable = editModule(state, module);
   if (hedge === null) writable.session = 0;
   else {

@@ -7,20 +7,20 @@
 import { assert } from '../../lib/assert.ts';
 import { specOf } from './accessors.ts';
 import { parallelLimits } from './foreach.ts';
-import { tellTurn } from './groups.ts';
+import { announceTurn } from './groups.ts';
 import type { Fence, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ENDING_CLAIMS_MAX } from '../spec/limits.ts';
 import { modulePolicy, isOwnKey } from '../spec/policy.ts';
-import { ABROAD_KEY, hasRivals } from './remote-executions.ts';
-import type { CellState, EndingClaim, ModuleRecord, Seat } from './state.ts';
+import { REMOTE_KEY, hasExclusiveDivergedCell } from './remote-executions.ts';
+import type { CellState, EndingClaim, ModuleRecord, Permit } from './state.ts';
 import type { CellEvent, Limit, RunningClaim } from '../spec/types.ts';
 
 /**
  * The pseudo-limit on effectful modules that a diverged cell may be running. It admits either none
  * of them or all.
  */
-const remoteLimit: Limit = { key: ABROAD_KEY, max: Number.MAX_SAFE_INTEGER };
+const remoteLimit: Limit = { key: REMOTE_KEY, max: Number.MAX_SAFE_INTEGER };
 
 /** Returns all limits that apply to a module, including the `max-parallel` of its `foreach`. */
 export function limitsOf(module: ModuleRecord): readonly Limit[] {
@@ -34,8 +34,8 @@ export function limitsOf(module: ModuleRecord): readonly Limit[] {
  * Returns the holders of a limit: live claims, and ended claims whose execution has not been
  * confirmed as stopped.
  */
-export function holdersOf(state: CellState, key: string): readonly Seat[] {
-  return [...(state.seats.get(key)?.values() ?? [])];
+export function holdersOf(state: CellState, key: string): readonly Permit[] {
+  return [...(state.permits.get(key)?.values() ?? [])];
 }
 
 /**
@@ -44,13 +44,13 @@ export function holdersOf(state: CellState, key: string): readonly Seat[] {
  */
 export function limitIsFull(state: CellState, limit: Limit, pending = 0): boolean {
   const { key } = limit;
-  if ((key === ABROAD_KEY || !isOwnKey(key)) && hasRivals(state)) return true;
-  return !hasFreeSeat(state, limit, pending);
+  if ((key === REMOTE_KEY || !isOwnKey(key)) && hasExclusiveDivergedCell(state)) return true;
+  return !hasFreePermit(state, limit, pending);
 }
 
 /** Whether a limit has a free permit in this cell, ignoring diverged cells. */
-export function hasFreeSeat(state: CellState, { key, max }: Limit, pending = 0): boolean {
-  const taken = (state.seats.get(key)?.size ?? 0) + pending;
+export function hasFreePermit(state: CellState, { key, max }: Limit, pending = 0): boolean {
+  const taken = (state.permits.get(key)?.size ?? 0) + pending;
   return taken < max || mutant(state.hooks, 'limit-ignored') === true;
 }
 
@@ -60,27 +60,27 @@ export function fullLimit(state: CellState, module: ModuleRecord): Limit | undef
   return limits.length === 0 ? undefined : limits.find((limit) => limitIsFull(state, limit));
 }
 
-export function addSeat(state: CellState, key: string, seat: Seat): void {
-  let seats = state.seats.get(key);
-  if (seats === undefined) state.seats.set(key, (seats = new Map()));
+export function addPermit(state: CellState, key: string, seat: Permit): void {
+  let seats = state.permits.get(key);
+  if (seats === undefined) state.permits.set(key, (seats = new Map()));
   assert(!seats.has(seat.fence), 'a claim must not hold two permits for one key');
   seats.set(seat.fence, seat);
 }
 
-function removeSeat(state: CellState, key: string, fence: Fence): void {
-  const seats = state.seats.get(key);
+function removePermit(state: CellState, key: string, fence: Fence): void {
+  const seats = state.permits.get(key);
   assert(seats?.delete(fence) === true, 'a released permit must have been held');
-  if (seats.size === 0) state.seats.delete(key);
+  if (seats.size === 0) state.permits.delete(key);
 }
 
-export function takeSeats(
+export function takePermits(
   state: CellState,
   module: ModuleRecord,
   session: SessionId,
   fence: Fence,
 ): void {
   for (const { key } of limitsOf(module))
-    addSeat(state, key, { run: module.run.number, module: module.index, fence, session });
+    addPermit(state, key, { run: module.run.number, module: module.index, fence, session });
 }
 
 /**
@@ -88,19 +88,19 @@ export function takeSeats(
  * @param over True if the execution has ended or never started. Otherwise it is still stopping and
  * keeps its permits.
  */
-export function leaveSeats(
+export function releasePermits(
   state: CellState,
   module: ModuleRecord,
   session: SessionId,
   fence: Fence,
   over: boolean,
 ): void {
-  for (const { key } of limitsOf(module)) removeSeat(state, key, fence);
+  for (const { key } of limitsOf(module)) removePermit(state, key, fence);
   const keys = over ? [] : keptKeys(state, module);
   if (keys.length === 0 || state.ending.size >= ENDING_CLAIMS_MAX) return;
   const seat = { run: module.run.number, module: module.index, fence, session };
   state.ending.set(fence, { ...seat, keys });
-  for (const key of keys) addSeat(state, key, seat);
+  for (const key of keys) addPermit(state, key, seat);
 }
 
 /**
@@ -135,8 +135,8 @@ export function endingIsOver(state: CellState, claim: RunningClaim, events: Cell
   if (ending === undefined) return;
   state.ending.delete(ending.fence);
   for (const key of ending.keys) {
-    removeSeat(state, key, ending.fence);
-    tellTurn(state, key, events);
+    removePermit(state, key, ending.fence);
+    announceTurn(state, key, events);
   }
 }
 
@@ -154,7 +154,7 @@ export function moveEnding(
   if (ending?.session !== before) return;
   state.ending.set(ending.fence, { ...ending, session });
   for (const key of ending.keys)
-    state.seats
+    state.permits
       .get(key)!
       .set(ending.fence, { run: ending.run, module: ending.module, fence: ending.fence, session });
 }

@@ -8,22 +8,22 @@ import type { CellState, ModuleRecord, RunRecord } from './state.ts';
  * The permit key that every effectful module of a shared run holds in addition to its own. A spec
  * cannot use this key.
  */
-export const ABROAD_KEY = '\0abroad';
+export const REMOTE_KEY = '\0abroad';
 
 /**
  * Whether a diverged cell may still be running exclusive modules. Runs that are being imported are
  * blocked separately, by `yieldProblem`.
  */
-export function hasRivals({ kin, hooks }: CellState): boolean {
-  if (kin.rivals.size === 0 || mutant(hooks, 'rivals-ignored')) return false;
-  for (const { exclusive } of kin.rivals.values()) if (exclusive) return true;
+export function hasExclusiveDivergedCell({ lineage, hooks }: CellState): boolean {
+  if (lineage.divergedCells.size === 0 || mutant(hooks, 'rivals-ignored')) return false;
+  for (const { exclusive } of lineage.divergedCells.values()) if (exclusive) return true;
   return false;
 }
 
 /** Returns why a run is left to a diverged cell for now, or ''. */
 export function yieldProblem(state: CellState, run: RunRecord): string {
   if (!run.shared) return '';
-  for (const { yields, cell, after } of state.kin.rivals.values())
+  for (const { yields, cell, after } of state.lineage.divergedCells.values())
     if (yields && run.number > after && !mutant(state.hooks, 'yield-ignored'))
       return `the run is left to cell ${cell.slice(0, 8)}`;
   return '';
@@ -34,7 +34,7 @@ export function yieldProblem(state: CellState, run: RunRecord): string {
  * concurrency group.
  */
 export function waitsWithGroup(state: CellState, { group, startedAt }: RunRecord): boolean {
-  return group !== null && startedAt === 0 && hasRivals(state);
+  return group !== null && startedAt === 0 && hasExclusiveDivergedCell(state);
 }
 
 /**
@@ -44,5 +44,8 @@ export function waitsWithGroup(state: CellState, { group, startedAt }: RunRecord
 export function isLeftToOthers(state: CellState, module: ModuleRecord): boolean {
   const { run } = module;
   if (!run.shared) return false;
-  return yieldProblem(state, run) !== '' || (isExclusive(specOf(module)) && hasRivals(state));
+  return (
+    yieldProblem(state, run) !== '' ||
+    (isExclusive(specOf(module)) && hasExclusiveDivergedCell(state))
+  );
 }

@@ -23,8 +23,8 @@ import {
   UNFINISHED_BYTES_MAX,
   UNFINISHED_SUBMITS_MAX,
 } from '../spec/limits.ts';
-import { forgetHome, numberOf, publicIdOf } from './lineage.ts';
-import type { Home } from './lineage-state.ts';
+import { forgetOrigin, numberOf, publicIdOf } from './lineage.ts';
+import type { Origin } from './lineage-state.ts';
 import { refuse } from '../spec/reply.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from './state.ts';
@@ -65,7 +65,7 @@ export function rememberKey(state: CellState, key: string, run: RunNumber): void
 }
 
 /** A request key of another cell, with the origin of the run that it created. */
-export interface ForeignRequest extends Home {
+export interface ForeignRequest extends Origin {
   readonly key: string;
   readonly at: number;
   /** Whether the other cell still has the run. */
@@ -100,7 +100,7 @@ export function rememberRunOf(
 ): void {
   const known = state.requests.get(key);
   state.requests.set(key, requestEntry(state, { key, run: number, at: known?.at ?? submittedAt }));
-  if (known !== undefined) forgetHome(state, known.run, key);
+  if (known !== undefined) forgetOrigin(state, known.run, key);
   forgetKeys(state);
 }
 
@@ -115,7 +115,7 @@ export function requestEntry(
     readonly key: string;
     readonly run: RunNumber;
     readonly at: number;
-    readonly home?: Home | undefined;
+    readonly home?: Origin | undefined;
   },
 ): RequestEntry {
   const runId = home === undefined ? publicIdOf(state, run) : runIdOf(home.cell, home.number);
@@ -138,7 +138,7 @@ export function forgetKeys(state: CellState): void {
   for (const oldest of oldestKeys(state, requests.size - REQUEST_KEYS_MAX)) {
     const { run } = requests.get(oldest)!;
     requests.delete(oldest);
-    forgetHome(state, run, oldest);
+    forgetOrigin(state, run, oldest);
     const madeAt = uuidV7Time(oldest);
     if (madeAt !== undefined) state.requestHorizon = Math.max(state.requestHorizon, madeAt + 1);
   }

@@ -1,11 +1,11 @@
 /** Builds the record of a run from its spec, on submission and when a snapshot is restored. */
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
-import { drained, type Slice } from '../../lib/slice.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { newFlow } from './conditions.ts';
 import { requirementOf, type Requirement } from '../spec/matching.ts';
 import { childrenOf, type Children } from '../spec/needs.ts';
 import { runIdOf, shortIdOf } from '../spec/run-id.ts';
-import type { Home } from './lineage-state.ts';
+import type { Origin } from './lineage-state.ts';
 import {
   modulePhases,
   phaseOrdinal,
@@ -22,14 +22,14 @@ const MODULE_STEPS = 60;
 
 /** Returns the record of a new run, in which every module is waiting or ready. */
 export function newRun(
-  home: Home,
+  home: Origin,
   number: RunNumber,
   spec: RunSpec,
   requestKey: string,
   at: number,
   revision: LogIndex,
 ): RunRecord {
-  return drained((slice) =>
+  return runToCompletion((slice) =>
     newRunInSlices(
       { home, number, spec, requestKey, at, revision },
       childrenOf(spec.modules),
@@ -40,7 +40,7 @@ export function newRun(
 
 export interface NewRun {
   /** The cell that the run was submitted to, and its number there. */
-  readonly home: Home;
+  readonly home: Origin;
   readonly number: RunNumber;
   readonly spec: RunSpec;
   readonly requestKey: string;
@@ -99,7 +99,7 @@ export function* newRunInSlices(
     revision,
   };
   for (const [index, module] of spec.modules.entries()) {
-    modules.push(newModule(run, index, module, shared(requirements, module)));
+    modules.push(newModule(run, index, module, internRequirement(requirements, module)));
     counts[phaseOrdinal[firstPhase(module)]]!++;
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }
@@ -111,11 +111,11 @@ export function* newRunInSlices(
  * until its list or condition has been examined.
  */
 function firstPhase(module: ModuleSpec): 'ready' | 'waiting' {
-  return module.needs.length === 0 && !isLookedAt(module) ? 'ready' : 'waiting';
+  return module.needs.length === 0 && !needsEvaluation(module) ? 'ready' : 'waiting';
 }
 
 /** Whether a module has a list or a condition that must be examined before it can become ready. */
-export function isLookedAt({ foreach, condition }: ModuleSpec): boolean {
+export function needsEvaluation({ foreach, condition }: ModuleSpec): boolean {
   return foreach !== undefined || condition !== undefined;
 }
 
@@ -123,7 +123,7 @@ export function isLookedAt({ foreach, condition }: ModuleSpec): boolean {
  * Returns the interned requirement of a module, so that a run of 100,000 modules holds only a few
  * such objects.
  */
-export function shared(
+export function internRequirement(
   known: Map<string, Requirement>,
   module: Pick<ModuleSpec, 'requires' | 'action'>,
 ): Requirement {

@@ -16,11 +16,11 @@ import type {
   SessionId,
 } from '../../lib/ids.ts';
 import type { Mutants } from '../../lib/mutants.ts';
-import type { Plain } from '../../lib/plain.ts';
+import type { EncodedValue } from '../../lib/plain.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
-import { noKin, type Home, type Kin } from './lineage-state.ts';
+import { emptyLineage, type Origin, type Lineage } from './lineage-state.ts';
 import type { CellMutant } from '../spec/mutants.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import type {
@@ -50,7 +50,7 @@ export interface CellHooks {
     slice: Slice,
   ) => Generator<undefined, RunSpec | undefined>;
   /** Decodes a merge chunk from its parts. It returns undefined if the bytes are invalid. */
-  readonly decodeParcel: (parts: readonly Uint8Array[]) => Plain | undefined;
+  readonly decodeMergeChunk: (parts: readonly Uint8Array[]) => EncodedValue | undefined;
   /** Encodes a spec for `decodeSubmit`. Equal specs must give equal bytes. */
   readonly encodeSubmit: (spec: RunSpec) => Uint8Array;
   /** The rules that a test has disabled (`mutants.ts`). */
@@ -63,7 +63,7 @@ export const withoutParts: CellHooks = {
   *decodeSubmit() {
     return undefined;
   },
-  decodeParcel: () => undefined,
+  decodeMergeChunk: () => undefined,
   encodeSubmit: () => new Uint8Array(0),
 };
 
@@ -126,7 +126,7 @@ export interface Pause {
 /**
  * A permit: a claim's hold on a limit, or on its concurrency group while its execution is stopping.
  */
-export interface Seat extends RunningClaim {
+export interface Permit extends RunningClaim {
   readonly session: SessionId;
 }
 
@@ -134,7 +134,7 @@ export interface Seat extends RunningClaim {
  * An ended claim whose execution is being stopped but may still be running. Its run may already
  * have been removed.
  */
-export interface EndingClaim extends Seat {
+export interface EndingClaim extends Permit {
   /** The keys of the permits that the claim holds until its execution has stopped. */
   readonly keys: readonly string[];
 }
@@ -281,7 +281,7 @@ export interface Ending {
 /** The extra state of a live run that uses conditions or `continue-on-error` (`conditions.ts`). */
 export interface Flow {
   /** The status of each module of the spec, by position. It is 0 while the module is open. */
-  readonly standings: Uint8Array;
+  readonly statuses: Uint8Array;
   /**
    * The results of open conditions: the statuses under which the module or item at each position
    * runs.
@@ -438,7 +438,7 @@ export interface RequestEntry {
   /** The run's number, or 0 if another cell removed the run before the key was imported. */
   readonly run: RunNumber;
   /** The origin of a run that has no number in this cell. */
-  readonly home?: Home;
+  readonly home?: Origin;
   /** Derived: the id of the run, which is kept after the run is removed. */
   readonly runId: RunId;
   /** When the request was accepted, in wall-clock ms. */
@@ -479,7 +479,7 @@ export interface CellState {
   /** The cell that this one merged into when it closed, or ''. */
   closedFor: CellId | '';
   /** The cell's lineage: its predecessors, its diverged cells and the origins of imported runs. */
-  readonly kin: Kin;
+  readonly lineage: Lineage;
   /** Open sessions, by id, in the order in which they were opened. */
   readonly sessions: Map<SessionId, SessionRecord>;
   /** Derived: the open session of each node. */
@@ -502,7 +502,7 @@ export interface CellState {
    */
   readonly awaitingCopies: Set<Fence>;
   /** Derived: the permits of live and stopping claims, by limit key and fence. */
-  readonly seats: Map<string, Map<Fence, Seat>>;
+  readonly permits: Map<string, Map<Fence, Permit>>;
   /** Derived: the concurrency groups of live runs, by key. */
   readonly groups: Map<string, Group>;
   /**
@@ -642,7 +642,7 @@ export function createCell(hooks: CellHooks): CellState {
     level: 0,
     established: false,
     closedFor: '',
-    kin: noKin(),
+    lineage: emptyLineage(),
     sessions: new Map(),
     sessionOfNode: new Map(),
     tables: emptyTables(),
@@ -652,7 +652,7 @@ export function createCell(hooks: CellHooks): CellState {
     queuePaused: null,
     ending: new Map(),
     awaitingCopies: new Set(),
-    seats: new Map(),
+    permits: new Map(),
     groups: new Map(),
     nodeNames: new Map(),
     runs: new Map(),

@@ -4,7 +4,7 @@
  * ended, whatever their results.
  */
 import { assert } from '../../lib/assert.ts';
-import { drained, type Slice } from '../../lib/slice.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { openNeeds } from './accessors.ts';
 import { isUnanswered, judge } from './conditions.ts';
 import { orderInSlices, type Children } from '../spec/needs.ts';
@@ -16,7 +16,7 @@ import type { ModuleSpec } from '../spec/types.ts';
  * wave of its dependencies.
  */
 export function waveOfEach(modules: readonly Pick<ModuleSpec, 'needs'>[]): Int32Array {
-  return drained((slice) => wavesInSlices(modules, slice));
+  return runToCompletion((slice) => wavesInSlices(modules, slice));
 }
 
 function* wavesInSlices(
@@ -81,7 +81,7 @@ export function restPhase(module: ModuleRecord): 'waiting' | 'ready' {
 }
 
 /** Whether a module is only waiting for the leader to evaluate its condition. */
-export function isAsked(module: ModuleRecord): boolean {
+export function awaitsCondition(module: ModuleRecord): boolean {
   return (
     module.phase === 'waiting' && module.item === -1 && !isHeld(module) && judge(module) === 'ask'
   );

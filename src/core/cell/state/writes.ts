@@ -7,15 +7,15 @@
  * hash. They are only returned and never interpreted.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { PlainReader, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { WRITES_MAX } from '../spec/limits.ts';
-import { plainOf } from '../spec/record-encoding.ts';
+import { recordCodecOf } from '../spec/record-encoding.ts';
 import { replyShape, type Applied, type Reply } from '../spec/reply.ts';
 import type { CellState, Writes } from './state.ts';
 import type { Command } from '../spec/types.ts';
 
-const replyPlain = plainOf(replyShape, 'reply');
+const replyPlain = recordCodecOf(replyShape, 'reply');
 
 export function writeIdOf(command: Command): string | undefined {
   return 'write' in command ? command.write : undefined;
@@ -49,15 +49,15 @@ export function rememberWrites(state: CellState, more: Iterable<readonly [string
   }
 }
 
-export function writesPlain(writes: Writes): Plain[] {
+export function encodeWrites(writes: Writes): EncodedValue[] {
   return Array.from(writes, ([write, reply]) => [write, ...replyPlain.fields(reply)]);
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readWrites(list: readonly Plain[]): Writes {
+export function readWrites(list: readonly EncodedValue[]): Writes {
   return new Map(
     list.map((item) => {
-      const reader = new PlainReader(item, 'write');
+      const reader = new EncodedReader(item, 'write');
       const entry = [reader.text(), replyPlain.read(reader)] as const;
       reader.end();
       return entry;

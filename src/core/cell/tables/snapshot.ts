@@ -1,6 +1,6 @@
 /** The encoded form of replicated tables, which snapshots, state hashes and merges share. */
 import { isTableName, tableNames, type TableName } from '../../../records/tables.ts';
-import { damaged, PlainReader, type Plain } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import { textsOf } from '../spec/record-encoding.ts';
 import { emptyTable, isEmpty, type Row, type Table, type Version } from './table.ts';
 import { decodeValue } from './values.ts';
@@ -15,25 +15,25 @@ export function emptyTables(): Tables {
  * Encodes all tables. Empty ones are omitted, so declaring a new table does not change existing
  * snapshots.
  */
-export function tablesPlain(tables: Tables): Plain[] {
+export function encodeTables(tables: Tables): EncodedValue[] {
   return tableNames.flatMap((name) =>
-    isEmpty(tables[name]) ? [] : [[name, tablePlain(tables[name])]],
+    isEmpty(tables[name]) ? [] : [[name, encodeTable(tables[name])]],
   );
 }
 
-export function tablePlain({ rows, tombstones }: Table): Plain {
+export function encodeTable({ rows, tombstones }: Table): EncodedValue {
   return [Array.from(rows, ([key, all]) => [key, all.map(rowPlain)]), [...tombstones]];
 }
 
-function rowPlain({ id, at, versions }: Row): Plain {
+function rowPlain({ id, at, versions }: Row): EncodedValue {
   return [id, at, versions.map((one) => [one.id, one.count, one.value, one.replaced])];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readTables(list: readonly Plain[]): Tables {
+export function readTables(list: readonly EncodedValue[]): Tables {
   const tables = { ...emptyTables() };
   for (const item of list) {
-    const reader = new PlainReader(item, 'table');
+    const reader = new EncodedReader(item, 'table');
     const name = reader.text();
     if (!isTableName(name)) throw damaged(`unknown table ${name}`);
     tables[name] = readTable(name, reader.list());
@@ -43,13 +43,13 @@ export function readTables(list: readonly Plain[]): Tables {
 }
 
 /** @throws SkeinError LOG_DAMAGED */
-export function readTable(name: TableName, plain: readonly Plain[]): Table {
-  const reader = new PlainReader(plain, `table ${name}`);
+export function readTable(name: TableName, plain: readonly EncodedValue[]): Table {
+  const reader = new EncodedReader(plain, `table ${name}`);
   const rows = new Map<string, readonly Row[]>();
   for (const item of reader.list()) {
-    const entry = new PlainReader(item, `key in ${name}`);
+    const entry = new EncodedReader(item, `key in ${name}`);
     const key = entry.text();
-    const all = entry.list().map((row) => readRow(name, new PlainReader(row, `row in ${name}`)));
+    const all = entry.list().map((row) => readRow(name, new EncodedReader(row, `row in ${name}`)));
     if (all.length === 0) throw damaged(`a key in ${name} has no row`);
     rows.set(key, all);
   }
@@ -58,7 +58,7 @@ export function readTable(name: TableName, plain: readonly Plain[]): Table {
   return { rows, tombstones };
 }
 
-function readRow(name: TableName, reader: PlainReader): Row {
+function readRow(name: TableName, reader: EncodedReader): Row {
   const id = reader.text();
   const at = reader.count();
   const [current, ...conflicts] = reader.list().map((version) => readVersion(name, version));
@@ -67,8 +67,8 @@ function readRow(name: TableName, reader: PlainReader): Row {
   return { id, at, versions: [current, ...conflicts] };
 }
 
-function readVersion(name: TableName, plain: Plain): Version {
-  const reader = new PlainReader(plain, `version in ${name}`);
+function readVersion(name: TableName, plain: EncodedValue): Version {
+  const reader = new EncodedReader(plain, `version in ${name}`);
   const version = {
     id: reader.text(),
     count: reader.count(),

@@ -2,20 +2,20 @@
 import { isSkeinError } from '../../../errors.ts';
 import type { Infer } from '../../../records/shape.ts';
 import { tableNames, tables, type TableName } from '../../../records/tables.ts';
-import { PlainReader, type Plain } from '../../lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../lib/plain.ts';
 import { fitOf } from '../spec/record-check.ts';
-import { plainOf, type RecordPlain } from '../spec/record-encoding.ts';
+import { recordCodecOf, type SnapshotCodec } from '../spec/record-encoding.ts';
 
 export type ValueOf<Name extends TableName> = Infer<(typeof tables)[Name]['value']>;
 
-interface Codec extends RecordPlain<object> {
+interface Codec extends SnapshotCodec<object> {
   readonly fits: (value: object) => boolean;
 }
 
 const codecs = Object.fromEntries(
   tableNames.map((name) => {
     const { value } = tables[name];
-    return [name, { ...plainOf(value, `value in ${name}`), fits: fitOf(value) }];
+    return [name, { ...recordCodecOf(value, `value in ${name}`), fits: fitOf(value) }];
   }),
 ) as Readonly<Record<TableName, Codec>>;
 
@@ -32,7 +32,10 @@ export function decodeValue<Name extends TableName>(
   text: string,
 ): ValueOf<Name> | undefined {
   try {
-    const reader = new PlainReader(new PlainReader([text], table).json() as Plain, table);
+    const reader = new EncodedReader(
+      new EncodedReader([text], table).json() as EncodedValue,
+      table,
+    );
     const value = codecs[table].read(reader);
     reader.end();
     return codecs[table].fits(value) ? (value as ValueOf<Name>) : undefined;

@@ -60,7 +60,7 @@ export class Competition {
   }
 
   /** Whether the scan hit its limit, in which case the counts are lower bounds. */
-  get isPart(): boolean {
+  get isTruncated(): boolean {
     return this.#left === 0;
   }
 

@@ -11,7 +11,7 @@ import {
   type RunRecord,
 } from '../../cell/state/state.ts';
 import type { Fence } from '../../lib/ids.ts';
-import { drained } from '../../lib/slice.ts';
+import { runToCompletion } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
 
 /**
@@ -58,7 +58,9 @@ export function runEtaMs(
     )
   )
     return null;
-  const { eachMs: expected } = drained((slice) => expectedDurationsOf(state, run.spec, slice));
+  const { eachMs: expected } = runToCompletion((slice) =>
+    expectedDurationsOf(state, run.spec, slice),
+  );
   const left = expected.slice();
   let workMs = 0;
   for (const module of run.modules) {

@@ -25,25 +25,25 @@ import { sizeText } from '../../lib/size-text.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { Competition, priorityOf } from './ahead.ts';
 import { isStopping, overdueText, stoppingText } from './grace.ts';
-import { inputPlaces, missingBytes, type InputPlaces } from '../locality.ts';
+import { inputLocations, missingBytes, type InputLocations } from '../locality.ts';
 import {
-  nodeStands,
+  assessNodes,
   placementReason,
-  type NodeAnswer,
-  type NodeOutlook,
-  type NodeStand,
+  type NodeExplanation,
+  type SessionStatus,
+  type NodeAssessment,
 } from './nodes.ts';
 import {
   avoidedReason,
   holderReason,
-  placementShown,
-  type PlacementShown,
+  placementView,
+  type PlacementView,
   type PlacementSource,
 } from './placement.ts';
 import type { Reason } from './reason-code.ts';
 import { admissionReasons, fileReasons, memoryReason, waitingReasons } from './reasons.ts';
 import { awaitedService, failedService } from './services.ts';
-import { listed, nodeName, onNode, span } from './format.ts';
+import { formatList, nodeName, onNode, formatSpan } from './format.ts';
 import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '../limits.ts';
 import { triedNodes } from '../tried.ts';
 
@@ -58,12 +58,12 @@ export interface Explanation {
    * A verdict for every node that has a session, sorted by name. A claimed module lists only the
    * nodes that run it, and a finished module lists none.
    */
-  readonly nodes: readonly NodeAnswer[];
+  readonly nodes: readonly NodeExplanation[];
   /**
    * The node chosen for the module, with cost estimates. Null if there is no leader, if the module
    * is waiting for dependencies or has finished, or if the leader no longer has the record.
    */
-  readonly placement: PlacementShown | null;
+  readonly placement: PlacementView | null;
 }
 
 /** Ready modules of a run that are blocked for the same reasons. */
@@ -82,7 +82,7 @@ export interface ExplainInit {
    */
   readonly now?: number;
   /** The leader's view of the sessions, or undefined if only the log is available. */
-  readonly outlook?: readonly NodeOutlook[] | undefined;
+  readonly outlook?: readonly SessionStatus[] | undefined;
   /** The placement decisions of the leader's planner, or undefined if only the log is available. */
   readonly placements?: PlacementSource | undefined;
   /**
@@ -101,7 +101,7 @@ export interface ExplainInit {
 const GROUPED_STEPS = 50;
 
 interface NodesView {
-  readonly stands: readonly NodeStand[];
+  readonly stands: readonly NodeAssessment[];
   /** Why no node can take the module, assuming that nothing else blocks it. */
   readonly placement: Reason | undefined;
 }
@@ -112,7 +112,7 @@ interface NodesView {
 export class Explainer {
   readonly #state: CellState;
   readonly #now: number;
-  readonly #outlook: ReadonlyMap<SessionId, NodeOutlook> | undefined;
+  readonly #outlook: ReadonlyMap<SessionId, SessionStatus> | undefined;
   readonly #views = new Map<string, NodesView>();
   #competition: Competition | undefined;
   readonly #placements: PlacementSource | undefined;
@@ -177,17 +177,17 @@ export class Explainer {
     return [...kept, ...files];
   }
 
-  #placement(module: ModuleRecord): PlacementShown | null {
+  #placement(module: ModuleRecord): PlacementView | null {
     if (module.phase !== 'ready' && module.phase !== 'claimed') return null;
     const placement = this.#placements?.of(module);
-    return placement === undefined ? null : placementShown(placement);
+    return placement === undefined ? null : placementView(placement);
   }
 
-  #nodes(module: ModuleRecord): readonly NodeAnswer[] {
+  #nodes(module: ModuleRecord): readonly NodeExplanation[] {
     const { phase } = module;
     if (isFinal(phase) || phase === 'expanded') return [];
     if (phase !== 'claimed') {
-      const places = openNeeds(module) > 0 ? undefined : inputPlaces(module);
+      const places = openNeeds(module) > 0 ? undefined : inputLocations(module);
       return this.#view(module).stands.map(({ node, nodeId, verdict, text }) => ({
         node,
         nodeId,
@@ -196,10 +196,10 @@ export class Explainer {
       }));
     }
     const executions = module.hedge === null ? [module] : [module, module.hedge];
-    return executions.flatMap(({ fence, nodeId, startedAt }, second): NodeAnswer[] => {
+    return executions.flatMap(({ fence, nodeId, startedAt }, second): NodeExplanation[] => {
       const text = this.#state.awaitingCopies.has(fence)
         ? 'finished the module; its artifacts are being replicated'
-        : `running ${second === 0 ? 'the module' : 'a second copy'} for ${span(this.#now - startedAt)}`;
+        : `running ${second === 0 ? 'the module' : 'a second copy'} for ${formatSpan(this.#now - startedAt)}`;
       return nodeId === ''
         ? []
         : [{ node: nodeName(this.#state, nodeId), nodeId, verdict: 'executes', text }];
@@ -251,13 +251,13 @@ export class Explainer {
     let view = this.#views.get(key);
     if (view === undefined) {
       this.#competition ??= new Competition(this.#state, this.#now);
-      const stands = nodeStands(this.#state, requirement, this.#outlook, {
+      const stands = assessNodes(this.#state, requirement, this.#outlook, {
         priority,
         competition: this.#competition,
       });
       this.#views.set(
         key,
-        (view = { stands, placement: placementReason(stands, this.#competition.isPart) }),
+        (view = { stands, placement: placementReason(stands, this.#competition.isTruncated) }),
       );
     }
     return view;
@@ -269,11 +269,12 @@ export class Explainer {
     const { attempts } = specOf(module).retry;
     const which = attempt > 1 || attempts > 1 ? ` (attempt ${attempt} of ${attempts})` : '';
     const tried = Array.from(triedNodes(module).keys(), (node) => nodeName(this.#state, node));
-    const before = tried.length === 0 ? '' : `; previously failed or was lost on ${listed(tried)}`;
+    const before =
+      tried.length === 0 ? '' : `; previously failed or was lost on ${formatList(tried)}`;
     const silentMs = this.#outlook?.get(session)?.silentMs ?? 0;
     const silent =
       silentMs > 0
-        ? `; ${nodeName(this.#state, nodeId)} is not responding (last seen ${span(silentMs)} ago)`
+        ? `; ${nodeName(this.#state, nodeId)} is not responding (last seen ${formatSpan(silentMs)} ago)`
         : '';
     const { awaitingCopies, fetching } = this.#outlook?.get(session) ?? {};
     if (awaitingCopies?.has(fence) === true || this.#state.awaitingCopies.has(fence))
@@ -366,7 +367,7 @@ function failedText(module: ModuleRecord, node: NodeId): string {
  * Describes how much input data the node would have to fetch, or returns '' if the inputs are too
  * small to matter.
  */
-function fetchText(places: InputPlaces | undefined, node: NodeId): string {
+function fetchText(places: InputLocations | undefined, node: NodeId): string {
   if (places === undefined || places.totalBytes < FETCHED_BYTES_MIN) return '';
   const bytes = missingBytes(places, node);
   return bytes === 0

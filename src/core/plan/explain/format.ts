@@ -5,7 +5,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 
 /** Formats a list of names as `a`, `a and b` or `a, b, c, d and 12 more`. */
-export function listed(names: readonly string[]): string {
+export function formatList(names: readonly string[]): string {
   if (names.length > NAMES_SHOWN_MAX)
     return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')} and ${names.length - NAMES_SHOWN_MAX} more`;
   return names.length < 2
@@ -14,7 +14,7 @@ export function listed(names: readonly string[]): string {
 }
 
 /** Formats a duration in whole units, rounded down: `14 s`, `3 min`, `2 h`, `5 d`. */
-export function span(ms: number): string {
+export function formatSpan(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1_000));
   if (seconds < 120) return `${seconds} s`;
   if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
@@ -23,7 +23,7 @@ export function span(ms: number): string {
     : `${Math.floor(seconds / 86_400)} d`;
 }
 
-export function counted(amount: number, noun: string): string {
+export function formatCount(amount: number, noun: string): string {
   return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }
 
@@ -45,7 +45,7 @@ export function onNode(
   { nodeId, startedAt }: Pick<ModuleRecord, 'nodeId' | 'startedAt'>,
   now: number,
 ): string {
-  return `on ${nodeName(state, nodeId)} for ${span(now - startedAt)}`;
+  return `on ${nodeName(state, nodeId)} for ${formatSpan(now - startedAt)}`;
 }
 
 /** Formats an ordinal number: `2nd`, `3rd`. */

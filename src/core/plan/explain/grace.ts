@@ -4,8 +4,8 @@ import { graceMsOf } from '../../cell/spec/policy.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import type { SessionId } from '../../lib/ids.ts';
-import type { NodeOutlook } from './nodes.ts';
-import { nodeName, span } from './format.ts';
+import type { SessionStatus } from './nodes.ts';
+import { nodeName, formatSpan } from './format.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 /**
@@ -17,7 +17,7 @@ export function overdueText(module: ModuleRecord, now: number): string {
   const overMs = now - module.startedAt - spec.timeoutMs;
   return spec.timeoutMs === 0 || overMs < 0
     ? ''
-    : `exceeded its timeout of ${span(spec.timeoutMs)} and was signalled to stop ${span(overMs)} ago${killText(spec, overMs)}`;
+    : `exceeded its timeout of ${formatSpan(spec.timeoutMs)} and was signalled to stop ${formatSpan(overMs)} ago${killText(spec, overMs)}`;
 }
 
 /**
@@ -27,7 +27,7 @@ export function overdueText(module: ModuleRecord, now: number): string {
 export function isStopping(
   state: CellState,
   { phase, nodeId, fence }: ModuleRecord,
-  outlook: ReadonlyMap<SessionId, NodeOutlook> | undefined,
+  outlook: ReadonlyMap<SessionId, SessionStatus> | undefined,
 ): boolean {
   if (phase !== 'cancelled' || nodeId === '') return false;
   const known = outlook?.get(state.sessionOfNode.get(nodeId) ?? 0);
@@ -47,15 +47,15 @@ export function stoppingText(
   const agoMs = now - finishedAt;
   const kill =
     spec === undefined ? '; it will be killed when its `grace` period ends' : killText(spec, agoMs);
-  return `was signalled to stop ${span(agoMs)} ago and is still running on ${nodeName(state, nodeId)}${kill}`;
+  return `was signalled to stop ${formatSpan(agoMs)} ago and is still running on ${nodeName(state, nodeId)}${kill}`;
 }
 
 function killText(spec: ModuleSpec, agoMs: number): string {
   // A function that runs inside the node's process cannot be killed.
   if (!kindOf(spec.action).killable) return '';
   const graceMs = graceMsOf(spec);
-  const grace = `its \`grace\` period of ${span(graceMs)}`;
+  const grace = `its \`grace\` period of ${formatSpan(graceMs)}`;
   return agoMs < graceMs
-    ? `; it will be killed in ${span(graceMs - agoMs + 999)}, when ${grace} ends`
+    ? `; it will be killed in ${formatSpan(graceMs - agoMs + 999)}, when ${grace} ends`
     : `; ${grace} has ended`;
 }

@@ -2,7 +2,7 @@
 import { majorityOf } from '../../raft/quorum.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
-import { counted, listed } from './format.ts';
+import { formatCount, formatList } from './format.ts';
 import type { Affected, WorkLoss } from './loss.ts';
 
 interface Voter {
@@ -50,7 +50,7 @@ export function lossText(node: string, lead: LeadLoss, work: WorkLoss, second = 
       : nobody
         ? `The cluster has no leader until ${node} returns: modules on other nodes keep running, but no new ones start.`
         : lead.leads
-          ? `${lead.successors.length === 1 ? '' : 'One of '}${listed(lead.successors)} becomes the leader within moments.`
+          ? `${lead.successors.length === 1 ? '' : 'One of '}${formatList(lead.successors)} becomes the leader within moments.`
           : 'The leader does not change.',
     said(restarted, (what, one) => `${what} ${one ? 'restarts' : 'restart'} on other nodes`),
     said(
@@ -95,6 +95,6 @@ function said(
   sentence: (what: string, isOne: boolean, size: string) => string,
 ): string {
   if (count === 0) return '';
-  const what = count <= modules.length ? listed(modules) : counted(count, 'module');
+  const what = count <= modules.length ? formatList(modules) : formatCount(count, 'module');
   return `${sentence(what, count === 1, sizeText(bytes))}.`;
 }

@@ -4,7 +4,7 @@
  * cannot run anywhere else.
  */
 import { liveFences, specOf } from '../../cell/state/accessors.ts';
-import { areFilesMissed, presentHolders, takenFiles } from '../../cell/state/copies.ts';
+import { mustRebuildIfLost, presentHolders, consumedFiles } from '../../cell/state/copies.ts';
 import { listedFile, producersOf } from '../../cell/state/foreach.ts';
 import type { Requirement } from '../../cell/spec/matching.ts';
 import { sessionFits } from '../../cell/state/node-capacity.ts';
@@ -157,7 +157,7 @@ function* remade(
   for (const module of lost) {
     let isMissed = missed.get(module.template);
     if (isMissed === undefined) {
-      missed.set(module.template, (isMissed = areFilesMissed(module)));
+      missed.set(module.template, (isMissed = mustRebuildIfLost(module)));
       if (slice.spent(FILE_STEPS)) yield undefined;
     }
     if (isMissed || run.unconfirmed.has(module.index)) again.add(module);
@@ -170,7 +170,7 @@ function* remade(
     const sources = listed === undefined ? [] : [listed];
     if (!looked.has(module.template)) {
       looked.add(module.template);
-      for (const input of takenFiles(specOf(module)))
+      for (const input of consumedFiles(specOf(module)))
         if (module.item === -1 || specOf(module).foreach?.source !== input)
           for (const source of producersOf(run, input.module)) sources.push(source);
     }

@@ -8,10 +8,10 @@ import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './reason-code.ts';
 import type { Competition } from './ahead.ts';
-import { counted, listed, span } from './format.ts';
+import { formatCount, formatList, formatSpan } from './format.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
-export interface NodeOutlook {
+export interface SessionStatus {
   readonly session: SessionId;
   /** CPU slots that the node currently offers; 0 while it is stopping. */
   readonly slots: number;
@@ -58,7 +58,7 @@ export type NodeVerdict =
   | 'behind'
   | 'room';
 
-export interface NodeAnswer {
+export interface NodeExplanation {
   /** The name of the node. */
   readonly node: string;
   readonly nodeId: NodeId;
@@ -68,7 +68,7 @@ export interface NodeAnswer {
 }
 
 /** The verdict of one node for one requirement, with the details needed to summarise it. */
-export interface NodeStand extends NodeAnswer {
+export interface NodeAssessment extends NodeExplanation {
   /** The requirements that the node does not meet. Empty unless the verdict is `unfit`. */
   readonly lacks: readonly string[];
   /** Number of higher-priority modules waiting for this node; 0 if the node cannot take any. */
@@ -86,13 +86,13 @@ export interface Rank {
  * @param outlook Undefined if only the log is available, in which case all sessions count as
  * responding.
  */
-export function nodeStands(
+export function assessNodes(
   state: CellState,
   requirement: Requirement,
-  outlook: ReadonlyMap<SessionId, NodeOutlook> | undefined,
+  outlook: ReadonlyMap<SessionId, SessionStatus> | undefined,
   rank: Rank,
-): NodeStand[] {
-  const stands = Array.from(state.sessions.values(), (session): NodeStand => {
+): NodeAssessment[] {
+  const stands = Array.from(state.sessions.values(), (session): NodeAssessment => {
     const lacks = lacking(requirement, session.capabilities);
     const soft =
       outlook === undefined
@@ -116,22 +116,22 @@ function verdictOf(
   session: SessionRecord,
   requirement: Requirement,
   lacks: readonly string[],
-  soft: Pick<NodeOutlook, 'slots' | 'silentMs' | 'running'>,
+  soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running'>,
   { priority, competition }: Rank,
-): Pick<NodeAnswer, 'verdict' | 'text'> & { readonly ahead?: number } {
+): Pick<NodeExplanation, 'verdict' | 'text'> & { readonly ahead?: number } {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
   if (capabilities.slots === 0)
     return { verdict: 'unfit', text: 'has no cpu slots, so it does not run modules' };
-  if (lacks.length > 0) return { verdict: 'unfit', text: `lacks ${listed(lacks)}` };
+  if (lacks.length > 0) return { verdict: 'unfit', text: `lacks ${formatList(lacks)}` };
   if (state.drained.has(session.nodeId))
     return { verdict: 'drained', text: 'drained, so it accepts no new modules' };
   if (soft.silentMs > 0)
     return {
       verdict: 'silent',
-      text: `not responding (last seen ${span(soft.silentMs)} ago)`,
+      text: `not responding (last seen ${formatSpan(soft.silentMs)} ago)`,
     };
   const stopping = soft.slots < capabilities.slots ? stoppingCount(state, soft) : 0;
-  const taken = `cpu is held by ${counted(stopping, 'cancelled module')} during the \`grace\` period`;
+  const taken = `cpu is held by ${formatCount(stopping, 'cancelled module')} during the \`grace\` period`;
   if (!(soft.slots > 0))
     return {
       verdict: 'closed',
@@ -160,7 +160,7 @@ function verdictOf(
     return {
       verdict: 'behind',
       ahead,
-      text: `has capacity, but ${others(ahead, competition.isPart)} with higher priority will be scheduled first`,
+      text: `has capacity, but ${others(ahead, competition.isTruncated)} with higher priority will be scheduled first`,
     };
   return {
     verdict: 'room',
@@ -172,7 +172,7 @@ function verdictOf(
  * Counts the cancelled modules that still use CPU on a node. The log already counts that CPU as
  * free.
  */
-function stoppingCount(state: CellState, { running = [] }: Partial<NodeOutlook>): number {
+function stoppingCount(state: CellState, { running = [] }: Partial<SessionStatus>): number {
   return running.filter(({ run, module }) => moduleAt(state, run, module)?.phase === 'cancelled')
     .length;
 }
@@ -182,7 +182,10 @@ function stoppingCount(state: CellState, { running = [] }: Partial<NodeOutlook>)
  * capacity.
  * @param isPart Whether the counts of competing modules are only lower bounds.
  */
-export function placementReason(stands: readonly NodeStand[], isPart: boolean): Reason | undefined {
+export function placementReason(
+  stands: readonly NodeAssessment[],
+  isPart: boolean,
+): Reason | undefined {
   if (stands.length === 0) return { code: 'no-nodes', text: 'no node is connected' };
   const fitting = stands.filter(({ verdict }) => verdict !== 'unfit');
   if (fitting.length === 0) return { code: 'unfit', text: noneFits(stands) };
@@ -211,25 +214,25 @@ export function placementReason(stands: readonly NodeStand[], isPart: boolean): 
 }
 
 function others(count: number, isPart: boolean): string {
-  return `${isPart ? 'at least ' : ''}${counted(count, 'module')}`;
+  return `${isPart ? 'at least ' : ''}${formatCount(count, 'module')}`;
 }
 
 function is(some: readonly unknown[]): string {
   return some.length === 1 ? 'is' : 'are';
 }
 
-function who(some: readonly NodeStand[], all: readonly NodeStand[]): string {
+function who(some: readonly NodeAssessment[], all: readonly NodeAssessment[]): string {
   if (some.length === all.length && all.length > 1) return `all ${all.length} nodes`;
   if (some.length === 1)
     return `${all.length === 1 ? 'the only node, ' : 'the only matching node, '}${some[0]!.node},`;
-  return `all ${some.length} matching nodes (${listed(some.map(({ node }) => node))})`;
+  return `all ${some.length} matching nodes (${formatList(some.map(({ node }) => node))})`;
 }
 
 /**
  * Explains that no node meets the requirements. It names the closest match, which is the easiest
  * node to fix.
  */
-function noneFits(stands: readonly NodeStand[]): string {
+function noneFits(stands: readonly NodeAssessment[]): string {
   const nearest = stands.reduce((best, stand) =>
     stand.lacks.length < best.lacks.length ? stand : best,
   );
@@ -238,9 +241,9 @@ function noneFits(stands: readonly NodeStand[]): string {
     .filter((lack) => stands.every(({ lacks }) => lacks.some((other) => wanted(other) === lack)));
   const start =
     everywhere.length > 0
-      ? `requires ${listed(everywhere)}, which no node has`
+      ? `requires ${formatList(everywhere)}, which no node has`
       : 'no node meets all of its requirements';
-  return `${start} (closest match: ${nearest.node} lacks ${listed(nearest.lacks)})`;
+  return `${start} (closest match: ${nearest.node} lacks ${formatList(nearest.lacks)})`;
 }
 
 /** Strips the `(has …)` suffix from the description of an unmet requirement. */

@@ -4,7 +4,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { secondsText } from '../../lib/seconds-text.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './reason-code.ts';
-import { listed } from './format.ts';
+import { formatList } from './format.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';
 
@@ -23,7 +23,7 @@ export interface PlacementSource {
 }
 
 /** The estimated cost of running the module on one node. Null means unknown. */
-export interface EstimateShown {
+export interface EstimateView {
   readonly node: string;
   readonly nodeId: NodeId;
   readonly waitMs: number | null;
@@ -34,7 +34,7 @@ export interface EstimateShown {
   readonly sumMs: number | null;
 }
 
-export interface PlacementShown {
+export interface PlacementView {
   /** Name of the chosen node, or '' if no node meets the requirements. */
   readonly node: string;
   readonly nodeId: NodeId | '';
@@ -48,10 +48,10 @@ export interface PlacementShown {
   readonly waitedMs: number;
   readonly inputBytes: number;
   /** The candidate nodes, sorted by total estimated time. */
-  readonly nodes: readonly EstimateShown[];
+  readonly nodes: readonly EstimateView[];
 }
 
-export function placementShown(placement: Placement): PlacementShown {
+export function placementView(placement: Placement): PlacementView {
   const { nodeId, waits, waitedMs, inputBytes, nodes } = placement;
   const chosen = nodes.find((one) => one.nodeId === nodeId);
   return {
@@ -74,7 +74,7 @@ function shown({
   moveMs,
   predictedMs,
   sumMs,
-}: NodeEstimate): EstimateShown {
+}: NodeEstimate): EstimateView {
   const known = Number.isFinite(waitMs);
   return {
     node,
@@ -124,7 +124,7 @@ export function avoidedReason(names: readonly string[]): Reason[] {
   return [
     {
       code: 'holder',
-      text: `waiting for a node other than ${listed(names)}: modules keep failing there, so ${avoided} only tried occasionally`,
+      text: `waiting for a node other than ${formatList(names)}: modules keep failing there, so ${avoided} only tried occasionally`,
     },
   ];
 }

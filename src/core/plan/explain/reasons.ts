@@ -3,14 +3,14 @@
  * backoff, pauses and concurrency limits.
  */
 import {
-  ABROAD_KEY,
-  hasRivals,
+  REMOTE_KEY,
+  hasExclusiveDivergedCell,
   waitsWithGroup,
   yieldProblem,
 } from '../../cell/state/remote-executions.ts';
 import { liveClaims, moduleName, specOf } from '../../cell/state/accessors.ts';
 import { conditionText, isMet } from '../../cell/state/conditions.ts';
-import { isNotMadeAgain } from '../../cell/state/copies.ts';
+import { isNeverRebuilt } from '../../cell/state/copies.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
 import { aheadOf } from '../../cell/state/groups.ts';
 import { runPolicy, isOwnKey } from '../../cell/spec/policy.ts';
@@ -24,16 +24,24 @@ import {
   type ModuleRecord,
   type Pause,
   type RunRecord,
-  type Seat,
+  type Permit,
 } from '../../cell/state/state.ts';
 import type { Limit } from '../../cell/spec/types.ts';
 import { sizeText } from '../../lib/size-text.ts';
-import { isAsked } from '../../cell/state/waves.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { awaitsCondition } from '../../cell/state/waves.ts';
+import { shellQuote } from '../../lib/shell-word.ts';
 import { absentSources } from '../absent-inputs.ts';
 import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';
-import { counted, listed, nodeName, moduleLabel, onNode, ordinal, span } from './format.ts';
+import {
+  formatCount,
+  formatList,
+  nodeName,
+  moduleLabel,
+  onNode,
+  ordinal,
+  formatSpan,
+} from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
@@ -65,7 +73,9 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
     .needs.map((need) => run.modules[need]!)
     .filter((need) => !isMet(need));
   if (open.length === 0)
-    return isAsked(module) ? [{ code: 'needs', text: 'evaluating its `if` condition' }] : [];
+    return awaitsCondition(module)
+      ? [{ code: 'needs', text: 'evaluating its `if` condition' }]
+      : [];
   const rank = ({ phase }: ModuleRecord): number =>
     phase === 'claimed' || phase === 'expanded' ? 0 : phase === 'ready' ? 1 : 2;
   const names = open
@@ -83,7 +93,7 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
     });
   const condition = conditionText(specOf(module));
   const then = condition === '' ? '' : `; will then run if: ${condition}`;
-  return [{ code: 'needs', text: `waiting for ${listed(names)}${then}` }];
+  return [{ code: 'needs', text: `waiting for ${formatList(names)}${then}` }];
 }
 
 /**
@@ -127,13 +137,13 @@ function inputsText(state: CellState, module: ModuleRecord): string {
   for (const source of absentSources(state, module)) {
     const name = moduleName(source);
     const gone = source.holders.map((node) => nodeName(state, node));
-    const after = isNotMadeAgain(source)
+    const after = isNeverRebuilt(source)
       ? 'this module will run without them'
       : `${name} will run again`;
     if (gone.length === 0) texts.add(`the artifacts of ${name} are lost`);
     else
       texts.add(
-        `needs the artifacts of ${name}, which are stored on ${listed(gone)} (offline); if they stay unavailable, ${after}`,
+        `needs the artifacts of ${name}, which are stored on ${formatList(gone)} (offline); if they stay unavailable, ${after}`,
       );
     if (texts.size >= NAMES_SHOWN_MAX) break;
   }
@@ -148,7 +158,7 @@ function barrierReason({ run, template }: ModuleRecord): Reason[] {
   return [
     {
       code: 'barrier',
-      text: `waiting at the barrier for wave ${wave} of ${waves.open.length}; wave ${waves.current + 1} has ${counted(left, 'module')} left`,
+      text: `waiting at the barrier for wave ${wave} of ${waves.open.length}; wave ${waves.current + 1} has ${formatCount(left, 'module')} left`,
     },
   ];
 }
@@ -202,7 +212,7 @@ export function pauseReasons(state: CellState, run: RunRecord, now: number): Rea
 }
 
 function paused({ at, reason }: Pause, now: number): string {
-  return `has been paused for ${span(now - at)}${reason === '' ? '' : ` (${reason})`}`;
+  return `has been paused for ${formatSpan(now - at)}${reason === '' ? '' : ` (${reason})`}`;
 }
 
 /** Returns the reason for a run that is waiting for an earlier run in its concurrency group. */
@@ -235,10 +245,12 @@ function apartReasons(state: CellState, module: ModuleRecord, now: number): Reas
   const isLeft = yieldProblem(state, module.run) !== '';
   const waits =
     waitsWithGroup(state, module.run) ||
-    limitsOf(module).some(({ key }) => key === ABROAD_KEY || !isOwnKey(key));
-  if (!isLeft && !(waits && hasRivals(state))) return [];
+    limitsOf(module).some(({ key }) => key === REMOTE_KEY || !isOwnKey(key));
+  if (!isLeft && !(waits && hasExclusiveDivergedCell(state))) return [];
   const names = absentNodes(state).map((node) => nodeName(state, node));
-  const since = Math.min(...Array.from(state.kin.rivals.values(), (rival) => rival.since));
+  const since = Math.min(
+    ...Array.from(state.lineage.divergedCells.values(), (rival) => rival.since),
+  );
   if (names.length === 0)
     return [
       {
@@ -246,7 +258,7 @@ function apartReasons(state: CellState, module: ModuleRecord, now: number): Reas
         text: 'the cluster has just reconnected after a partition; scheduling resumes in a few seconds',
       },
     ];
-  const who = `${listed(names)} (unreachable for ${span(now - since)})`;
+  const who = `${formatList(names)} (unreachable for ${formatSpan(now - since)})`;
   return [
     isLeft
       ? {
@@ -255,14 +267,14 @@ function apartReasons(state: CellState, module: ModuleRecord, now: number): Reas
         }
       : {
           code: 'apart',
-          text: `${who} may still be running this or a conflicting exclusive module; if ${names.length === 1 ? 'that node is' : 'those nodes are'} off, confirm it with: skein node vouch ${shellWord(names[0]!)}`,
+          text: `${who} may still be running this or a conflicting exclusive module; if ${names.length === 1 ? 'that node is' : 'those nodes are'} off, confirm it with: skein node vouch ${shellQuote(names[0]!)}`,
         },
   ];
 }
 
 function limitReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
   return limitsOf(module).flatMap((limit): Reason[] => {
-    if (limit.key === ABROAD_KEY) return [];
+    if (limit.key === REMOTE_KEY) return [];
     const holders = holdersOf(state, limit.key);
     if (holders.length >= limit.max && isOwnKey(limit.key))
       return [
@@ -280,7 +292,7 @@ function limitReasons(state: CellState, module: ModuleRecord, now: number): Reas
 function limitText(
   state: CellState,
   { key, max }: Limit,
-  holders: readonly Seat[],
+  holders: readonly Permit[],
   now: number,
 ): string {
   const shown = holders.slice(0, NAMES_SHOWN_MAX).map((seat) => holderText(state, seat, now));
@@ -294,7 +306,7 @@ function limitText(
  * Describes the holder of a limit, such as `run ab3d/encode on node-c for 14 s`. A claim that was
  * signalled to stop keeps its permit until its node confirms that it has stopped.
  */
-export function holderText(state: CellState, seat: Seat, now: number): string {
+export function holderText(state: CellState, seat: Permit, now: number): string {
   const module = moduleAt(state, seat.run, seat.module);
   const node = nodeName(state, state.sessions.get(seat.session)?.nodeId ?? '');
   if (module === undefined) return `a removed run that is still stopping on ${node}`;

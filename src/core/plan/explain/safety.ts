@@ -4,9 +4,9 @@
  */
 import { sizeText } from '../../lib/size-text.ts';
 import { majorityOf } from '../../raft/quorum.ts';
-import { counted } from './format.ts';
+import { formatCount } from './format.ts';
 
-export interface Seats {
+export interface ClusterCounts {
   /** Number of voters, including offline ones. */
   readonly voters: number;
   /** Number of voters that are responding. */
@@ -40,7 +40,7 @@ export interface Safety {
 
 const SMALL_NODE = '`--slots 0` on a Raspberry Pi or a NAS is enough; it uses 131 MB of memory';
 
-export function safetyOf(seats: Seats): Safety {
+export function safetyOf(seats: ClusterCounts): Safety {
   const { files, quorum, voters, alive, standbys, machines } = seats;
   const queue = queueSafety(seats);
   if (files === undefined || !quorum || voters === 0 || machines === 1) return queue;
@@ -51,7 +51,7 @@ export function safetyOf(seats: Seats): Safety {
   const risk =
     files.singleCopyFiles === 0
       ? 'artifacts and logs are still being checked for second copies'
-      : `${counted(files.singleCopyFiles, 'file')} (${sizeText(files.singleCopyBytes)}) ${files.singleCopyFiles === 1 ? 'has' : 'have'} only one copy`;
+      : `${formatCount(files.singleCopyFiles, 'file')} (${sizeText(files.singleCopyBytes)}) ${files.singleCopyFiles === 1 ? 'has' : 'have'} only one copy`;
   const promisesSafety = voters === 1 ? standbys > 0 : alive > majorityOf(voters);
   const gone = alive < voters ? `${voters - alive} of ${voters} voters offline; ` : '';
   return {
@@ -63,7 +63,7 @@ export function safetyOf(seats: Seats): Safety {
 }
 
 /** Describes the fault tolerance of the log alone, ignoring artifacts. */
-function queueSafety(seats: Seats): Safety {
+function queueSafety(seats: ClusterCounts): Safety {
   const { voters, alive, quorum } = seats;
   if (!quorum)
     return {
@@ -91,7 +91,7 @@ function queueSafety(seats: Seats): Safety {
     : { losses: 'any two nodes can fail', safer: '' };
 }
 
-function oneVoter({ standbys, machines, oneCopy }: Seats): Safety {
+function oneVoter({ standbys, machines, oneCopy }: ClusterCounts): Safety {
   if (machines === 1)
     return {
       losses: 'single node: if it fails, all work waits until it returns',

@@ -3,7 +3,7 @@ import { requiresOf } from '../../cell/spec/foreach-spec.ts';
 import { lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { placementReason, type NodeStand } from './nodes.ts';
+import { placementReason, type NodeAssessment } from './nodes.ts';
 import { EXPLAIN_GROUPS_MAX } from '../limits.ts';
 
 export interface OfferedNode {
@@ -50,7 +50,7 @@ export function unplaceable(
 function reasonFor(requirement: Requirement, nodes: readonly OfferedNode[]): string | undefined {
   const stands = nodes
     .filter(({ state }) => state !== 'dead')
-    .map(({ nodeId, name, state, capabilities }): NodeStand => {
+    .map(({ nodeId, name, state, capabilities }): NodeAssessment => {
       const lacks = lacking(requirement, capabilities);
       const verdict =
         lacks.length > 0 || capabilities.slots === 0

@@ -24,7 +24,7 @@ import type {
 import { assert } from '../../lib/assert.ts';
 import { Heap } from '../../lib/heap.ts';
 import { cellId, nodeId, type Fence, type RunNumber, type SessionId } from '../../lib/ids.ts';
-import { CarriedFiles, type Carried } from './simulated-files.ts';
+import { SimulatedFiles, type SimulatedFile } from './simulated-files.ts';
 import { Planner, type PlannableSession } from '../planner.ts';
 
 export interface Worker {
@@ -53,12 +53,12 @@ export interface Worker {
 }
 
 /** The fields of a module that the dry run uses. */
-export type Rehearsed = Pick<ModuleSpec, 'needs' | 'policy'> & {
+export type DryRunModule = Pick<ModuleSpec, 'needs' | 'policy'> & {
   readonly requires: Pick<ModuleSpec['requires'], 'cpu' | 'memory'> &
     Partial<ModuleSpec['requires']>;
 };
 
-export interface Rehearsal {
+export interface DryRunResult {
   /** Start time of each module in ms from the start of the run; NaN if it never starts. */
   readonly startsMs: Float64Array;
   /** The zero-based worker index of each module; -1 if it never starts. */
@@ -107,14 +107,14 @@ const outcome: Outcome = {
   durationMs: 0,
 };
 
-class Stage {
+class DryRunCell {
   readonly state: CellState = createCell(withoutParts);
   readonly planner = new Planner();
   readonly sessions: PlannableSession[] = [];
-  readonly #files: CarriedFiles;
+  readonly #files: SimulatedFiles;
   #index = 0;
 
-  constructor(files: CarriedFiles) {
+  constructor(files: SimulatedFiles) {
     this.#files = files;
   }
 
@@ -165,7 +165,7 @@ class Stage {
 
   /** @param everywhere Whether to assume that every worker meets every module's requirements. */
   submit(
-    modules: readonly Rehearsed[],
+    modules: readonly DryRunModule[],
     durations: Float64Array,
     policy: RunPolicy,
     everywhere: boolean,
@@ -228,7 +228,7 @@ class Stage {
           generation: 1,
           fence,
           inputsHash: '',
-          outcome: { ...outcome, files: this.#files.leftBy(module) },
+          outcome: { ...outcome, files: this.#files.outputsOf(module) },
           holders: [nodeId(`worker-${worker}`)],
         }));
       this.enter({ type: 'results', now: STARTED_AT + nowMs, jitter: 0, items });
@@ -239,7 +239,7 @@ class Stage {
 const anywhere = { labels: [], tools: {}, os: [], arch: [] };
 
 function played(
-  { needs, policy, requires }: Rehearsed,
+  { needs, policy, requires }: DryRunModule,
   index: number,
   durationMs: number,
   everywhere: boolean,
@@ -260,13 +260,13 @@ function played(
   };
 }
 
-export interface RehearsalOptions {
+export interface DryRunOptions {
   readonly policy?: RunPolicy | undefined;
   /**
    * The files that modules pass to each other or that are submitted with the run.
    * @default none
    */
-  readonly files?: readonly Carried[] | undefined;
+  readonly files?: readonly SimulatedFile[] | undefined;
 }
 
 /**
@@ -274,12 +274,12 @@ export interface RehearsalOptions {
  * @param durations The duration of each module in ms, used both as the prediction and as the actual
  * time.
  */
-export function rehearse(
-  modules: readonly Rehearsed[],
+export function dryRunModules(
+  modules: readonly DryRunModule[],
   durations: Float64Array,
   workers: readonly Worker[],
-  { policy = ordinaryRun, files: carried = [] }: RehearsalOptions = {},
-): Rehearsal {
+  { policy = ordinaryRun, files: carried = [] }: DryRunOptions = {},
+): DryRunResult {
   assert(
     workers.length > 0 && workers.every(({ slots }) => slots > 0),
     'a dry run needs at least one worker, and each worker needs a slot',
@@ -290,11 +290,11 @@ export function rehearse(
   const moveMs = new Float64Array(modules.length);
   if (modules.length === 0)
     return { startsMs, workerOf, movedBytes, moveMs, makespanMs: 0, unplaced: [] };
-  const files = new CarriedFiles(
+  const files = new SimulatedFiles(
     carried,
     workers.map(({ bytesPerSecond = Infinity }) => bytesPerSecond),
   );
-  const stage = new Stage(files);
+  const stage = new DryRunCell(files);
   stage.open(workers);
   const run = stage.submit(
     modules,

@@ -7,7 +7,7 @@ import { planWaves } from './waves.ts';
  * Returns the positions of the modules that are skipped if nothing fails. A module whose `if` reads
  * the outputs of other modules is assumed to run.
  */
-export function skippedAhead(modules: readonly ModuleSpec[]): ReadonlySet<number> {
+export function predictedSkips(modules: readonly ModuleSpec[]): ReadonlySet<number> {
   const skipped = new Set<number>();
   if (!hasConditions(modules)) return skipped;
   // A skip propagates to all transitive dependents, even through modules that run anyway.

@@ -4,10 +4,10 @@ import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { expectedDurations, remainingPaths } from '../durations.ts';
 import { lowerBoundMs, pathLengths, type Lengths } from './lower-bound.ts';
 import {
-  rehearse,
-  type Rehearsal,
-  type RehearsalOptions,
-  type Rehearsed,
+  dryRunModules,
+  type DryRunResult,
+  type DryRunOptions,
+  type DryRunModule,
   type Worker,
 } from './dry-run.ts';
 import { planWaves } from './waves.ts';
@@ -26,12 +26,12 @@ export interface Outline {
   readonly lengths: Lengths;
 }
 
-export interface Schedule extends Outline, Rehearsal {
+export interface Schedule extends Outline, DryRunResult {
   /** No schedule on this number of slots can be shorter than this. */
   readonly lowerBoundMs: number;
 }
 
-export type Scheduled = Rehearsed & Pick<ModuleSpec, 'durationMs'>;
+export type Scheduled = DryRunModule & Pick<ModuleSpec, 'durationMs'>;
 
 /**
  * Computes the figures that depend only on the graph, not on workers.
@@ -66,7 +66,7 @@ export function planSchedule(
   modules: readonly Scheduled[],
   workers: Workers | readonly Worker[],
   given?: Float64Array,
-  options?: RehearsalOptions,
+  options?: DryRunOptions,
 ): Schedule {
   const list =
     'workers' in workers ? Array.from({ length: workers.workers }, (): Worker => workers) : workers;
@@ -77,7 +77,7 @@ export function planSchedule(
   return {
     ...view,
     lowerBoundMs: lowerBoundMs(lengths, durationsMs, work, slots),
-    ...rehearse(modules, durationsMs, list, options),
+    ...dryRunModules(modules, durationsMs, list, options),
   };
 }
 

@@ -7,7 +7,7 @@ import type { FilesRef, InputSpec, Json, ModuleFiles } from '../../cell/spec/typ
 import type { Cid } from '../../lib/ids.ts';
 
 /** A file that modules take as input. Files with the same consumers can be modelled as one. */
-export interface Carried {
+export interface SimulatedFile {
   /** Position of the module that produces the file, or -1 if it is submitted with the run. */
   readonly from: number;
   readonly bytes: number;
@@ -15,11 +15,11 @@ export interface Carried {
   readonly takers: readonly number[];
 }
 
-interface Numbered extends Carried {
+interface Numbered extends SimulatedFile {
   readonly number: number;
 }
 
-export class CarriedFiles {
+export class SimulatedFiles {
   readonly #left = new Map<number, Numbered[]>();
   readonly #taken = new Map<number, Numbered[]>();
   /** For each worker, the time at which it has each file. */
@@ -29,7 +29,7 @@ export class CarriedFiles {
   readonly #speeds: readonly number[];
 
   /** @param speeds The download rate of each worker in bytes per second. */
-  constructor(files: readonly Carried[], speeds: readonly number[]) {
+  constructor(files: readonly SimulatedFile[], speeds: readonly number[]) {
     this.#speeds = speeds;
     this.#there = speeds.map(() => new Map());
     this.#idleAt = speeds.map(() => 0);
@@ -75,7 +75,7 @@ export class CarriedFiles {
     };
   }
 
-  leftBy(module: number): Record<string, FilesRef> {
+  outputsOf(module: number): Record<string, FilesRef> {
     return Object.fromEntries(
       (this.#left.get(module) ?? []).map((file) => [nameOf(file), refOf(file)]),
     );

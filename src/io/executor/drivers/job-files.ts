@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { assert } from '../../../core/lib/assert.ts';
 import type { Hook, HookTools, Variables } from '../hooks/hook.ts';
 import { hookFactories } from '../hooks/registry.ts';
-import type { JobHead, TakenFile } from '../shared/messages.ts';
+import type { JobHead, StagedFile } from '../shared/messages.ts';
 import {
-  commandFolder,
-  makeWorkFolder,
-  removeWorkFolder,
-  type WorkFolder,
+  executionDirectoryPath,
+  makeExecutionDirectory,
+  removeExecutionDirectory,
+  type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
 
 /** All executions share this abort reason, because capturing a stack trace is expensive. */
@@ -18,7 +18,7 @@ export class JobFiles {
   readonly #id: number;
   readonly #tools: HookTools;
   readonly #hooks: Hook[] = [];
-  #folder: WorkFolder | undefined;
+  #folder: ExecutionDirectory | undefined;
   #preparing: AbortController | undefined;
   /** Whether a hook is running. The directory is not removed until it returns. */
   #busy = false;
@@ -62,7 +62,7 @@ export class JobFiles {
     return join(this.#made.path, 'script');
   }
 
-  get #made(): WorkFolder {
+  get #made(): ExecutionDirectory {
     assert(this.#folder !== undefined, 'the directory of an execution must be created before use');
     return this.#folder;
   }
@@ -71,8 +71,11 @@ export class JobFiles {
    * Creates the directory. Call it before any hook runs. Throws file-system errors.
    * @param params The run's parameters as JSON text.
    */
-  make(params: string): WorkFolder {
-    this.#folder = makeWorkFolder(commandFolder(this.#tools.folder, this.#id), params);
+  make(params: string): ExecutionDirectory {
+    this.#folder = makeExecutionDirectory(
+      executionDirectoryPath(this.#tools.folder, this.#id),
+      params,
+    );
     return this.#folder;
   }
 
@@ -100,18 +103,18 @@ export class JobFiles {
   }
 
   /** Returns the output files of a successful execution. Rejects if a hook throws. */
-  afterSuccess(): Promise<readonly TakenFile[]> {
+  afterSuccess(): Promise<readonly StagedFile[]> {
     return this.#afterExit(true);
   }
 
   /** Returns the output files to keep from a failed execution. Ignores errors of hooks. */
-  async afterFailure(): Promise<readonly TakenFile[]> {
+  async afterFailure(): Promise<readonly StagedFile[]> {
     return this.#folder === undefined ? [] : this.#afterExit(false);
   }
 
-  #afterExit(succeeded: boolean): Promise<readonly TakenFile[]> {
+  #afterExit(succeeded: boolean): Promise<readonly StagedFile[]> {
     return this.#during(async (folder) => {
-      let taken: readonly TakenFile[] = [];
+      let taken: readonly StagedFile[] = [];
       for (const hook of this.#hooks) {
         try {
           taken = taken.concat((await hook.afterExit?.(folder, succeeded)) ?? []);
@@ -137,17 +140,17 @@ export class JobFiles {
     this.#preparing?.abort(ENDED);
     for (const hook of this.#hooks) hook.close?.();
     if (this.#folder !== undefined && !this.#busy)
-      removeWorkFolder(this.#folder.path, isAbandoned && !this.hasBeforeStart);
+      removeExecutionDirectory(this.#folder.path, isAbandoned && !this.hasBeforeStart);
   }
 
-  async #during<T>(work: (folder: WorkFolder) => Promise<T>): Promise<T> {
+  async #during<T>(work: (folder: ExecutionDirectory) => Promise<T>): Promise<T> {
     const folder = this.#made;
     this.#busy = true;
     try {
       return await work(folder);
     } finally {
       this.#busy = false;
-      if (this.#ended) removeWorkFolder(folder.path);
+      if (this.#ended) removeExecutionDirectory(folder.path);
     }
   }
 }

@@ -3,14 +3,14 @@ import { sizeText } from '../../../core/lib/size-text.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';
-import type { CancelMode, InitHead, JobHead, NoteHead, TakenFile } from '../shared/messages.ts';
+import type { CancelMode, InitHead, JobHead, NoteHead, StagedFile } from '../shared/messages.ts';
 import { codeOfError, messageOfError } from '../shared/node-condition.ts';
 import type { KeptLog, LiveLog, OutputLog } from '../process/output-log.ts';
-import type { PipeStock } from '../process/output-pipe.ts';
+import type { PipePool } from '../process/output-pipe.ts';
 import type { ProcessKiller } from '../process/process-killer.ts';
 import type { TreeQuery } from '../process/process-table.ts';
 import type { StopSignals } from '../process/stop-signals.ts';
-import type { SupervisorFolder } from '../workdir/supervisor-directory.ts';
+import type { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
 import { OutputProblem } from '../workdir/find-outputs.ts';
 import type { HookTools } from '../hooks/hook.ts';
 
@@ -57,15 +57,15 @@ export type JobEnd = (
   values: string,
   log: KeptLog | undefined,
   problem: string,
-  taken: readonly TakenFile[],
+  taken: readonly StagedFile[],
 ) => void;
 
 /** The services that the supervisor offers to all jobs. */
 export interface JobTools extends HookTools {
   readonly init: InitHead;
-  readonly root: SupervisorFolder;
+  readonly root: SupervisorDirectory;
   readonly signals: StopSignals;
-  readonly pipes: PipeStock;
+  readonly pipes: PipePool;
   readonly killer: ProcessKiller;
   readonly memory: MemoryWatch;
   /** The jobs of all drivers that have not ended, by ID. */
@@ -92,7 +92,7 @@ export function endWithLog(
   head: string,
   values: string,
   onEnd: JobEnd,
-  taken: readonly TakenFile[] = [],
+  taken: readonly StagedFile[] = [],
 ): void {
   if (log.endWithoutFile()) onEnd(id, head, values, undefined, '', taken);
   else void log.finish().then((kept) => onEnd(id, head, values, kept, log.problem, taken));
@@ -139,13 +139,13 @@ export const stoppedFromOutsideMessage = 'the module was stopped together with i
  * Returns the error message for a module hit by the OOM killer.
  * @param peak Its peak memory use in bytes, or 0 if unknown.
  */
-export function starvedMessage(peak: number): string {
+export function outOfMemoryMessage(peak: number): string {
   const used = peak === 0 ? '' : ` (peak usage: ${sizeText(peak)})`;
   return `the system ran out of memory and killed one of the module's processes${used}`;
 }
 
 /** Converts an error from the `afterExit` hooks into the module's error. */
-export function failureOfTaking(error: unknown): {
+export function afterExitFailure(error: unknown): {
   readonly code: ErrorCode;
   readonly message: string;
 } {

@@ -11,11 +11,11 @@ import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import { isWithin, linkTarget } from '../../../pipeline/files/links.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import { copyWithHoles } from '../../disk/holes.ts';
-import { readMarks } from '../../file-marks.ts';
+import { readFileMetadata } from '../../file-marks.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import { placeOf, Placer } from '../workdir/place-files.ts';
-import type { CheckpointHead, CheckpointTaken, TakenFile } from '../shared/messages.ts';
+import type { CheckpointHead, CheckpointTaken, StagedFile } from '../shared/messages.ts';
 import { CHECKPOINT_VARIABLE } from '../shared/messages.ts';
 import type { HookFactory } from './hook.ts';
 
@@ -135,7 +135,7 @@ export class Checkpoints {
         isFile ? [[where, path.join(target, String(at))]] : [],
       ),
     );
-    const files = found.map(({ path: where, behind, executable, marks, link }): TakenFile => ({
+    const files = found.map(({ path: where, behind, executable, marks, link }): StagedFile => ({
       output: '',
       path: where,
       // A symlink refers to the copy of its target, and a directory has no copy.
@@ -216,7 +216,7 @@ function foundOf(
     mark: isFolder || link !== undefined ? `${mode} ${link}` : `${size} ${mtimeNs} ${ino}`,
     isFile: !isFolder && link === undefined,
     executable: !isFolder && (Number(mode) & 0o111) !== 0,
-    marks: readMarks(stats),
+    marks: readFileMetadata(stats),
     ...(link === undefined ? {} : { link }),
   };
 }

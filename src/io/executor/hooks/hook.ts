@@ -3,8 +3,8 @@
  * before an execution starts or after it exits. The same hooks serve every driver that has files.
  */
 import type { ErrorCode } from '../../../errors.ts';
-import type { CachedHead, CheckpointTaken, JobHead, TakenFile } from '../shared/messages.ts';
-import type { WorkFolder } from '../workdir/working-directory.ts';
+import type { CachedHead, CheckpointTaken, JobHead, StagedFile } from '../shared/messages.ts';
+import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 
 /** Environment variables that a hook adds to an execution. */
 export type Variables = Readonly<Record<string, string>>;
@@ -15,7 +15,7 @@ export interface Hook {
    * Prepares the execution's directory. If it throws, the execution fails without starting.
    * @param over Aborted if the execution ends first.
    */
-  beforeStart?(folder: WorkFolder, over: AbortSignal): Promise<Variables | undefined>;
+  beforeStart?(folder: ExecutionDirectory, over: AbortSignal): Promise<Variables | undefined>;
   /** Returns an error if an execution that exited successfully must fail. Runs before `afterExit`. */
   verify?(): { readonly code: ErrorCode; readonly message: string } | undefined;
   /**
@@ -23,7 +23,10 @@ export interface Hook {
    * If it throws, a successful execution fails; a failed one keeps its own error.
    * @returns The files to store as the module's outputs.
    */
-  afterExit?(folder: WorkFolder, succeeded: boolean): Promise<readonly TakenFile[] | undefined>;
+  afterExit?(
+    folder: ExecutionDirectory,
+    succeeded: boolean,
+  ): Promise<readonly StagedFile[] | undefined>;
   /** Abandons the optional work of `afterExit`, because the execution has been cancelled. */
   hurry?(): void;
   /** Releases timers and other resources. Runs however the execution ends, even during `beforeStart`. */

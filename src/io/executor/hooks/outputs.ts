@@ -6,7 +6,7 @@ import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promis
 import path from 'node:path';
 import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
 import { copyWithHoles } from '../../disk/holes.ts';
-import { readMarks } from '../../file-marks.ts';
+import { readFileMetadata } from '../../file-marks.ts';
 import { inParallel } from '../../in-parallel.ts';
 import {
   NothingFound,
@@ -15,7 +15,7 @@ import {
   type FoundOutput,
 } from '../workdir/find-outputs.ts';
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
-import type { TakenFile } from '../shared/messages.ts';
+import type { StagedFile } from '../shared/messages.ts';
 import type { HookFactory } from './hook.ts';
 
 export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { folder }) => {
@@ -25,7 +25,7 @@ export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { fo
       if (!succeeded && outputsOnFailure !== true) return undefined;
       const taken = path.join(folder, `t${id}`);
       try {
-        return await takeOutputs(work, outputs, taken, succeeded);
+        return await collectOutputs(work, outputs, taken, succeeded);
       } catch (error) {
         await rm(taken, { recursive: true, force: true }).catch(() => undefined);
         throw error;
@@ -56,12 +56,12 @@ const OTHER_USER_BITS = 0o6000;
  * @throws OutputProblem if a required output has no file or contains a special file. Also throws
  * file-system errors.
  */
-export async function takeOutputs(
+export async function collectOutputs(
   work: string,
   outputs: readonly OutputSpec[],
   taken: string,
   isWhole = true,
-): Promise<TakenFile[]> {
+): Promise<StagedFile[]> {
   await mkdir(taken, { recursive: true, mode: 0o700 });
   const finder = new OutputFinder(
     await realpath(work).catch((error: unknown) => refuseNoFolder(error)),
@@ -118,7 +118,7 @@ async function sourceOf(
     );
   return {
     executable: (Number(stats.mode) & 0o111) !== 0,
-    marks: readMarks(stats),
+    marks: readFileMetadata(stats),
     shared: stats.nlink > 1n,
   };
 }
@@ -128,7 +128,7 @@ async function sourceOf(
  * supervisor and every module under it.
  */
 class TakenList {
-  readonly files: TakenFile[] = [];
+  readonly files: StagedFile[] = [];
   #length = 0;
 
   add(output: string, { files, folders }: FoundOutput, sources: ReadonlyMap<string, Source>): void {
@@ -140,7 +140,7 @@ class TakenList {
       this.#add({ output, path: where, taken: '', executable: false, marks }, link);
   }
 
-  #add(known: TakenFile, link: string | undefined): void {
+  #add(known: StagedFile, link: string | undefined): void {
     const file = link === undefined ? known : { ...known, link };
     this.#length += JSON.stringify(file).length + 1;
     if (this.#length > FILE_LIST_LENGTH_MAX)

@@ -4,13 +4,13 @@ import type { Execution, Progress } from '../../../ports/executor.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
-import type { CachedHead, CancelHead, TakenFile } from '../shared/messages.ts';
+import type { CachedHead, CancelHead, StagedFile } from '../shared/messages.ts';
 import type { KeptLog, LiveLog } from '../process/output-log.ts';
 import type { Times } from './outcome.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { clipText } from '../shared/tail.ts';
 
-export interface Active {
+export interface ActiveExecution {
   readonly id: number;
   readonly execution: Execution;
   readonly done: (outcome: Outcome) => void;
@@ -27,7 +27,7 @@ export interface Active {
    * Set while the execution's file lists are being sent. `stop` is a cancellation to send
    * afterwards, or ''.
    */
-  telling: { stop: CancelHead | '' } | undefined;
+  sendingFiles: { stop: CancelHead | '' } | undefined;
   /** The location of the live log, once it has a file. */
   live: LiveLog | undefined;
   /** The progress that the execution last reported. */
@@ -35,7 +35,7 @@ export interface Active {
   /** The finished log file, which still has to be stored as a blob. */
   kept: KeptLog | undefined;
   /** The output files that the supervisor has reported so far. */
-  readonly taken: TakenFile[];
+  readonly taken: StagedFile[];
   /** The cache archives and cache errors that the supervisor has reported. */
   readonly cached: CachedHead[];
   /**
@@ -51,20 +51,20 @@ export interface Active {
  * Merges two cancellations as the supervisor does: the first code is kept, and `now` overrides
  * `grace`.
  */
-export function joinedStop(before: CancelHead | '', word: CancelHead): CancelHead {
+export function mergeCancels(before: CancelHead | '', word: CancelHead): CancelHead {
   return before === ''
     ? word
     : { code: before.code, mode: word.mode === 'now' ? 'now' : before.mode };
 }
 
 /** Returns the execution's start time and its duration so far. */
-export function timesOf({ startedWall, startedAt }: Active, clock: Clock): Times {
+export function timesOf({ startedWall, startedAt }: ActiveExecution, clock: Clock): Times {
   return { startedAt: startedWall, durationMs: Math.round(clock.now() - startedAt) };
 }
 
 /** Returns the outcome of an execution that was refused or stopped without a result of its own. */
 export function failedOutcome(
-  active: Active,
+  active: ActiveExecution,
   code: ErrorCode,
   message: string,
   clock: Clock,

@@ -4,7 +4,7 @@
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
-import { LOST_FILES_TEXT, plainSuccess } from '../../../core/cell/state/dependency-results.ts';
+import { LOST_FILES_TEXT, succeededNeed } from '../../../core/cell/state/dependency-results.ts';
 import type { ModuleContext } from '../../../ports/module-function.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
@@ -49,7 +49,7 @@ export function needsOf({
 }: Pick<Execution, 'needs' | 'needEnds'>): ModuleContext['needs'] {
   const shaped: Record<string, ModuleContext['needs'][string]> = {};
   for (const name of Object.keys(needs))
-    shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? plainSuccess) };
+    shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? succeededNeed) };
   return shaped;
 }
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { ModuleFunction } from '../../../ports/module-function.ts';
 import type { Observer } from '../../../ports/observer.ts';
 import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
-import type { FileShelf } from './files.ts';
+import type { BlobFileStore } from './files.ts';
 
 export interface ExecutorInit {
   /**
@@ -31,7 +31,7 @@ export interface ExecutorInit {
    */
   readonly maxLaunchers?: number;
   /** The local blob store. Modules with files cannot run without it. */
-  readonly files?: FileShelf;
+  readonly files?: BlobFileStore;
   /**
    * The time from SIGTERM, or from aborting a function's signal, to SIGKILL.
    * @default 5000

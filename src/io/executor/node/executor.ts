@@ -16,12 +16,12 @@ import { kindOf } from '../../../records/actions.ts';
 import type { Runner, TaskResult } from '../drivers/driver.ts';
 import { drivers, forEachDriver } from '../drivers/registry.ts';
 import type { ExecutorInit } from './executor-init.ts';
-import { failedOutcome, timesOf, type Active } from './active.ts';
+import { failedOutcome, timesOf, type ActiveExecution } from './active.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import { withRemark } from './outcome.ts';
-import { Supervised } from './supervised.ts';
+import { SupervisedExecutions } from './supervised.ts';
 import { environmentOf, lostFilesOf, needsOf } from './execution-message.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 
@@ -47,15 +47,15 @@ class NodeExecutor implements ProcessExecutor {
   readonly #init: ExecutorInit;
   readonly #clock: Clock;
   readonly #runners: Readonly<Record<ModuleAction['type'], Runner>>;
-  readonly #supervised: Supervised;
-  readonly #active = new Map<Fence, Active>();
+  readonly #supervised: SupervisedExecutions;
+  readonly #active = new Map<Fence, ActiveExecution>();
   #nextId = 1;
   #stopped = false;
 
   constructor(init: ExecutorInit) {
     this.#init = init;
     this.#clock = init.clock;
-    this.#supervised = new Supervised(init, {
+    this.#supervised = new SupervisedExecutions(init, {
       ended: (active, outcome) => this.#finish(active, outcome),
       begin: (active) => this.#begin(active),
       supervisorStarted: () => {
@@ -68,7 +68,7 @@ class NodeExecutor implements ProcessExecutor {
         clock: init.clock,
         notify: (note) => init.observer.notify(note),
         registered: init.registered ?? {},
-        pathOf: (cid) => this.#supervised.shelf.pathOf(cid),
+        pathOf: (cid) => this.#supervised.blobStore.pathOf(cid),
         send: (message, body) => this.#supervised.sendToDriver({ driver: type, message }, body),
       }),
     );
@@ -79,7 +79,7 @@ class NodeExecutor implements ProcessExecutor {
   }
 
   async warmUp(): Promise<void> {
-    await this.#supervised.clearPast();
+    await this.#supervised.killOrphans();
     if (!this.#stopped) this.#supervised.ensure();
   }
 
@@ -88,7 +88,7 @@ class NodeExecutor implements ProcessExecutor {
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
   ): void {
-    const active: Active = {
+    const active: ActiveExecution = {
       id: this.#nextId++,
       execution,
       done: (outcome) => done(withRemark(outcome, active.remark)),
@@ -98,7 +98,7 @@ class NodeExecutor implements ProcessExecutor {
       startedAt: this.#clock.now(),
       handle: undefined,
       request: undefined,
-      telling: undefined,
+      sendingFiles: undefined,
       live: undefined,
       progress: undefined,
       kept: undefined,
@@ -132,7 +132,7 @@ class NodeExecutor implements ProcessExecutor {
     this.#begin(active);
   }
 
-  #begin(active: Active): void {
+  #begin(active: ActiveExecution): void {
     const { execution } = active;
     const { action } = execution.spec;
     try {
@@ -167,7 +167,7 @@ class NodeExecutor implements ProcessExecutor {
     }
   }
 
-  #end(active: Active, { code, message, values, tail }: TaskResult): void {
+  #end(active: ActiveExecution, { code, message, values, tail }: TaskResult): void {
     this.#finish(active, {
       ok: code === '',
       values,
@@ -219,7 +219,7 @@ class NodeExecutor implements ProcessExecutor {
     this.#supervised.stopAll(done);
   }
 
-  #finish(active: Active, outcome: Outcome): void {
+  #finish(active: ActiveExecution, outcome: Outcome): void {
     this.#active.delete(active.execution.fence);
     active.done(outcome);
   }
@@ -228,13 +228,13 @@ class NodeExecutor implements ProcessExecutor {
    * Fails an execution that never started. The call is deferred because `start` must not call
    * `done` synchronously.
    */
-  #refuse(active: Active, code: ErrorCode, message: string): void {
+  #refuse(active: ActiveExecution, code: ErrorCode, message: string): void {
     const outcome = failedOutcome(active, code, message, this.#clock);
     this.#clock.defer(() => active.done(outcome));
   }
 }
 
 /** Whether the execution's driver runs it in the supervisor. */
-function isSupervised({ execution }: Active): boolean {
+function isSupervised({ execution }: ActiveExecution): boolean {
   return drivers[execution.spec.action.type].createJobFactory !== undefined;
 }

@@ -5,13 +5,13 @@
  */
 import type { BlobFile, BlobFolder } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
-import { inputsWithItem, placedFile, type FileShelf } from './files.ts';
+import { inputsWithItem, placedFile, type BlobFileStore } from './files.ts';
 import { FILES_PER_LINE } from '../shared/limits.ts';
 import type { CacheHead, FilesHead, JobHead, PlacedInput } from '../shared/messages.ts';
 
 type Entries = readonly (BlobFile | BlobFolder)[];
 
-interface ToldFiles {
+interface FileLists {
   readonly head: Pick<JobHead, 'inputs' | 'checkpoint'>;
   /** The `files` messages to send before the head. It is empty if the head holds all files. */
   readonly before: Iterator<FilesHead>;
@@ -21,7 +21,7 @@ interface ToldFiles {
  * @param shelf Returns the blob store, or throws if the node has none. It is called only if there
  * are files.
  */
-export function toldFiles(execution: Execution, shelf: () => FileShelf): ToldFiles {
+export function fileListsOf(execution: Execution, shelf: () => BlobFileStore): FileLists {
   const { spec, checkpoint } = execution;
   const inputs = inputsWithItem(execution);
   // Files come before directories, because the first entry gives the path of a single-file input.
@@ -47,9 +47,9 @@ export function toldFiles(execution: Execution, shelf: () => FileShelf): ToldFil
 }
 
 /** Returns the `caches` field of the head, with each archive resolved to a local path. */
-export function toldCaches(
+export function cacheHeadsOf(
   { caches }: Execution,
-  shelf: () => FileShelf,
+  shelf: () => BlobFileStore,
 ): { readonly caches?: readonly CacheHead[] } {
   if (caches === undefined || caches.length === 0) return {};
   return {
@@ -62,7 +62,7 @@ export function toldCaches(
   };
 }
 
-function* partsOf(lists: readonly Entries[], shelf: () => FileShelf): Generator<FilesHead> {
+function* partsOf(lists: readonly Entries[], shelf: () => BlobFileStore): Generator<FilesHead> {
   for (const [list, files] of lists.entries()) {
     for (let at = 0; at < files.length; at += FILES_PER_LINE)
       yield {

@@ -24,7 +24,7 @@ import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
 import { tailAtEnd } from '../shared/node-condition.ts';
 import type { Line } from '../shared/lines.ts';
 import { ITEM_PATH_VARIABLE } from '../shared/messages.ts';
-import type { CachedHead, CheckpointTaken, PlacedFile, TakenFile } from '../shared/messages.ts';
+import type { CachedHead, CheckpointTaken, PlacedFile, StagedFile } from '../shared/messages.ts';
 import type { KeptLog } from '../process/output-log.ts';
 import { clipText } from '../shared/tail.ts';
 import { namedPath } from '../workdir/find-outputs.ts';
@@ -32,7 +32,7 @@ import { namedPath } from '../workdir/find-outputs.ts';
 const TAKEN = 'taken-';
 
 /** The executor's view of the local blob store. */
-export interface FileShelf {
+export interface BlobFileStore {
   /** Returns the absolute path of a local blob. */
   pathOf(cid: Cid): string;
   /**
@@ -52,7 +52,7 @@ interface Named {
  * @param shelf Returns the blob store, or throws if the node has none. It is not called for a
  * directory.
  */
-export function placedFile(entry: BlobFile | BlobFolder, shelf: () => FileShelf): PlacedFile {
+export function placedFile(entry: BlobFile | BlobFolder, shelf: () => BlobFileStore): PlacedFile {
   const { path: where, marks, link } = entry;
   return {
     path: where,
@@ -74,11 +74,11 @@ export function inputsWithItem({ inputs, item }: Execution): readonly ExecutionI
  * Whether a pattern names exactly one file. Any other output is stored as a tree, even if it has
  * only one file.
  */
-function namesOne(pattern: string, [first]: readonly TakenFile[]): boolean {
+function namesOne(pattern: string, [first]: readonly StagedFile[]): boolean {
   return first !== undefined && !isFolder(first) && first.path === namedPath(pattern);
 }
 
-function isFolder({ taken }: TakenFile): boolean {
+function isFolder({ taken }: StagedFile): boolean {
   return taken === '';
 }
 
@@ -89,7 +89,7 @@ function isFolder({ taken }: TakenFile): boolean {
  */
 export async function recordCheckpoint(
   line: Line,
-  shelf: FileShelf | undefined,
+  shelf: BlobFileStore | undefined,
 ): Promise<FilesRef | undefined> {
   const { files, problem } = JSON.parse(line.head) as CheckpointTaken;
   if (problem !== undefined) throw new Error(problem);
@@ -101,8 +101,8 @@ export async function recordCheckpoint(
 }
 
 async function moved<T>(
-  files: readonly TakenFile[],
-  use: (files: readonly TakenFile[]) => Promise<T>,
+  files: readonly StagedFile[],
+  use: (files: readonly StagedFile[]) => Promise<T>,
 ): Promise<T> {
   const first = files.find((file) => !isFolder(file));
   if (first === undefined) return await use(files);
@@ -148,10 +148,10 @@ export function clearTaken(workDir: string): void {
  */
 export async function recordAll(
   outcome: Outcome,
-  taken: readonly TakenFile[],
+  taken: readonly StagedFile[],
   outputs: readonly OutputSpec[],
   kept: KeptLog | undefined,
-  shelf: FileShelf,
+  shelf: BlobFileStore,
   observer: Observer,
 ): Promise<Outcome> {
   // Both calls move their files out of the supervisor's directory before the first await.
@@ -193,7 +193,7 @@ export async function recordAll(
 export async function recordCaches(
   { caches = [] }: Execution,
   cached: readonly CachedHead[],
-  shelf: () => FileShelf,
+  shelf: () => BlobFileStore,
 ): Promise<void> {
   // Move all archives out of the supervisor's directory before the first await.
   const moved = cached.map(({ archive, ...told }) => ({
@@ -219,7 +219,7 @@ export async function recordCaches(
 function leftOf(
   outputs: readonly OutputSpec[],
   { ok }: Outcome,
-  taken: readonly TakenFile[],
+  taken: readonly StagedFile[],
 ): readonly OutputSpec[] {
   return ok ? outputs : outputs.filter(({ name }) => taken.some(({ output }) => output === name));
 }
@@ -229,7 +229,10 @@ function messageOf(error: unknown): string {
 }
 
 /** @throws SkeinError BLOB_… */
-async function recordLog({ path: live, cut, cutAt }: KeptLog, shelf: FileShelf): Promise<LogRef> {
+async function recordLog(
+  { path: live, cut, cutAt }: KeptLog,
+  shelf: BlobFileStore,
+): Promise<LogRef> {
   const file = keptFolder(live);
   try {
     const [named] = await shelf.takeFiles([file]);
@@ -240,9 +243,9 @@ async function recordLog({ path: live, cut, cutAt }: KeptLog, shelf: FileShelf):
 }
 
 async function namedFiles(
-  files: readonly TakenFile[],
+  files: readonly StagedFile[],
   outputs: readonly OutputSpec[],
-  shelf: FileShelf,
+  shelf: BlobFileStore,
 ): Promise<Record<string, FilesRef>> {
   for (const { path: where } of files)
     if (!isSafePath(where)) throw new Error(`${JSON.stringify(where)} is not a valid output path`);
@@ -262,7 +265,7 @@ async function namedFiles(
  * Rethrows an error from the blob store, replacing its staging path with the path that the module
  * used.
  */
-function refuseWritten(error: unknown, files: readonly TakenFile[]): never {
+function refuseWritten(error: unknown, files: readonly StagedFile[]): never {
   const written = isSkeinError(error, 'MODULE_OUTPUT')
     ? files.find(({ taken }) => taken === error.data['file'])
     : undefined;
@@ -273,10 +276,10 @@ function refuseWritten(error: unknown, files: readonly TakenFile[]): never {
 }
 
 async function refOf(
-  files: readonly TakenFile[],
+  files: readonly StagedFile[],
   single: boolean,
   blobOf: ReadonlyMap<string, Named>,
-  shelf: FileShelf,
+  shelf: BlobFileStore,
 ): Promise<FilesRef> {
   const list = files
     .filter((file) => !isFolder(file))

@@ -2,7 +2,7 @@
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import type { Note } from '../../../ports/observer.ts';
-import { recordCheckpoint, type FileShelf } from './files.ts';
+import { recordCheckpoint, type BlobFileStore } from './files.ts';
 import type { Line } from '../shared/lines.ts';
 
 interface Checkpointed {
@@ -12,7 +12,7 @@ interface Checkpointed {
 }
 
 interface CheckpointSink<T> {
-  readonly shelf: FileShelf | undefined;
+  readonly shelf: BlobFileStore | undefined;
   readonly kept: (active: T, files: FilesRef) => void;
   readonly notify: (note: Note) => void;
 }
@@ -21,7 +21,7 @@ interface CheckpointSink<T> {
  * Stores a checkpoint. A failure is only logged, and the module continues.
  * @param active If it is undefined, the execution has ended and the checkpoint is discarded.
  */
-export async function keepCheckpoint<T extends Checkpointed>(
+export async function storeCheckpoint<T extends Checkpointed>(
   line: Line,
   active: T | undefined,
   { shelf, kept, notify }: CheckpointSink<T>,

@@ -10,12 +10,12 @@ import type { Outcome } from '../../../core/cell/spec/types.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
-import { failedOutcome, joinedStop, timesOf, type Active } from './active.ts';
+import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
 import type { ExecutorInit } from './executor-init.ts';
-import { recordAll, recordCaches, type FileShelf } from './files.ts';
-import { folderSize } from '../workdir/directory-size.ts';
+import { recordAll, recordCaches, type BlobFileStore } from './files.ts';
+import { directorySize } from '../workdir/directory-size.ts';
 import { stopMessage } from '../drivers/job.ts';
-import { keepCheckpoint } from './store-checkpoint.ts';
+import { storeCheckpoint } from './store-checkpoint.ts';
 import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
@@ -33,28 +33,28 @@ import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { outcomeOfLine } from './outcome.ts';
 import { SupervisorLink } from './supervisor-link.ts';
 import { headOf } from './execution-message.ts';
-import { toldCaches, toldFiles } from './file-sender.ts';
-import { commandFolder } from '../workdir/working-directory.ts';
+import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
+import { executionDirectoryPath } from '../workdir/working-directory.ts';
 
 /** An execution that uses less disk space than this is never blamed for a full disk. */
 const LARGEST_BYTES_MIN = 1024 * 1024;
 
 export interface SupervisedEvents {
   /** Called when an execution has ended, successfully or not. */
-  readonly ended: (active: Active, outcome: Outcome) => void;
+  readonly ended: (active: ActiveExecution, outcome: Outcome) => void;
   /** Starts an execution that was parked while a dead supervisor's processes were killed. */
-  readonly begin: (active: Active) => void;
+  readonly begin: (active: ActiveExecution) => void;
   readonly supervisorStarted: () => void;
 }
 
-export class Supervised {
+export class SupervisedExecutions {
   readonly #init: ExecutorInit;
   readonly #events: SupervisedEvents;
   readonly #link: SupervisorLink;
   /** The executions sent to the supervisor, by message ID. */
-  readonly #told = new Map<number, Active>();
+  readonly #told = new Map<number, ActiveExecution>();
   /** The executions that arrived while a dead supervisor's processes were being killed. */
-  readonly #parked = new Set<Active>();
+  readonly #parked = new Set<ActiveExecution>();
   #deadline = Number.POSITIVE_INFINITY;
 
   constructor(init: ExecutorInit, events: SupervisedEvents) {
@@ -78,8 +78,8 @@ export class Supervised {
   }
 
   /** Kills the processes left by an earlier start of this node. */
-  async clearPast(): Promise<void> {
-    await this.#link.clearPast();
+  async killOrphans(): Promise<void> {
+    await this.#link.killOrphans();
   }
 
   /** Starts the supervisor if there is none. Returns false if it cannot be started now. */
@@ -97,14 +97,14 @@ export class Supervised {
    */
   folderOf(id: number): string {
     this.requireSupervisor();
-    return commandFolder(this.#link.folder, id);
+    return executionDirectoryPath(this.#link.folder, id);
   }
 
   /**
    * Postpones an execution if a dead supervisor's processes are still being killed. Returns whether
    * it did.
    */
-  park(active: Active): boolean {
+  park(active: ActiveExecution): boolean {
     if (!this.#link.clearing) return false;
     this.#parked.add(active);
     active.handle = this.#handleOf(active);
@@ -112,15 +112,15 @@ export class Supervised {
   }
 
   /** Sends an execution to the supervisor, which must be running. Throws if the message cannot be built. */
-  start(active: Active, request: JobRequest): Handle {
+  start(active: ActiveExecution, request: JobRequest): Handle {
     const { execution } = active;
     try {
-      const { head: files, before } = toldFiles(execution, () => this.shelf);
+      const { head: files, before } = fileListsOf(execution, () => this.blobStore);
       const head: JobHead = {
         ...request.head,
         ...headOf(execution.spec),
         ...files,
-        ...toldCaches(execution, () => this.shelf),
+        ...cacheHeadsOf(execution, () => this.blobStore),
       };
       this.#send(active, before, head, request.body);
     } catch (error) {
@@ -135,7 +135,7 @@ export class Supervised {
     this.#link.send('driver', 0, JSON.stringify(head), body);
   }
 
-  #handleOf(active: Active): Handle {
+  #handleOf(active: ActiveExecution): Handle {
     return {
       cancel: (mode, code) => this.#cancel(active, { mode, code }),
       progress: () => active.progress,
@@ -148,7 +148,7 @@ export class Supervised {
     };
   }
 
-  #cancel(active: Active, word: CancelHead): void {
+  #cancel(active: ActiveExecution, word: CancelHead): void {
     const { code } = word;
     // The leader repeats a cancellation until it gets a result. A repeat must not discard the log
     // that is being stored.
@@ -160,15 +160,15 @@ export class Supervised {
       );
     else if (this.#parked.delete(active)) this.#fail(active, code, stopMessage(code, 0));
     // The supervisor has not received this execution yet, so remember the cancellation.
-    else if (active.telling !== undefined)
-      active.telling.stop = joinedStop(active.telling.stop, word);
+    else if (active.sendingFiles !== undefined)
+      active.sendingFiles.stop = mergeCancels(active.sendingFiles.stop, word);
     else this.#link.send('cancel', active.id, JSON.stringify(word));
   }
 
   largest(done: (fence: Fence | undefined) => void): void {
     const sizes = Array.from(this.#told.values(), async ({ id, execution }) => ({
       fence: execution.fence,
-      bytes: await folderSize(commandFolder(this.#link.folder, id)),
+      bytes: await directorySize(executionDirectoryPath(this.#link.folder, id)),
     }));
     void Promise.all(sizes).then((found) => {
       const [first] = found.toSorted((a, b) => b.bytes - a.bytes);
@@ -191,9 +191,9 @@ export class Supervised {
         this.#fail(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED', 0));
     }
     // The supervisor cannot fence an execution whose inputs are still being sent, so do it here.
-    for (const { telling, execution } of this.#told.values())
+    for (const { sendingFiles: telling, execution } of this.#told.values())
       if (passed && telling !== undefined && isExclusive(execution.spec))
-        telling.stop = joinedStop(telling.stop, { mode: 'now', code: 'MODULE_FENCED' });
+        telling.stop = mergeCancels(telling.stop, { mode: 'now', code: 'MODULE_FENCED' });
     if (this.#link.pid !== undefined) this.#sendDeadline();
   }
 
@@ -210,7 +210,7 @@ export class Supervised {
   // ── Messages to the supervisor ──
 
   /** Sends the `files` messages in `before`, one per turn of the event loop, and then `start`. */
-  #send(active: Active, before: Iterator<FilesHead>, head: JobHead, body: string): void {
+  #send(active: ActiveExecution, before: Iterator<FilesHead>, head: JobHead, body: string): void {
     const { id } = active;
     this.#told.set(id, active);
     this.#link.hold(true);
@@ -218,12 +218,12 @@ export class Supervised {
       // The execution has already failed because the supervisor died.
       if (this.#told.get(id) !== active) return;
       if (done !== true) {
-        active.telling ??= { stop: '' };
+        active.sendingFiles ??= { stop: '' };
         this.#link.send('files', id, JSON.stringify(value));
         return void this.#init.clock.setTimer(0, () => next(before.next()));
       }
-      const stop = active.telling?.stop ?? '';
-      active.telling = undefined;
+      const stop = active.sendingFiles?.stop ?? '';
+      active.sendingFiles = undefined;
       this.#link.send('start', id, JSON.stringify(head), body);
       if (stop !== '') this.#link.send('cancel', id, JSON.stringify(stop));
     };
@@ -242,7 +242,7 @@ export class Supervised {
     if (!this.ensure()) throw new SkeinError('NODE_EXHAUSTED', this.#link.problem);
   }
 
-  get shelf(): FileShelf {
+  get blobStore(): BlobFileStore {
     if (this.#init.files === undefined)
       throw new Error('this node has no blob store, so it cannot run modules with files');
     return this.#init.files;
@@ -282,7 +282,7 @@ export class Supervised {
     return undefined;
   }
 
-  #onEnd(active: Active, line: Line): void {
+  #onEnd(active: ActiveExecution, line: Line): void {
     const { clock, observer } = this.#init;
     const outcome = outcomeOfLine(line, timesOf(active, clock));
     const { outputs } = filesOf(active.execution.spec);
@@ -293,13 +293,13 @@ export class Supervised {
     // The execution counts as running until its files are stored, so it can be cancelled and its
     // fence cannot be reused.
     active.recording = hasFiles ? 'files' : 'output';
-    const caches = recordCaches(active.execution, cached, () => this.shelf);
+    const caches = recordCaches(active.execution, cached, () => this.blobStore);
     const files = recordAll(
       outcome,
       active.taken,
       hasFiles ? outputs : [],
       kept,
-      this.shelf,
+      this.blobStore,
       observer,
     );
     void Promise.all([files, caches]).then(([whole]) => {
@@ -309,8 +309,8 @@ export class Supervised {
     });
   }
 
-  #keep(line: Line, active: Active | undefined): void {
-    void keepCheckpoint(line, active?.recording === '' ? active : undefined, {
+  #keep(line: Line, active: ActiveExecution | undefined): void {
+    void storeCheckpoint(line, active?.recording === '' ? active : undefined, {
       shelf: this.#init.files,
       kept: (execution, files) =>
         void (this.#told.get(line.id) === execution && execution.checkpointed?.(files)),
@@ -332,17 +332,17 @@ export class Supervised {
 
   // ── Ending executions ──
 
-  #fail(active: Active, code: ErrorCode, message: string): void {
+  #fail(active: ActiveExecution, code: ErrorCode, message: string): void {
     this.#finish(active, failedOutcome(active, code, message, this.#init.clock));
   }
 
-  #finish(active: Active, outcome: Outcome): void {
+  #finish(active: ActiveExecution, outcome: Outcome): void {
     this.#forget(active);
     active.request?.onEnd?.(outcome);
     this.#events.ended(active, outcome);
   }
 
-  #forget({ id }: Active): void {
+  #forget({ id }: ActiveExecution): void {
     if (this.#told.delete(id) && this.#told.size === 0) this.#link.hold(false);
   }
 }

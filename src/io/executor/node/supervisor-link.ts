@@ -19,7 +19,7 @@ import { openFilesAtStart } from '../process/open-files.ts';
 import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
 import { clipText } from '../shared/tail.ts';
-import { supervisorFolder } from '../workdir/working-directory.ts';
+import { supervisorDirectoryPath } from '../workdir/working-directory.ts';
 import { sweepDrivers } from '../drivers/registry.ts';
 
 /**
@@ -84,14 +84,14 @@ export class SupervisorLink {
 
   /** The running supervisor's directory, which holds the directories of its executions. */
   get folder(): string {
-    return supervisorFolder(this.#workDir, this.#boot);
+    return supervisorDirectoryPath(this.#workDir, this.#boot);
   }
 
   /**
    * Kills the processes left by an earlier node that used this `workDir`. Call it before the first
    * `ensure`.
    */
-  async clearPast(): Promise<void> {
+  async killOrphans(): Promise<void> {
     const { workDir, notify } = this.#init;
     if (!existsSync(workDir)) return;
     const scope = scopeOf(realpathSync(workDir));

@@ -27,7 +27,7 @@ export class MemoryUse {
   /** The highest combined memory use of the execution's processes in bytes, or 0 if unknown. */
   peak = 0;
   /** Whether the OOM killer has killed one of the execution's processes. */
-  starved = false;
+  oomKilled = false;
   /**
    * Whether the kernel's peak counter (VmHWM) covers only this execution, and not an earlier one in
    * the same process.
@@ -77,7 +77,7 @@ export class MemoryWatch {
   end(use: MemoryUse, isKilled: boolean): void {
     const isYoung = performance.now() - use.since < FIRST_LOOK_MS;
     if (!isYoung && this.#isOwed()) {
-      use.starved ||= isKilled;
+      use.oomKilled ||= isKilled;
       this.#look();
     }
     this.#uses.delete(use);
@@ -140,7 +140,7 @@ export class MemoryWatch {
       .toSorted((a, b) => b.memory - a.memory)
       .slice(0, this.#owed.kills);
     this.#owed = { ...this.#owed, kills: this.#owed.kills - victims.length };
-    for (const { use } of victims) use!.starved = true;
+    for (const { use } of victims) use!.oomKilled = true;
   }
 }
 

@@ -11,7 +11,7 @@
  * tail is still kept.
  */
 import { open, rm, type FileHandle } from 'node:fs/promises';
-import { cutMark } from '../../../core/lib/log-mark.ts';
+import { truncationMarker } from '../../../core/lib/log-mark.ts';
 import {
   LOG_END_BYTES,
   LOG_FLUSH_MS,
@@ -204,7 +204,7 @@ export class OutputLog {
     let mark: Uint8Array = new Uint8Array(0);
     if (this.#written > headBytes + endBytes) {
       from = await this.#lineStart(this.#written - endBytes);
-      mark = Buffer.from(cutMark(from - headBytes));
+      mark = Buffer.from(truncationMarker(from - headBytes));
     }
     await writeWhole(this.#handle, mark, headBytes);
     let end = headBytes + mark.byteLength;

@@ -23,7 +23,7 @@ const scratch = Buffer.allocUnsafeSlow(64 * 1024);
  * A pool of named pipes that no process has open. A pipe is returned only after its last writer has
  * closed it.
  */
-export class PipeStock {
+export class PipePool {
   readonly #folder: string;
   #free: string[] = [];
   #made = 0;
@@ -63,7 +63,7 @@ export class PipeStock {
  * Opens a pipe from the pool. The path is undefined if named pipes are unavailable. Throws
  * file-system errors.
  */
-function openForReading(stock: PipeStock): [path: string | undefined, fd: number] {
+function openForReading(stock: PipePool): [path: string | undefined, fd: number] {
   for (let isSecond = false; ; isSecond = true) {
     const path = stock.take();
     if (path === undefined) return [undefined, -1];
@@ -77,7 +77,7 @@ function openForReading(stock: PipeStock): [path: string | undefined, fd: number
 }
 
 export class OutputPipe {
-  readonly #stock: PipeStock;
+  readonly #stock: PipePool;
   readonly #onData: (bytes: Buffer) => void;
   readonly #onEnd: () => void;
   #path: string | undefined;
@@ -93,7 +93,7 @@ export class OutputPipe {
    * @param onEnd Called after every writer has closed the pipe and all output has been passed to
    * `onData`.
    */
-  constructor(stock: PipeStock, onData: (bytes: Buffer) => void, onEnd: () => void) {
+  constructor(stock: PipePool, onData: (bytes: Buffer) => void, onEnd: () => void) {
     this.#stock = stock;
     this.#onData = onData;
     this.#onEnd = onEnd;

@@ -95,7 +95,7 @@ const SHARED_MS = 5;
 let shared: { readonly table: ProcessTable; readonly takenAt: number } | undefined;
 
 /** Returns a snapshot of the process table that is at most SHARED_MS old. */
-export function presentProcesses(): ProcessTable {
+export function recentProcessTable(): ProcessTable {
   const now = performance.now();
   if (shared === undefined || now - shared.takenAt > SHARED_MS) {
     const table = new ProcessTable();
@@ -108,9 +108,9 @@ export function presentProcesses(): ProcessTable {
  * Records a tree's processes while their parents are alive. Afterwards, only the mark might link
  * them to the tree.
  */
-export function noteTree(query: TreeQuery): void {
+export function recordTree(query: TreeQuery): void {
   try {
-    presentProcesses().findTree(query);
+    recentProcessTable().findTree(query);
   } catch {
     // The processes can still be found by their mark.
   }
@@ -215,7 +215,7 @@ export function groupLives(group: number): boolean {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
   try {
-    return presentProcesses().rows.some((row) => row.group === group);
+    return recentProcessTable().rows.some((row) => row.group === group);
   } catch {
     // The table cannot be read, so assume that the group is alive until the next poll.
     return true;

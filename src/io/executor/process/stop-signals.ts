@@ -26,7 +26,7 @@ export class StopSignals {
    * Whether a stop signal has arrived since `startedAt`, so that a process started then may have
    * received it too.
    */
-  heardSince(startedAt: number): boolean {
+  receivedSince(startedAt: number): boolean {
     return this.#heardAt >= startedAt;
   }
 }

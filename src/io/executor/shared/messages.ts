@@ -91,7 +91,7 @@ export interface CachedHead {
  * copying failed.
  */
 export interface CheckpointTaken {
-  readonly files: readonly TakenFile[];
+  readonly files: readonly StagedFile[];
   readonly problem?: string;
 }
 
@@ -124,7 +124,7 @@ export interface FilesHead {
 }
 
 /** An output file that has been moved to a staging directory, where nothing changes it any more. */
-export interface TakenFile {
+export interface StagedFile {
   readonly output: string;
   /** The path in the artifact: relative to the working directory, with `/` as separator. */
   readonly path: string;
@@ -178,7 +178,7 @@ export interface EndHead {
  * parsing 100,000 files at once would stall the node.
  */
 export interface TakenHead {
-  readonly files: readonly TakenFile[];
+  readonly files: readonly StagedFile[];
 }
 
 export interface NoteHead {

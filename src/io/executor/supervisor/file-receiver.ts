@@ -4,7 +4,7 @@
  */
 import type { FilesHead, JobHead, PlacedInput } from '../shared/messages.ts';
 
-export class HeardFiles {
+export class FileReceiver {
   readonly #lists = new Map<number, PlacedInput['files'][number][][]>();
 
   add(id: number, { list, files }: FilesHead): void {

@@ -17,7 +17,7 @@ import { Socket } from 'node:net';
 import { assert } from '../../../core/lib/assert.ts';
 import { removeTree } from '../../disk/remove-tree.ts';
 import { inParallel } from '../../in-parallel.ts';
-import { HeardFiles } from './file-receiver.ts';
+import { FileReceiver } from './file-receiver.ts';
 import { processGroupsOf } from '../drivers/job.ts';
 import type { Job, JobEnd, JobFactory, JobTools } from '../drivers/job.ts';
 import { forEachDriver, sweepDrivers } from '../drivers/registry.ts';
@@ -41,12 +41,12 @@ import type {
   NoteHead,
   TakenHead,
 } from '../shared/messages.ts';
-import { PipeStock } from '../process/output-pipe.ts';
+import { PipePool } from '../process/output-pipe.ts';
 import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
 import { StopSignals } from '../process/stop-signals.ts';
-import { SupervisorFolder } from '../workdir/supervisor-directory.ts';
-import { supervisorFolder } from '../workdir/working-directory.ts';
+import { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
+import { supervisorDirectoryPath } from '../workdir/working-directory.ts';
 
 class Supervisor {
   readonly #init: InitHead;
@@ -56,7 +56,7 @@ class Supervisor {
   readonly #tools: JobTools;
   readonly #factories: Readonly<Record<JobHead['driver'], JobFactory | undefined>>;
   /** The file lists of executions whose `start` message has not arrived yet. */
-  readonly #files = new HeardFiles();
+  readonly #files = new FileReceiver();
   #deadline = Number.POSITIVE_INFINITY;
   #deadlineTimer: NodeJS.Timeout | undefined;
   #readingProgress = false;
@@ -65,8 +65,8 @@ class Supervisor {
   constructor(init: InitHead, writer: LineWriter, signals: StopSignals) {
     this.#init = init;
     this.#writer = writer;
-    const folder = supervisorFolder(init.workDir, init.boot);
-    const root = new SupervisorFolder(folder);
+    const folder = supervisorDirectoryPath(init.workDir, init.boot);
+    const root = new SupervisorDirectory(folder);
     root.ensure();
     const sender =
       (kind: string) =>
@@ -77,7 +77,7 @@ class Supervisor {
       folder,
       root,
       signals,
-      pipes: new PipeStock(folder),
+      pipes: new PipePool(folder),
       killer: this.#killer,
       memory: new MemoryWatch(),
       jobs: this.#jobs,
@@ -97,7 +97,7 @@ class Supervisor {
   /**
    * Deletes the directories of earlier supervisors. The node has already killed their processes.
    */
-  clearPast(): void {
+  removeOldDirectories(): void {
     for (const name of readdirSync(this.#init.workDir)) {
       if (/^s-[0-9a-f]+$/.test(name) && name !== `s-${this.#init.boot}`)
         removeTree(join(this.#init.workDir, name)).catch(() => {});
@@ -199,7 +199,7 @@ class Supervisor {
    * descriptor.
    */
   async #readProgress(): Promise<void> {
-    if (this.#jobs.size > 0) this.#tools.root.room.look();
+    if (this.#jobs.size > 0) this.#tools.root.diskPressure.sample();
     if (this.#readingProgress) return;
     this.#readingProgress = true;
     const polled = [...this.#jobs.values()].filter((job) => job.readProgress !== undefined);
@@ -256,7 +256,7 @@ function main(): void {
       return;
     }
     supervisor = new Supervisor(JSON.parse(line.head) as InitHead, writer, signals);
-    supervisor.clearPast();
+    supervisor.removeOldDirectories();
     writer.send('ready', 0);
   };
   process.on('uncaughtException', (error) => {

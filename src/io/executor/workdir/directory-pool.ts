@@ -10,7 +10,7 @@ const SPARE_MAX = 64;
 /** The pool is emptied when no directory has been added for this long. */
 const SPARE_MS = 1_000;
 
-export class SpareFolders {
+export class DirectoryPool {
   readonly #inside: readonly string[];
   readonly #remove: (path: string) => void;
   readonly #paths: string[] = [];

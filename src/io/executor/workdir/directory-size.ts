@@ -11,7 +11,7 @@ export const SIZED_FILES_MAX = 100_000;
 const BLOCK_BYTES = 512;
 
 /** Returns the disk usage in bytes. Entries that disappear during the walk count as zero. */
-export async function folderSize(folder: string): Promise<number> {
+export async function directorySize(folder: string): Promise<number> {
   const waiting = [folder];
   let [bytes, looked] = [0, 0];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {

@@ -5,10 +5,10 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { isDiskShort, shortageText } from '../../../ports/disk.ts';
-import { diskRoomOf } from '../../disk/disk-room.ts';
+import { isDiskLow, shortageText } from '../../../ports/disk.ts';
+import { diskSpaceFromStatfs } from '../../disk/disk-room.ts';
 
-export class RoomLately {
+export class DiskPressure {
   readonly #folders: readonly string[];
   #shortAt = -Infinity;
   #said = '';
@@ -21,11 +21,11 @@ export class RoomLately {
     this.#folders = [folder, tmpdir()];
   }
 
-  look(): void {
+  sample(): void {
     for (const folder of this.#folders) {
       try {
-        const room = diskRoomOf(statfsSync(folder));
-        if (!isDiskShort(room)) continue;
+        const room = diskSpaceFromStatfs(statfsSync(folder));
+        if (!isDiskLow(room)) continue;
         this.#shortAt = performance.now();
         this.#said = `the disk of ${folder} is full (${shortageText(room)})`;
         return;
@@ -39,8 +39,8 @@ export class RoomLately {
    * Describes the shortage if a disk was nearly full at any sample after `since`, or returns ''.
    * @param since A time from `performance.now`.
    */
-  lackSince(since: number): string {
-    this.look();
+  shortageSince(since: number): string {
+    this.sample();
     return this.#shortAt >= since ? this.#said : '';
   }
 }

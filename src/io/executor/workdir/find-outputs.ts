@@ -10,7 +10,7 @@ import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import { isWithin, linkTarget } from '../../../pipeline/files/links.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
-import { readMarks } from '../../file-marks.ts';
+import { readFileMetadata } from '../../file-marks.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
@@ -160,7 +160,7 @@ export class OutputFinder {
       throw found.refuse(where, 'points outside the working directory');
     const behind = await stat(real, { bigint: true });
     const link = await linkTarget(this.#root, file, real);
-    if (behind.isDirectory()) found.addFolder(where, { marks: readMarks(behind), link });
+    if (behind.isDirectory()) found.addFolder(where, { marks: readFileMetadata(behind), link });
     else if (behind.isFile()) found.addFile(where, { real, link });
     else throw found.refuse(where, 'is a symlink to a special file');
   }
@@ -189,7 +189,7 @@ export class OutputFinder {
     if (this.#folders.has(folder)) return this.#folders.get(folder);
     const real = await realpath(folder);
     const known = isWithin(this.#root, real)
-      ? { real, marks: readMarks(await stat(real, { bigint: true })) }
+      ? { real, marks: readFileMetadata(await stat(real, { bigint: true })) }
       : undefined;
     this.#folders.set(folder, known);
     return known;

@@ -8,7 +8,7 @@ import { SkeinError } from '../../../errors.ts';
 import { sameOnWindows, windowsProblem } from '../../../protocol/tree-codec.ts';
 import { isSealed, isUnsynced } from '../../blobs/layout.ts';
 import { copyWithHoles } from '../../disk/holes.ts';
-import { mark } from '../../file-marks.ts';
+import { applyFileMetadata } from '../../file-marks.ts';
 import { inParallel } from '../../in-parallel.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 
@@ -76,7 +76,7 @@ export class Placer {
     // Set the modes of the deepest directories first, because nothing can be changed inside a
     // read-only directory.
     for (const { path: where, marks } of folders.toSorted((a, b) => b.path.length - a.path.length))
-      await mark(placeOf(root, where), { executable: true, marks });
+      await applyFileMetadata(placeOf(root, where), { executable: true, marks });
   }
 
   /** Creates a relative symlink, so that the whole tree can be moved or copied. */
@@ -107,7 +107,7 @@ export class Placer {
     await copyWithHoles(source, target, stats);
     // The blob may have been modified during a long copy.
     if (stats.size >= LONG_BYTES_MIN) await intact(source);
-    await mark(target, { executable, marks });
+    await applyFileMetadata(target, { executable, marks });
   }
 
   /**

@@ -6,12 +6,12 @@
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { RoomLately } from './disk-pressure.ts';
+import { DiskPressure } from './disk-pressure.ts';
 
-export class SupervisorFolder {
+export class SupervisorDirectory {
   readonly path: string;
   /** Tracks the free space on the directory's disk. */
-  readonly room: RoomLately;
+  readonly diskPressure: DiskPressure;
   /**
    * The path of a marker file. It is the oldest file in the directory, so an age-based cleanup
    * deletes it first.
@@ -21,7 +21,7 @@ export class SupervisorFolder {
 
   constructor(path: string) {
     this.path = path;
-    this.room = new RoomLately(path);
+    this.diskPressure = new DiskPressure(path);
     this.#mark = join(path, 'here');
   }
 
@@ -53,8 +53,8 @@ export class SupervisorFolder {
  * returns ''.
  * @param made The time that `folder.ensure` returned when the execution started.
  */
-export function lackAtEnd(folder: SupervisorFolder, made: number): string {
+export function nodeConditionSince(folder: SupervisorDirectory, made: number): string {
   return folder.lostSince(made)
     ? "the node's work directory was deleted while the module was running"
-    : folder.room.lackSince(made);
+    : folder.diskPressure.shortageSince(made);
 }

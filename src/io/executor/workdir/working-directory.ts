@@ -6,9 +6,9 @@ import { closeSync, mkdirSync, openSync, rmdirSync, unlinkSync, writeFileSync } 
 import { rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeTree } from '../../disk/remove-tree.ts';
-import { SpareFolders } from './directory-pool.ts';
+import { DirectoryPool } from './directory-pool.ts';
 
-export interface WorkFolder {
+export interface ExecutionDirectory {
   readonly path: string;
   readonly work: string;
   /** The directory for input files. */
@@ -22,7 +22,7 @@ const KEPT_FOLDERS = ['in', 'out'] as const;
 const FOLDERS = ['work', ...KEPT_FOLDERS] as const;
 
 /** Returns the directory of one start of the supervisor, which holds those of its executions. */
-export function supervisorFolder(workDir: string, boot: string): string {
+export function supervisorDirectoryPath(workDir: string, boot: string): string {
   return join(workDir, `s-${boot}`);
 }
 
@@ -30,7 +30,7 @@ export function supervisorFolder(workDir: string, boot: string): string {
  * Returns the private directory of an execution.
  * @param folder The supervisor's directory.
  */
-export function commandFolder(folder: string, id: number): string {
+export function executionDirectoryPath(folder: string, id: number): string {
   return join(folder, `x${id}`);
 }
 
@@ -46,7 +46,7 @@ export function inputPath(folder: string, variable: string, where: string): stri
  * Creates an execution's directory and files. Throws file-system errors.
  * @param params JSON text.
  */
-export function makeWorkFolder(path: string, params: string): WorkFolder {
+export function makeExecutionDirectory(path: string, params: string): ExecutionDirectory {
   if (!spare.take(path)) {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     for (const name of KEPT_FOLDERS) mkdirSync(join(path, name));
@@ -86,7 +86,7 @@ export function makeWorkFolder(path: string, params: string): WorkFolder {
  * @param isAbandoned Whether no process can refer to the directory any more, so that it may be
  * renamed and reused.
  */
-export function removeWorkFolder(path: string, isAbandoned = false): void {
+export function removeExecutionDirectory(path: string, isAbandoned = false): void {
   for (const name of FILES) {
     try {
       unlinkSync(join(path, name));
@@ -139,7 +139,7 @@ class Leftovers {
 const LANES = 2;
 const WAITING_MAX = 1000;
 const leftovers = new Leftovers();
-const spare = new SpareFolders(KEPT_FOLDERS, removeFilled);
+const spare = new DirectoryPool(KEPT_FOLDERS, removeFilled);
 
 function removeFilled(path: string): void {
   removeTree(path).catch(() => {});

@@ -11,10 +11,10 @@ import type { BlobProgress, NodeBlobs } from '../../blobs/node-blobs.ts';
 import type { Imported } from '../../blobs/import-file.ts';
 import type { UploadState } from '../../blobs/upload-sessions.ts';
 import { PACK_BYTES_MAX } from '../../blobs/pack.ts';
-import { folderName } from '../../run-folders.ts';
-import { filesBelow, sendArchive } from '../server/archive.ts';
+import { safeDirectoryName } from '../../run-folders.ts';
+import { archiveEntries, sendArchive } from '../server/archive.ts';
 import { attachment } from '../server/attachment.ts';
-import { hasAlready, partOf } from '../server/conditional-requests.ts';
+import { matchesIfNoneMatch, parseRangeHeader } from '../server/conditional-requests.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { FETCH_WAIT_MS, REQUEST_TIMEOUT_MS } from '../limits.ts';
 import { checked } from '../server/problem.ts';
@@ -201,8 +201,10 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
         details === undefined
           ? ref
           : { ...ref, details: { cid: checkedCid(details).cid, digest: '' } };
-      const folder = name === '' ? 'files' : folderName(name);
-      return sendArchive(reply, blobs, folder, (signal) => filesBelow(folder, tree, blobs, signal));
+      const folder = name === '' ? 'files' : safeDirectoryName(name);
+      return sendArchive(reply, blobs, folder, (signal) =>
+        archiveEntries(folder, tree, blobs, signal),
+      );
     },
   );
   route(
@@ -245,9 +247,9 @@ async function sendContent(
   // The CID identifies the content, so a cached copy is always valid.
   const tag = `"${cid}"`;
   reply.header('etag', tag).header('cache-control', 'private, no-cache');
-  if (hasAlready(headers, tag)) return reply.code(304).send();
+  if (matchesIfNoneMatch(headers, tag)) return reply.code(304).send();
   const { size } = await blobs.fetch(cid, { signal: abortOf(reply) });
-  const part = method === 'HEAD' ? 'whole' : partOf(headers, tag, size);
+  const part = method === 'HEAD' ? 'whole' : parseRangeHeader(headers, tag, size);
   if (part === 'none')
     throw new SkeinError(
       'REQUEST_INVALID',

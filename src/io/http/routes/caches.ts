@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import { KEYS_ASKED_MAX } from '../../../protocol/limits.ts';
+import { CACHE_KEYS_PER_MESSAGE_MAX } from '../../../protocol/limits.ts';
 import type { CacheView, NodeApi } from '../../../runtime/api.ts';
 import { route, verbs } from '../server/route.ts';
 import { count, time, timeText } from '../views/common.ts';
@@ -29,7 +29,10 @@ export type CacheListJson = z.infer<typeof cacheListSchema>;
 
 const keysBodySchema = z
   .strictObject({
-    keys: z.array(z.string().min(1).max(CACHE_KEY_LENGTH_MAX)).min(1).max(KEYS_ASKED_MAX),
+    keys: z
+      .array(z.string().min(1).max(CACHE_KEY_LENGTH_MAX))
+      .min(1)
+      .max(CACHE_KEYS_PER_MESSAGE_MAX),
   })
   .meta({ examples: [{ keys: ['npm-1'] }] });
 

@@ -2,11 +2,16 @@
 import type { FastifyInstance } from 'fastify';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
-import { folderName, foldersOf, modulesCalled, RUN_FILE } from '../../run-folders.ts';
-import { filesBelow, ownFile, sendArchive } from '../server/archive.ts';
+import {
+  safeDirectoryName,
+  moduleDirectories,
+  selectModules,
+  RUN_FILE,
+} from '../../run-folders.ts';
+import { archiveEntries, generatedEntry, sendArchive } from '../server/archive.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { route } from '../server/route.ts';
-import { shownRun } from '../views/runs.ts';
+import { lazyRunJson } from '../views/runs.ts';
 import { runFilesQuerySchema } from '../server/schemas.ts';
 
 export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
@@ -22,20 +27,20 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     },
     async ({ params, query: { module: wanted } }, reply) => {
       const run = await api.run(params.run);
-      const modules = await modulesCalled(run, wanted, async (name) =>
+      const modules = await selectModules(run, wanted, async (name) =>
         api.moduleOf(run.runId, name),
       );
       // A single root directory keeps the extracted files together.
-      const root = `${folderName(run.name)}-${run.shortId}`;
-      const folders = foldersOf(run.moduleList);
+      const root = `${safeDirectoryName(run.name)}-${run.shortId}`;
+      const folders = moduleDirectories(run.moduleList);
       return sendArchive(reply, blobs, root, async (signal) => {
         const known: Buffer[] = [];
-        for await (const part of jsonChunks(shownRun(run))) known.push(part);
-        const files = [ownFile(`${root}/${RUN_FILE}`, Buffer.concat(known))];
+        for await (const part of jsonChunks(lazyRunJson(run))) known.push(part);
+        const files = [generatedEntry(`${root}/${RUN_FILE}`, Buffer.concat(known))];
         for (const { name, files: outputs } of modules)
           for (const [output, ref] of Object.entries(outputs)) {
-            const folder = `${root}/${folders.get(name)!}/${folderName(output)}`;
-            for (const file of await filesBelow(folder, ref, blobs, signal)) files.push(file);
+            const folder = `${root}/${folders.get(name)!}/${safeDirectoryName(output)}`;
+            for (const file of await archiveEntries(folder, ref, blobs, signal)) files.push(file);
           }
         return files;
       });

@@ -3,7 +3,7 @@
  * match, and overwritten text is not found. The log is searched as Latin-1 in large blocks, which
  * is ten times faster.
  */
-import { lastWritten, withoutColours } from '../../../core/lib/seen-text.ts';
+import { collapseOverwrites, withoutColours } from '../../../core/lib/seen-text.ts';
 import type { LogEvent, LogPosition } from '../../../runtime/api.ts';
 import { LOG_HITS_MAX } from '../limits.ts';
 
@@ -90,7 +90,7 @@ class LogSearch {
    * Searches complete lines. `printed` and `seen` have the same lines, but their lengths differ.
    */
   #look(printed: string): void {
-    const seen = withoutColours(lastWritten(printed));
+    const seen = withoutColours(collapseOverwrites(printed));
     const { fence, offset } = this.#at;
     let [seenLine, printedLine, lastFound] = [0, 0, -1];
     for (const { index } of seen.matchAll(this.#pattern)) {

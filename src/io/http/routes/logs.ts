@@ -10,7 +10,7 @@ import { openEventStream, type EventStream } from '../streams/event-stream.ts';
 import { SSE_STREAMS_MAX } from '../limits.ts';
 import { findInLog } from './log-search.ts';
 import { route } from '../server/route.ts';
-import { namedLines, runLog } from '../streams/run-log.ts';
+import { prefixedLines, runLog } from '../streams/run-log.ts';
 import {
   logHitsQuerySchema,
   logPositionSchema,
@@ -60,7 +60,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         ...(tail === undefined ? {} : { tail }),
       });
       return wantsEvents(request)
-        ? stream(reply, streams, toldEvents(log))
+        ? stream(reply, streams, logStreamEvents(log))
         : sendText(reply, bytesOf(log));
     },
   );
@@ -105,12 +105,12 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         signal: abortOf(reply),
         ...(tail === undefined ? {} : { tail }),
       });
-      if (!wantsEvents(request)) return sendText(reply, namedLines(log));
+      if (!wantsEvents(request)) return sendText(reply, prefixedLines(log));
       return stream(
         reply,
         streams,
         withProblem(
-          (async function* (): AsyncGenerator<Told, void, void> {
+          (async function* (): AsyncGenerator<ServerSentEvent, void, void> {
             for await (const { module, event } of log)
               yield { name: event.type, data: { module, ...presentLogEvent(event) } };
             yield { name: 'final', data: presentSummary(await api.summary(runId)) };
@@ -138,7 +138,7 @@ async function* bytesOf(log: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Array
 }
 
 /** A server-sent event. */
-interface Told {
+interface ServerSentEvent {
   readonly name: string;
   readonly data: unknown;
   readonly id?: string | undefined;
@@ -148,8 +148,10 @@ interface Told {
  * A finished execution is announced only when the event after it could be read. So a request for a
  * log that is unavailable fails with the reason, instead of starting a stream that breaks off.
  */
-async function* toldEvents(log: AsyncIterable<LogEvent>): AsyncGenerator<Told, void, void> {
-  const held: Told[] = [];
+async function* logStreamEvents(
+  log: AsyncIterable<LogEvent>,
+): AsyncGenerator<ServerSentEvent, void, void> {
+  const held: ServerSentEvent[] = [];
   for await (const event of log) {
     held.push({
       name: event.type === 'end' ? 'final' : event.type,
@@ -165,7 +167,9 @@ async function* toldEvents(log: AsyncIterable<LogEvent>): AsyncGenerator<Told, v
  * Ends the stream with a `problem` event if a log is unavailable, because clients of a whole run's
  * log cannot resume to learn the reason.
  */
-async function* withProblem(told: AsyncIterable<Told>): AsyncGenerator<Told, void, void> {
+async function* withProblem(
+  told: AsyncIterable<ServerSentEvent>,
+): AsyncGenerator<ServerSentEvent, void, void> {
   try {
     yield* told;
   } catch (error) {
@@ -226,7 +230,7 @@ async function sendText(
 async function stream(
   reply: FastifyReply,
   streams: Set<EventStream>,
-  told: AsyncGenerator<Told, void, void>,
+  told: AsyncGenerator<ServerSentEvent, void, void>,
 ): Promise<void> {
   const rest = await begun(told);
   if (streams.size >= SSE_STREAMS_MAX) {

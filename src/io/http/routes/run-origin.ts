@@ -25,7 +25,7 @@ export async function textOfRun(
  * Returns the request body that resubmits a run with different parameters.
  * @throws SkeinError RUN_LIVE, RUN_SPEC_GONE
  */
-export async function submissionAgain(
+export async function rerunSubmission(
   api: NodeApi,
   blobs: NodeBlobs,
   run: string,

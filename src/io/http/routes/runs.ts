@@ -12,7 +12,7 @@ import * as queue from '../views/queue.ts';
 import { route, verbs } from '../server/route.ts';
 import { presentRunList, runListSchema, type RunListJson } from '../views/run-lists.ts';
 import { RunStreams } from '../streams/run-streams.ts';
-import { Standing } from '../streams/cluster-status.ts';
+import { StatusBroadcaster } from '../streams/cluster-status.ts';
 import {
   allEventsQuerySchema,
   eventsQuerySchema,
@@ -69,7 +69,7 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
       answer: runView.runViewSchema,
     },
     async ({ params: { run }, query: { consistency = 'local' } }, reply) =>
-      sendLarge(reply, runView.shownRun(await api.run(run, { consistency }))),
+      sendLarge(reply, runView.lazyRunJson(await api.run(run, { consistency }))),
   );
   runVerbs(app, init);
   route(
@@ -83,7 +83,7 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     },
   );
   detailRoutes(app, api);
-  eventRoutes(app, api, new RunStreams(api, streams, new Standing(api, httpUrl)));
+  eventRoutes(app, api, new RunStreams(api, streams, new StatusBroadcaster(api, httpUrl)));
 }
 
 function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
@@ -191,7 +191,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
       answer: runView.moduleListSchema,
     },
     async ({ params: { run }, query: { consistency = 'local' } }, reply) =>
-      sendLarge(reply, runView.shownModules(await api.run(run, { consistency }))),
+      sendLarge(reply, runView.lazyModuleListJson(await api.run(run, { consistency }))),
   );
   route(
     app,

@@ -14,10 +14,10 @@ import { route } from '../server/route.ts';
 import { textOfRun } from './run-origin.ts';
 import { runSpecSchema } from '../server/schemas.ts';
 import {
-  moduleToldSchema,
-  presentTold,
+  moduleDefinitionSchema,
+  presentModuleDefinition,
   runPipelineSchema,
-  type ModuleToldJson,
+  type ModuleDefinitionJson,
   type RunPipelineJson,
 } from '../views/specs.ts';
 
@@ -63,13 +63,18 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     '/api/v1/runs/:run/modules/:module/spec',
     {
       summary: "Get a module's command, environment variables and inputs",
-      answer: moduleToldSchema,
+      answer: moduleDefinitionSchema,
     },
-    async ({ params: { run, module: name } }): Promise<ModuleToldJson> => {
+    async ({ params: { run, module: name } }): Promise<ModuleDefinitionJson> => {
       const { runId } = await api.summary(run);
       const [spec, view] = await Promise.all([api.spec(runId), api.moduleOf(runId, name)]);
       const found = spec.modules.find((module) => module.name === (view.item?.of ?? view.name))!;
-      const told = presentTold(runId, spec, found, await valuesOf(api, runId, spec, view));
+      const told = presentModuleDefinition(
+        runId,
+        spec,
+        found,
+        await valuesOf(api, runId, spec, view),
+      );
       // Hide the internal input that carries the pipeline's source files.
       const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
       return { ...told, module: view.name, inputs };

@@ -14,7 +14,7 @@ const FILE = 0o100000;
 const FOLDER = 0o040000;
 const nothing = new Uint8Array(0);
 
-export interface Archived extends Omit<ZipEntry, 'open'> {
+export interface ArchiveEntry extends Omit<ZipEntry, 'open'> {
   /** The content: a blob, or bytes generated for the archive. */
   readonly from: { readonly cid: string } | { readonly bytes: Uint8Array };
 }
@@ -28,7 +28,7 @@ export async function sendArchive(
   reply: FastifyReply,
   blobs: NodeBlobs,
   name: string,
-  list: (signal: AbortSignal) => Promise<readonly Archived[]>,
+  list: (signal: AbortSignal) => Promise<readonly ArchiveEntry[]>,
 ): Promise<FastifyReply> {
   const signal = abortOf(reply);
   const files = await list(signal);
@@ -45,7 +45,7 @@ export async function sendArchive(
 }
 
 function archive(
-  files: readonly Archived[],
+  files: readonly ArchiveEntry[],
   blobs: NodeBlobs,
   signal: AbortSignal,
 ): { readonly content: Readable; readonly length: number } {
@@ -76,17 +76,17 @@ function archive(
 }
 
 /** Returns an archive entry for generated content. */
-export function ownFile(path: string, bytes: Uint8Array): Archived {
+export function generatedEntry(path: string, bytes: Uint8Array): ArchiveEntry {
   return { path, size: bytes.byteLength, mode: FILE | 0o644, changed: new Date(), from: { bytes } };
 }
 
 /** Returns the archive entries for an output or a file parameter, under `folder`. */
-export async function filesBelow(
+export async function archiveEntries(
   folder: string,
   { kind, cid, name, size, marks, details }: FilesRef,
   blobs: NodeBlobs,
   signal: AbortSignal,
-): Promise<Archived[]> {
+): Promise<ArchiveEntry[]> {
   if (kind !== 'tree') {
     const file = { path: name, cid, size, executable: kind === 'program' };
     return below(folder, { files: [marks === undefined ? file : { ...file, marks }], folders: [] });
@@ -103,17 +103,17 @@ export async function filesBelow(
   });
 }
 
-function below(root: string, { files, folders }: FileTree): Archived[] {
+function below(root: string, { files, folders }: FileTree): ArchiveEntry[] {
   const now = new Date();
   return [
-    ...folders.map(({ path, marks }): Archived => ({
+    ...folders.map(({ path, marks }): ArchiveEntry => ({
       path: `${root}/${safePath(path)}/`,
       size: 0,
       mode: FOLDER | marks.mode,
       changed: new Date(marks.changedUs / 1000),
       from: { bytes: nothing },
     })),
-    ...files.map(({ path, cid, size, executable, marks }): Archived => ({
+    ...files.map(({ path, cid, size, executable, marks }): ArchiveEntry => ({
       path: `${root}/${safePath(path)}`,
       size,
       mode: FILE | (marks?.mode ?? (executable ? 0o755 : 0o644)),

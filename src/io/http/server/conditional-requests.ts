@@ -1,7 +1,7 @@
 /** Conditional and range requests (RFC 9110, sections 13 and 14). */
 import type { IncomingHttpHeaders } from 'node:http';
 
-export interface Part {
+export interface ByteRange {
   readonly from: number;
   /** The end offset, exclusive. */
   readonly to: number;
@@ -11,7 +11,7 @@ export interface Part {
  * Returns whether `If-None-Match` matches.
  * @param tag The current ETag, with its quotes.
  */
-export function hasAlready(headers: IncomingHttpHeaders, tag: string): boolean {
+export function matchesIfNoneMatch(headers: IncomingHttpHeaders, tag: string): boolean {
   const known = headers['if-none-match'];
   if (known === undefined) return false;
   return known.split(',').some((one) => ['*', tag, `W/${tag}`].includes(one.trim()));
@@ -22,11 +22,11 @@ export function hasAlready(headers: IncomingHttpHeaders, tag: string): boolean {
  * @returns `whole` if there is no single valid range or `If-Range` does not match, because a full
  * response is always allowed; `none` if the range is outside the file.
  */
-export function partOf(
+export function parseRangeHeader(
   headers: IncomingHttpHeaders,
   tag: string,
   size: number,
-): Part | 'whole' | 'none' {
+): ByteRange | 'whole' | 'none' {
   const { range, 'if-range': ifRange } = headers;
   const [, first = '', last = ''] = /^bytes=\s*(\d*)-(\d*)\s*$/i.exec(range ?? '') ?? [];
   if (first + last === '' || size === 0 || (ifRange !== undefined && ifRange !== tag))

@@ -70,7 +70,7 @@ type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${infer Re
  * The validated parts of a request, as passed to a handler. Parts that the operation does not
  * declare are undefined.
  */
-export interface Given<O extends Operation, P extends string> {
+export interface RouteInput<O extends Operation, P extends string> {
   readonly params: { readonly [K in ParamsOf<P>]: string };
   readonly query: O extends { readonly query: infer Q extends z.ZodType } ? z.output<Q> : undefined;
   readonly headers: O extends { readonly headers: infer H extends Record<string, z.ZodType> }
@@ -85,7 +85,7 @@ export interface Given<O extends Operation, P extends string> {
 }
 
 type Handler<O extends Operation, P extends string> = (
-  given: Given<O, P>,
+  given: RouteInput<O, P>,
   reply: FastifyReply,
 ) => unknown;
 
@@ -186,7 +186,7 @@ function handle<O extends Operation, P extends string>(
     request,
   };
   if (status !== undefined) reply.code(status);
-  return handler(given as unknown as Given<O, P>, reply);
+  return handler(given as unknown as RouteInput<O, P>, reply);
 }
 
 /**

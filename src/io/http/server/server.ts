@@ -16,7 +16,7 @@ import { guard, isAdmitted } from '../auth/guard.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
 import { metricsRoute } from '../routes/metrics.ts';
-import { pageRoutes } from './web-files.ts';
+import { webUiRoutes } from './web-files.ts';
 import { sessionRoute, Sessions } from '../auth/sessions.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
 import { route, type DeclaredOperation } from './route.ts';
@@ -30,10 +30,10 @@ import type { CompileText } from '../../submissions/compile-text.ts';
 import { SUBMISSION_BYTES_MAX } from '../../submissions/limits.ts';
 import { readSubmission } from '../../submissions/read.ts';
 import { runRoutes } from '../routes/runs.ts';
-import { tellAge } from './staleness.ts';
+import { setStalenessHeader } from './staleness.ts';
 import { specRoutes } from '../routes/spec.ts';
 import { tableRoutes } from '../routes/tables.ts';
-import { submissionAgain } from '../routes/run-origin.ts';
+import { rerunSubmission } from '../routes/run-origin.ts';
 import { submitRoutes, type CheckPipeline } from '../routes/submit.ts';
 
 export interface HttpInit {
@@ -139,7 +139,8 @@ export function buildServer(init: HttpInit): FastifyInstance {
   acceptLongBodies(app);
   app.addHook('onRequest', (request) => guard(request, guardInit));
   app.addHook('onSend', async (request, reply) => {
-    if (request.method === 'GET' && reply.statusCode < 400) tellAge(reply, init.api.asOf());
+    if (request.method === 'GET' && reply.statusCode < 400)
+      setStalenessHeader(reply, init.api.asOf());
     reply.header('x-content-type-options', 'nosniff').header('referrer-policy', 'no-referrer');
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store');
   });
@@ -154,7 +155,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
     streams,
     httpUrl,
     again: async (run, params) =>
-      readSubmission(await submissionAgain(init.api, init.blobs, run, params), init),
+      readSubmission(await rerunSubmission(init.api, init.blobs, run, params), init),
   });
   void app.register(async (scope) =>
     submitRoutes(scope, {
@@ -176,7 +177,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   const { pageUrls = () => [] } = init;
   sessionRoute(app, { sessions, token, userOf, pageUrls });
-  pageRoutes(app, init.pageFolder, admits);
+  webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);
   return app;
 }

@@ -11,6 +11,6 @@ export const STALENESS_HEADER = 'x-skein-staleness';
  * Sets the staleness header.
  * @param asOf The wall-clock time of the data in ms, or undefined if it is current.
  */
-export function tellAge(reply: FastifyReply, asOf: number | undefined): void {
+export function setStalenessHeader(reply: FastifyReply, asOf: number | undefined): void {
   if (asOf !== undefined) reply.header(STALENESS_HEADER, String(Math.max(0, Date.now() - asOf)));
 }

@@ -106,7 +106,7 @@ function askedAhead(run: string, url: string, names: ReadonlySet<string>): strin
  * @param isAdmitted Returns whether a request is authenticated for the API.
  * @default never
  */
-export function pageRoutes(
+export function webUiRoutes(
   app: FastifyInstance,
   folder = webFolder,
   isAdmitted: (request: FastifyRequest) => Promise<boolean> = async () => false,

@@ -21,7 +21,7 @@ const BEHIND_BYTES = 256 * 1024;
 
 const ALIVE = Buffer.from(': alive\n\n');
 
-export class Standing {
+export class StatusBroadcaster {
   readonly #api: NodeApi;
   readonly #httpUrl: () => string;
   /** The clients, and whether each one is up to date. */

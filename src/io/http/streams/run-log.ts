@@ -165,7 +165,7 @@ interface OpenLine {
 }
 
 /** Converts log events to complete lines, each prefixed with its module's name. */
-export async function* namedLines(
+export async function* prefixedLines(
   events: AsyncIterable<RunLogEvent>,
 ): AsyncGenerator<string, void, void> {
   const open = new Map<string, OpenLine>();

@@ -11,8 +11,8 @@ import { openEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { SSE_BUFFER_BYTES_MAX, SSE_STREAMS_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
-import { presentSummary, shownRun } from '../views/runs.ts';
-import type { Standing } from './cluster-status.ts';
+import { presentSummary, lazyRunJson } from '../views/runs.ts';
+import type { StatusBroadcaster } from './cluster-status.ts';
 
 /**
  * After this long without events, the stream checks whether the run has finished, because the
@@ -28,10 +28,10 @@ export class RunStreams {
   readonly #texts = new EventTexts();
   readonly #finals = new Map<string, Promise<readonly Buffer[]>>();
 
-  readonly #standing: Standing;
+  readonly #standing: StatusBroadcaster;
 
   /** @param streams All open event streams of this node. */
-  constructor(api: NodeApi, streams: Set<EventStream>, standing: Standing) {
+  constructor(api: NodeApi, streams: Set<EventStream>, standing: StatusBroadcaster) {
     this.#api = api;
     this.#streams = streams;
     this.#standing = standing;
@@ -159,7 +159,8 @@ export class RunStreams {
 
   async #finalText(runId: string): Promise<readonly Buffer[]> {
     const chunks: Buffer[] = [];
-    for await (const chunk of jsonChunks(shownRun(await this.#api.run(runId)))) chunks.push(chunk);
+    for await (const chunk of jsonChunks(lazyRunJson(await this.#api.run(runId))))
+      chunks.push(chunk);
     return chunks;
   }
 }

@@ -57,7 +57,7 @@ export function presentPause(
 }
 
 /** The `if` and `continueOnError` of a module, present only if they are set. */
-export const termsShape = {
+export const conditionFieldsShape = {
   if: z.string().exactOptional().meta({ description: 'The condition of the module, as written' }),
   continueOnError: z
     .boolean()

@@ -1,7 +1,7 @@
 /** Response schemas for pipeline validation. */
 import * as z from 'zod';
-import { wordSchemas } from '../../../records/json-schema.ts';
-import { count, termsShape } from './common.ts';
+import { passthroughSchemas } from '../../../records/json-schema.ts';
+import { count, conditionFieldsShape } from './common.ts';
 
 const value = z.union([z.string(), z.number(), z.boolean()]);
 
@@ -48,8 +48,8 @@ export const pipelineCheckSchema = z
           name: z.string(),
           needs: z.array(z.string()),
           wave: count.meta({ description: 'Starts at 1' }),
-          ...wordSchemas,
-          ...termsShape,
+          ...passthroughSchemas,
+          ...conditionFieldsShape,
           skipped: z
             .boolean()
             .exactOptional()

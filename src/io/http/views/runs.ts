@@ -1,7 +1,7 @@
 /** Response schemas for runs and their modules. */
 import * as z from 'zod';
-import { wordSchemas } from '../../../records/json-schema.ts';
-import { Mapped } from '../../../core/lib/json-pieces.ts';
+import { passthroughSchemas } from '../../../records/json-schema.ts';
+import { MappedList } from '../../../core/lib/json-pieces.ts';
 import type {
   ModuleExecutions,
   ModuleView,
@@ -14,7 +14,7 @@ import {
   marks,
   pauseSchema,
   presentPause,
-  termsShape,
+  conditionFieldsShape,
   time,
   timeText,
   values,
@@ -144,8 +144,8 @@ const moduleView = z.strictObject({
     .strictObject({ node: z.string(), nodeId: z.string(), fence: count, startedAt: time })
     .nullable()
     .meta({ description: 'The second execution of a hedged module, running alongside the first' }),
-  ...wordSchemas,
-  ...termsShape,
+  ...passthroughSchemas,
+  ...conditionFieldsShape,
 });
 
 const policy = z.strictObject({
@@ -209,7 +209,7 @@ export const runTableSchema = z
         description: 'Item names in order, by the index of their parent module',
       }),
     terms: z
-      .array(z.strictObject({ module: count, ...termsShape }))
+      .array(z.strictObject({ module: count, ...conditionFieldsShape }))
       .exactOptional()
       .meta({
         description:
@@ -322,18 +322,18 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
 }
 
 export function presentRun(run: RunView): RunJson {
-  return { ...shownRun(run), moduleList: run.moduleList.map(presentModule) };
+  return { ...lazyRunJson(run), moduleList: run.moduleList.map(presentModule) };
 }
 
 /** Returns a `RunJson` whose modules are converted lazily, during serialisation. */
-export function shownRun(run: RunView): Omit<RunJson, 'moduleList'> & {
-  readonly moduleList: Mapped<ModuleView>;
+export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
+  readonly moduleList: MappedList<ModuleView>;
 } {
   return {
     ...presentSummary(run),
     policy: run.policy,
     params: run.params,
-    moduleList: new Mapped(run.moduleList, presentModule),
+    moduleList: new MappedList(run.moduleList, presentModule),
   };
 }
 
@@ -342,10 +342,10 @@ export function presentTable({ run, ...table }: RunTable): RunTableJson {
 }
 
 /** Returns a `ModuleListJson` whose modules are converted lazily, during serialisation. */
-export function shownModules({ moduleList }: RunView): Omit<ModuleListJson, 'modules'> & {
-  readonly modules: Mapped<ModuleView>;
+export function lazyModuleListJson({ moduleList }: RunView): Omit<ModuleListJson, 'modules'> & {
+  readonly modules: MappedList<ModuleView>;
 } {
-  return { count: moduleList.length, modules: new Mapped(moduleList, presentModule) };
+  return { count: moduleList.length, modules: new MappedList(moduleList, presentModule) };
 }
 
 export function presentExecutions({

@@ -20,7 +20,7 @@ export const runPipelineSchema = z
   })
   .meta({ id: 'RunPipeline' });
 
-export const moduleToldSchema = z
+export const moduleDefinitionSchema = z
   .strictObject({
     runId: z.string(),
     module: z.string(),
@@ -50,15 +50,15 @@ export const moduleToldSchema = z
   .meta({ id: 'ModuleTold' });
 
 export type RunPipelineJson = z.infer<typeof runPipelineSchema>;
-export type ModuleToldJson = z.infer<typeof moduleToldSchema>;
+export type ModuleDefinitionJson = z.infer<typeof moduleDefinitionSchema>;
 
 /** @param known The values of the environment variables that could be evaluated. */
-export function presentTold(
+export function presentModuleDefinition(
   runId: string,
   spec: RunSpec,
   module: ModuleSpec,
   known: Readonly<Record<string, string>>,
-): ModuleToldJson {
+): ModuleDefinitionJson {
   const { name, action, files, retry, timeoutMs } = module;
   return {
     runId,

@@ -11,7 +11,7 @@
 import type { Socket } from 'node:net';
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import { readLength } from './frame.ts';
-import { SHORT_PATH_BYTES_MAX } from '../limits.ts';
+import { FAST_PATH_BYTES_MAX } from '../limits.ts';
 
 /** A Noise record has a length prefix and a trailing authentication tag. */
 const RECORD_HEAD_BYTES = 2;
@@ -78,17 +78,17 @@ interface Muxer {
   readonly decoder: { readonly buffer: Sized };
 }
 
-const pathOfStream = new WeakMap<object, ShortPath>();
+const pathOfStream = new WeakMap<object, FastPath>();
 const receiverOfStream = new WeakMap<object, (bytes: Uint8Array) => void>();
 
 /** Adds the fast path to each connection of this muxer. */
-export function withShortPath(factory: StreamMuxerFactory): StreamMuxerFactory {
+export function withFastPath(factory: StreamMuxerFactory): StreamMuxerFactory {
   return {
     protocol: factory.protocol,
     createStreamMuxer(connection) {
       const muxer = factory.createStreamMuxer(connection);
       if (!isNoiseLayer(connection) || !isMuxer(muxer)) return muxer;
-      const path = new ShortPath(connection, muxer);
+      const path = new FastPath(connection, muxer);
       const createStream = muxer.createStream.bind(muxer);
       muxer.createStream = async (options) => {
         const stream = await createStream(options);
@@ -117,7 +117,7 @@ export function receiveOn(stream: Stream, receive: (bytes: Uint8Array) => void):
   });
 }
 
-class ShortPath {
+class FastPath {
   readonly #muxer: Muxer;
   readonly #noise: NoiseLayer;
   readonly #key: KeyLayer;
@@ -136,7 +136,7 @@ class ShortPath {
   send(stream: YamuxStream, bytes: Uint8Array): boolean {
     const { length } = bytes;
     // Let yamux send the last byte of a window, so that it notices that it has to wait.
-    if (length > SHORT_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
+    if (length > FAST_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
     if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#nothingWaitsOut())
       return false;
     const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + length);

@@ -39,7 +39,7 @@ export function protocolOf(channel: Channel): string {
  * @param protocols The protocols that the peer offers.
  * @param agent For example, `skein/1.2.3 node/24`.
  */
-export function spokenBy(
+export function versionsFromIdentify(
   protocols: readonly string[],
   agent: string,
 ): { readonly wireVersion: number; readonly version: string } | undefined {

@@ -9,14 +9,14 @@ import type { Clock, Timer } from '../../../ports/clock.ts';
 import { bareAddress, hostPort, peerOf } from '../addresses.ts';
 import { backoffMs } from '../backoff.ts';
 import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from '../limits.ts';
-import type { Notes } from '../notes.ts';
+import type { TransportLog } from '../notes.ts';
 import type { DialFailure } from '../outcome.ts';
 
 export interface BootstrapInit {
   /** The bootstrap addresses, as multiaddrs. */
   readonly entries: readonly string[];
   readonly clock: Clock;
-  readonly notes: Notes;
+  readonly notes: TransportLog;
   /** Returns a connected peer that is known to have this address. */
   readonly connectedAt: (address: string) => NodeId | undefined;
   /**

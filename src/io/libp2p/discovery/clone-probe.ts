@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../ports/clock.ts';
 import { bareAddress } from '../addresses.ts';
-import { CLONE_PROBE_AGAIN_MS, CLONE_PROBES_MAX } from '../limits.ts';
+import { CLONE_PROBE_INTERVAL_MS, CLONE_PROBES_MAX } from '../limits.ts';
 
 export interface CloneProbeInit {
   readonly clock: Pick<Clock, 'now'>;
@@ -24,7 +24,7 @@ export class CloneProbe {
   reported(addresses: readonly string[]): void {
     const now = this.#init.clock.now();
     for (const [address, at] of this.#dialledAt)
-      if (now - at >= CLONE_PROBE_AGAIN_MS) this.#dialledAt.delete(address);
+      if (now - at >= CLONE_PROBE_INTERVAL_MS) this.#dialledAt.delete(address);
     for (const address of addresses.map(bareAddress)) {
       if (address === undefined || this.#dialledAt.has(address)) continue;
       if (this.#dialledAt.size >= CLONE_PROBES_MAX) return;

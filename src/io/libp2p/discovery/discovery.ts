@@ -8,19 +8,24 @@ import type { PeerDiscovery, PeerInfo, Startable } from '@libp2p/interface';
 import { mdns, type MulticastDNSComponents } from '@libp2p/mdns';
 import { nodeId, type NodeId } from '../../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
-import { networkCards, type Card } from './interfaces.ts';
-import { MDNS_ANSWER_AGAIN_MS, MDNS_INTERVAL_MS, MDNS_SEEKING_MS } from '../limits.ts';
-import { answer, heard, question, serviceTag } from './mdns-packets.ts';
+import { listInterfaces, type NetworkInterface } from './interfaces.ts';
+import { MDNS_RESPONSE_INTERVAL_MS, MDNS_INTERVAL_MS, MDNS_SEEKING_MS } from '../limits.ts';
+import {
+  encodeMdnsResponse,
+  decodeMdnsPacket,
+  encodeMdnsQuery,
+  serviceTag,
+} from './mdns-packets.ts';
 import { Multicast, type Family } from './multicast.ts';
-import type { Notes } from '../notes.ts';
+import type { TransportLog } from '../notes.ts';
 
 export interface DiscoveryInit {
   readonly self: NodeId;
   readonly clusterName: string;
   readonly clock: Pick<Clock, 'now' | 'setTimer'>;
-  readonly notes: Notes;
+  readonly notes: TransportLog;
   /** Returns this node's multiaddrs for peers on an interface, with the peer ID, best first. */
-  readonly addresses: (card: Card, family: Family) => readonly string[];
+  readonly addresses: (card: NetworkInterface, family: Family) => readonly string[];
   readonly found: (peer: NodeId, addresses: readonly string[]) => void;
   /** The libp2p components that `@libp2p/mdns` needs. */
   readonly components: Omit<MulticastDNSComponents, 'logger'>;
@@ -75,9 +80,9 @@ export class Discovery {
     this.#asks = this.#init.clock.setTimer(this.#seeking ? MDNS_SEEKING_MS : MDNS_INTERVAL_MS, () =>
       this.#ask(),
     );
-    const bytes = question(this.#tag);
+    const bytes = encodeMdnsQuery(this.#tag);
     void this.#multicast
-      .send(networkCards(), () => bytes)
+      .send(listInterfaces(), () => bytes)
       .then((error) => {
         if (error !== undefined && this.#running) this.#failed(error);
       });
@@ -85,7 +90,7 @@ export class Discovery {
 
   #received(bytes: Uint8Array, zone: string): void {
     if (!this.#running) return;
-    const said = heard(bytes, this.#tag, zone);
+    const said = decodeMdnsPacket(bytes, this.#tag, zone);
     if (said?.type === 'question') this.#answer();
     else if (said !== undefined) this.#init.found(said.peer, said.addresses);
   }
@@ -97,12 +102,12 @@ export class Discovery {
   #answer(): void {
     const { clock, self, addresses } = this.#init;
     if (this.#answers !== undefined) return;
-    const waitMs = Math.max(0, this.#answeredAt + MDNS_ANSWER_AGAIN_MS - clock.now());
+    const waitMs = Math.max(0, this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS - clock.now());
     this.#answers = clock.setTimer(waitMs, () => {
       this.#answers = undefined;
       this.#answeredAt = clock.now();
-      void this.#multicast.send(networkCards(), (card, family) =>
-        answer(this.#tag, self, addresses(card, family)),
+      void this.#multicast.send(listInterfaces(), (card, family) =>
+        encodeMdnsResponse(this.#tag, self, addresses(card, family)),
       );
     });
   }

@@ -4,7 +4,7 @@
  */
 import { networkInterfaces } from 'node:os';
 
-export interface Card {
+export interface NetworkInterface {
   readonly name: string;
   /** Whether this is a loopback interface. */
   readonly internal: boolean;
@@ -21,7 +21,10 @@ export interface Card {
 }
 
 /** @param all The interfaces as reported by the system, which omits those that are down. */
-export function networkCards(all = networkInterfaces(), platform = process.platform): Card[] {
+export function listInterfaces(
+  all = networkInterfaces(),
+  platform = process.platform,
+): NetworkInterface[] {
   return Object.entries(all).map(([name, addresses = []]) => {
     const ip6 = addresses.filter(({ family }) => family === 'IPv6');
     const index = ip6.find(({ scopeid }) => (scopeid ?? 0) > 0)?.scopeid ?? 0;

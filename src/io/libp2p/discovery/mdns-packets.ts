@@ -24,7 +24,7 @@ export function serviceTag(clusterName: string): string {
   return `_skein-${label}._udp.local`;
 }
 
-export function question(tag: string): Uint8Array {
+export function encodeMdnsQuery(tag: string): Uint8Array {
   return encode({ type: 'query', questions: [{ name: tag, type: 'PTR' }] });
 }
 
@@ -33,7 +33,11 @@ export function question(tag: string): Uint8Array {
  * @param addresses Multiaddrs with the peer ID, best first. Those that do not fit in one packet are
  * omitted.
  */
-export function answer(tag: string, self: NodeId, addresses: readonly string[]): Uint8Array {
+export function encodeMdnsResponse(
+  tag: string,
+  self: NodeId,
+  addresses: readonly string[],
+): Uint8Array {
   const name = `${self}.${tag}`;
   const texts: string[] = [];
   let room = MDNS_TEXT_BYTES_MAX;
@@ -53,7 +57,7 @@ export function answer(tag: string, self: NodeId, addresses: readonly string[]):
   });
 }
 
-export type Heard =
+export type MdnsPacket =
   | { readonly type: 'question' }
   | { readonly type: 'answer'; readonly peer: NodeId; readonly addresses: readonly string[] };
 
@@ -62,7 +66,11 @@ export type Heard =
  * @param zone The interface on which the packet arrived, which is added to link-local addresses.
  * @returns Undefined for packets that are malformed or belong to other services, such as printers.
  */
-export function heard(bytes: Uint8Array, tag: string, zone: string): Heard | undefined {
+export function decodeMdnsPacket(
+  bytes: Uint8Array,
+  tag: string,
+  zone: string,
+): MdnsPacket | undefined {
   try {
     const packet = decode(Buffer.from(bytes));
     if (packet.type === 'query')

@@ -3,8 +3,8 @@
  * multicast packet on only one interface, so each packet is sent on every interface in turn.
  */
 import { createSocket, type Socket } from 'node:dgram';
-import type { Card } from './interfaces.ts';
-import { MDNS_CARDS_MAX, MDNS_PORT } from '../limits.ts';
+import type { NetworkInterface } from './interfaces.ts';
+import { MDNS_INTERFACES_MAX, MDNS_PORT } from '../limits.ts';
 
 export type Family = 4 | 6;
 
@@ -15,7 +15,7 @@ interface Group {
    * Returns the identifier that socket calls need for an interface, or undefined if it has no
    * address of this family.
    */
-  readonly by: (card: Card) => string | undefined;
+  readonly by: (card: NetworkInterface) => string | undefined;
 }
 
 const groups: readonly Group[] = [
@@ -55,8 +55,8 @@ export class Multicast {
    * error.
    */
   send(
-    cards: readonly Card[],
-    bytesFor: (card: Card, family: Family) => Uint8Array,
+    cards: readonly NetworkInterface[],
+    bytesFor: (card: NetworkInterface, family: Family) => Uint8Array,
   ): Promise<Error | undefined> {
     const sent = this.#last.then(() => this.#send(cards, bytesFor));
     this.#last = sent;
@@ -71,13 +71,15 @@ export class Multicast {
   }
 
   async #send(
-    cards: readonly Card[],
-    bytesFor: (card: Card, family: Family) => Uint8Array,
+    cards: readonly NetworkInterface[],
+    bytesFor: (card: NetworkInterface, family: Family) => Uint8Array,
   ): Promise<Error | undefined> {
     const failures: Error[] = [];
     let sent = 0;
     for (const group of groups) {
-      const able = cards.filter((card) => group.by(card) !== undefined).slice(0, MDNS_CARDS_MAX);
+      const able = cards
+        .filter((card) => group.by(card) !== undefined)
+        .slice(0, MDNS_INTERFACES_MAX);
       const away = able.filter(({ internal }) => !internal);
       for (const card of away.length > 0 ? away : able) {
         if (this.#closed) return undefined;
@@ -98,7 +100,7 @@ export class Multicast {
    * Returns the socket for a group. It is replaced when the interfaces change, because a socket
    * cannot leave the group of a removed interface.
    */
-  #socketOf(group: Group, able: readonly Card[]): Promise<Socket> {
+  #socketOf(group: Group, able: readonly NetworkInterface[]): Promise<Socket> {
     const cards = JSON.stringify(able.map((card) => [card.index, group.by(card)]));
     const before = this.#opened.get(group.family);
     if (before?.cards === cards) return before.socket;
@@ -108,7 +110,7 @@ export class Multicast {
     return socket;
   }
 
-  #open({ family, address, by }: Group, able: readonly Card[]): Promise<Socket> {
+  #open({ family, address, by }: Group, able: readonly NetworkInterface[]): Promise<Socket> {
     const opened = new Promise<Socket>((resolve, reject) => {
       const socket = createSocket({
         type: family === 4 ? 'udp4' : 'udp6',

@@ -1,5 +1,9 @@
 /** Reads the keys that `records/module.ts` declares with `word()`. They reach the run unchanged. */
-import { moduleWords, wordsOf, type ModuleWords } from '../../../records/module.ts';
+import {
+  passthroughFields,
+  passthroughFieldsOf,
+  type PassthroughFields,
+} from '../../../records/module.ts';
 import type { AnyShape, TextShape } from '../../../records/shape.ts';
 import type { Fields } from '../../text/map-reader.ts';
 import type { Keys, ValueType } from '../value-types.ts';
@@ -7,24 +11,24 @@ import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 
 const keys = Object.fromEntries(
-  moduleWords.map(([name, { shape, help }]) => [
+  passthroughFields.map(([name, { shape, help }]) => [
     name,
     { type: typeOf(shape), description: help.replace(/\.?$/, '.') },
   ]),
-) as Keys<keyof ModuleWords>;
+) as Keys<keyof PassthroughFields>;
 
 export const declaredField = defineField({
   keys,
-  read(fields): ModuleWords {
+  read(fields): PassthroughFields {
     const words: Record<string, unknown> = {};
-    for (const [name, { shape }] of moduleWords) {
+    for (const [name, { shape }] of passthroughFields) {
       const value = read(fields, name, shape);
       if (value !== undefined) words[name] = value;
     }
     return words;
   },
-  compile: (module) => wordsOf(module),
-  toJson: (module) => wordsOf(module),
+  compile: (module) => passthroughFieldsOf(module),
+  toJson: (module) => passthroughFieldsOf(module),
 });
 
 function typeOf(shape: AnyShape): ValueType {

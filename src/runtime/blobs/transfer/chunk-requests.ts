@@ -8,7 +8,7 @@ import type { BlobMessage } from '../../../protocol/blob-codec.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import type { Piece } from '../../../protocol/piece-codec.ts';
 import type { NodeContext } from '../../context.ts';
-import { ANSWER_STALL_MS, ANSWER_TURN_MS, SPARE_CHUNKS_MAX } from '../limits.ts';
+import { RESPONSE_STALL_MS, RESPONSE_WAIT_MS_MAX, SPARE_CHUNKS_MAX } from '../limits.ts';
 import { PieceQueue } from './piece-queue.ts';
 import { ReceiveRate } from './receive-rate.ts';
 
@@ -20,18 +20,18 @@ interface AskOf {
    */
   readonly bytesMax: number;
   /** Called exactly once. */
-  readonly done: (answer: Answered | AskFailure) => void;
+  readonly done: (answer: ChunkResponse | ChunkRequestFailure) => void;
 }
 
 /** A request for one chunk of a blob, for its manifest (chunk -1), or for a pack of small blobs. */
-export type Ask = AskOf &
+export type ChunkRequest = AskOf &
   ({ readonly cid: Cid; readonly chunk: number } | { readonly cids: readonly Cid[] });
 
 /**
  * A complete response. The digest is computed as the pieces arrive, while they are still in the CPU
  * cache. A pack has no digest, because each blob in it has its own.
  */
-export interface Answered {
+export interface ChunkResponse {
   readonly bytes: Uint8Array;
   readonly digest: Uint8Array;
   readonly tookMs: number;
@@ -41,10 +41,10 @@ export interface Answered {
  * Why a request failed. `invalid`: the response does not match the request. `damaged`: it could not
  * be decompressed.
  */
-export type AskFailure = 'gone' | 'busy' | 'stalled' | 'invalid' | 'damaged' | 'down';
+export type ChunkRequestFailure = 'gone' | 'busy' | 'stalled' | 'invalid' | 'damaged' | 'down';
 
 interface UnderWay {
-  readonly ask: Ask;
+  readonly ask: ChunkRequest;
   readonly askedAt: number;
   movedAt: number;
   bytes: Uint8Array;
@@ -52,7 +52,7 @@ interface UnderWay {
   hasher: BlobHasher | undefined;
 }
 
-export class Asks {
+export class ChunkRequests {
   readonly rate = new ReceiveRate();
   /**
    * The connected node that most recently served a small file or a pack. Large files are ignored:
@@ -85,7 +85,7 @@ export class Asks {
     this.#pieces = new PieceQueue(context, (from, piece) => this.#take(from, piece));
   }
 
-  ask(ask: Ask): void {
+  ask(ask: ChunkRequest): void {
     const id = this.#nextId++;
     const now = this.#context.now();
     this.#underWay.set(id, {
@@ -109,7 +109,7 @@ export class Asks {
    * Whether the response counts toward the download rate. Packs do not, because they are limited by
    * the sender's disk.
    */
-  #counts(ask: Ask): boolean {
+  #counts(ask: ChunkRequest): boolean {
     return 'cid' in ask && this.rate.counts(ask.bytesMax);
   }
 
@@ -189,19 +189,22 @@ export class Asks {
     const now = this.#context.now();
     for (const [id, { ask, movedAt }] of this.#underWay) {
       const heardAt = this.#heardAt.get(ask.node) ?? -Infinity;
-      if (now - Math.max(movedAt, heardAt) < ANSWER_STALL_MS && now - movedAt < ANSWER_TURN_MS)
+      if (
+        now - Math.max(movedAt, heardAt) < RESPONSE_STALL_MS &&
+        now - movedAt < RESPONSE_WAIT_MS_MAX
+      )
         continue;
       this.#send(ask.node, { type: 'stop', id });
       this.#end(id, 'stalled');
     }
   }
 
-  #drop(id: number, ask: Ask): void {
+  #drop(id: number, ask: ChunkRequest): void {
     this.#underWay.delete(id);
     if (this.#counts(ask)) this.rate.ended(this.#context.now());
   }
 
-  #end(id: number, failure: AskFailure | undefined): void {
+  #end(id: number, failure: ChunkRequestFailure | undefined): void {
     const under = this.#underWay.get(id);
     if (under === undefined) return;
     this.#drop(id, under.ask);

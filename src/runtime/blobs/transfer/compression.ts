@@ -10,18 +10,18 @@
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { Compressor } from '../../../ports/compressor.ts';
 import type { NodeContext } from '../../context.ts';
-import { LineRate } from './line-rate.ts';
+import { LinkRate } from './line-rate.ts';
 import {
   COMPRESS_AGAIN_BYTES,
   COMPRESS_AGAIN_BYTES_MAX,
   COMPRESS_BYTES_PER_MS,
   COMPRESS_CALL_MS,
-  COMPRESS_IN_VAIN_MAX,
+  COMPRESS_FAILURES_MAX,
   COMPRESSING_MAX,
-  PLAIN_REMEMBERED_MAX,
+  INCOMPRESSIBLE_BLOBS_MAX,
   SEND_AHEAD_BYTES,
   SEND_AHEAD_UNKNOWN_BYTES,
-  SLOWNESS_KNOWN_MS,
+  COMPRESS_SLOWDOWN_TTL_MS,
 } from '../limits.ts';
 import type { RateLimit } from './rate-limit.ts';
 
@@ -48,7 +48,7 @@ export class Compression {
   readonly #context: NodeContext;
   readonly #compressor: Compressor | undefined;
   readonly #rate: RateLimit;
-  readonly #lines = new Map<NodeId, LineRate>();
+  readonly #lines = new Map<NodeId, LinkRate>();
   /** Incompressible blobs, least recently tried first. */
   readonly #plain = new Map<Cid, Plain>();
   /**
@@ -78,7 +78,7 @@ export class Compression {
   look(peer: NodeId, queued: number): number {
     const now = this.#context.now();
     let line = this.#lines.get(peer);
-    if (line === undefined) this.#lines.set(peer, (line = new LineRate()));
+    if (line === undefined) this.#lines.set(peer, (line = new LinkRate()));
     line.look(queued, now);
     // Nothing is compressed until the link speed is known, so queue less.
     return this.#compressor === undefined || line.bytesPerMs(now) < Infinity
@@ -139,12 +139,12 @@ export class Compression {
     this.#plain.delete(cid);
     if (becameLess) return;
     const inVain = (before?.inVain ?? 0) + 1;
-    const over = inVain - COMPRESS_IN_VAIN_MAX;
+    const over = inVain - COMPRESS_FAILURES_MAX;
     this.#plain.set(cid, {
       inVain,
       left: over < 0 ? 0 : Math.min(COMPRESS_AGAIN_BYTES * 2 ** over, COMPRESS_AGAIN_BYTES_MAX),
     });
-    if (this.#plain.size > PLAIN_REMEMBERED_MAX)
+    if (this.#plain.size > INCOMPRESSIBLE_BLOBS_MAX)
       this.#plain.delete(this.#plain.keys().next().value!);
   }
 
@@ -167,7 +167,7 @@ export class Compression {
    * nothing is compressed.
    */
   #slownessAt(now: number): number {
-    return now - this.#slowAt > SLOWNESS_KNOWN_MS ? 1 : this.#slowness;
+    return now - this.#slowAt > COMPRESS_SLOWDOWN_TTL_MS ? 1 : this.#slowness;
   }
 
   /** Returns how long the piece may wait for compression; 0 if compression is not worthwhile. */

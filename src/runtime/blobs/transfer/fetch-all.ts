@@ -1,7 +1,7 @@
 /** Fetches a set of related blobs, such as the files in a file list. */
 import type { Cid } from '../../../core/lib/ids.ts';
 import type { LocalBlobs, FetchOptions } from '../local-blobs.ts';
-import { WISHED_AT_ONCE } from '../limits.ts';
+import { FETCHES_QUEUED_AT_ONCE } from '../limits.ts';
 
 /**
  * Fetches blobs, queueing a bounded number at a time. Queueing 100,000 at once would block the
@@ -61,7 +61,8 @@ export function fetchAll(
   const more = (): void => {
     if (wishing) return;
     wishing = true;
-    while (!state.over && next < names.length && wishes.size < WISHED_AT_ONCE) wish(names[next++]!);
+    while (!state.over && next < names.length && wishes.size < FETCHES_QUEUED_AT_ONCE)
+      wish(names[next++]!);
     wishing = false;
   };
   if (state.over) done();

@@ -22,13 +22,13 @@ export interface Holder {
 }
 
 /** A node's advertised chunks, kept in raw form because the chunk count may not be known yet. */
-export interface Said {
+export interface AdvertisedChunks {
   readonly size: number;
   /** One bit for each chunk that the node has; null means all. */
   readonly chunks: Uint8Array | null;
 }
 
-export interface Pick {
+export interface ChunkChoice {
   readonly node: NodeId;
   readonly chunk: number;
 }
@@ -121,9 +121,9 @@ export class FetchPlan {
    * @param shared Whether other nodes are fetching the blob too. If so, a node with a full copy
    * gets one request at a time, so that fewer nodes pick the same chunks.
    */
-  next(now: number, shared: boolean): Pick | undefined {
+  next(now: number, shared: boolean): ChunkChoice | undefined {
     this.#start = Math.floor(this.#chance() * this.chunkCount);
-    let best: Pick | undefined;
+    let best: ChunkChoice | undefined;
     let bestRank = -Infinity;
     for (const holder of this.holders.values()) {
       if (
@@ -141,7 +141,7 @@ export class FetchPlan {
     return best;
   }
 
-  asked({ node, chunk }: Pick): void {
+  asked({ node, chunk }: ChunkChoice): void {
     this.#states[chunk] = ASKED;
     this.holders.get(node)!.underWay++;
   }

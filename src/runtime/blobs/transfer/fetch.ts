@@ -19,17 +19,17 @@ import {
 import { DIGEST_BYTES, readCid } from '../../../protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../../protocol/limits.ts';
 import { attempt, run, wait, type Flow } from '../../flow.ts';
-import type { Answered, AskFailure, Asks } from './chunk-requests.ts';
+import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';
 import { ChunkSet } from './chunk-set.ts';
-import { FetchPlan, type Pick, type Said } from './fetch-plan.ts';
+import { FetchPlan, type ChunkChoice, type AdvertisedChunks } from './fetch-plan.ts';
 import { HolderSearch, type HolderSearchInit } from './holder-search.ts';
-import { FIND_TIMEOUT_MS, HOLDER_REST_MS, INTERESTED_MAX } from '../limits.ts';
-import type { BlobRoom } from '../quota.ts';
-import { Trust } from './holder-trust.ts';
+import { FIND_TIMEOUT_MS, HOLDER_BACKOFF_MS, INTERESTED_MAX } from '../limits.ts';
+import type { BlobSpace } from '../quota.ts';
+import { HolderTrust } from './holder-trust.ts';
 
 export interface FetchInit extends HolderSearchInit {
   readonly store: BlobStore;
-  readonly asks: Asks;
+  readonly asks: ChunkRequests;
   /**
    * Reserves memory from the budget shared by all fetches. Returns false if not enough is
    * available.
@@ -37,7 +37,7 @@ export interface FetchInit extends HolderSearchInit {
   readonly take: (bytes: number) => boolean;
   readonly giveBack: (bytes: number) => void;
   /** Frees disk space. It calls back synchronously if there is already enough. */
-  readonly room: BlobRoom;
+  readonly room: BlobSpace;
   readonly done: (error: SkeinError | undefined, size: number) => void;
 }
 
@@ -76,11 +76,11 @@ type State =
 export class Fetch {
   readonly #init: FetchInit;
   #state: State = { name: 'learning' };
-  readonly #said = new Map<NodeId, Said>();
+  readonly #said = new Map<NodeId, AdvertisedChunks>();
   readonly #search: HolderSearch;
   /** Nodes that are notified of each chunk that arrives. */
   readonly #interested = new Set<NodeId>();
-  readonly #trust = new Trust();
+  readonly #trust = new HolderTrust();
   /** The last time at which a source for the missing data was known. */
   #hopeAt: number;
   /** The number of chunks requested but not stored yet. */
@@ -253,7 +253,7 @@ export class Fetch {
     this.#state = { name: 'asking' };
     const { cid } = this;
     const bytesMax = Math.ceil(size / BLOB_CHUNK_BYTES) * DIGEST_BYTES + MANIFEST_HEAD_BYTES;
-    const answer = yield* wait<Answered | AskFailure>((done) =>
+    const answer = yield* wait<ChunkResponse | ChunkRequestFailure>((done) =>
       this.#init.asks.ask({ cid, node, chunk: -1, bytesMax, done }),
     );
     if (typeof answer !== 'string' && equalBytes(answer.digest, readCid(cid)!.digest)) {
@@ -344,10 +344,10 @@ export class Fetch {
   }
 
   /** Requests one chunk, verifies it, stores it and notifies interested peers. */
-  *#fetchChunk({ plan, layout }: Fetching, pick: Pick, bytesMax: number): Flow {
+  *#fetchChunk({ plan, layout }: Fetching, pick: ChunkChoice, bytesMax: number): Flow {
     const { cid } = this;
     const { node, chunk } = pick;
-    const answer = yield* wait<Answered | AskFailure>((done) =>
+    const answer = yield* wait<ChunkResponse | ChunkRequestFailure>((done) =>
       this.#init.asks.ask({ cid, node, chunk, bytesMax, done }),
     );
     plan.answered(node);
@@ -374,8 +374,8 @@ export class Fetch {
   #intactChunk(
     plan: FetchPlan,
     layout: BlobLayout,
-    pick: Pick,
-    answer: Answered | AskFailure,
+    pick: ChunkChoice,
+    answer: ChunkResponse | ChunkRequestFailure,
   ): Uint8Array | undefined {
     const { node, chunk } = pick;
     if (answer === 'damaged') return this.#damaged(plan, pick, 'could not be decompressed');
@@ -412,7 +412,7 @@ export class Fetch {
     }
   }
 
-  #damaged(plan: FetchPlan, { node, chunk }: Pick, what: string): undefined {
+  #damaged(plan: FetchPlan, { node, chunk }: ChunkChoice, what: string): undefined {
     const { context, send } = this.#init;
     context.note(
       'warn',
@@ -428,7 +428,7 @@ export class Fetch {
 
   #rest(plan: FetchPlan, node: NodeId): void {
     const holder = plan.holders.get(node);
-    if (holder !== undefined) holder.restUntil = this.#init.context.now() + HOLDER_REST_MS;
+    if (holder !== undefined) holder.restUntil = this.#init.context.now() + HOLDER_BACKOFF_MS;
   }
 
   #giveBack(bytes: number): void {

@@ -5,7 +5,7 @@
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { DAMAGED_CHUNKS_MAX, FAULTS_MAX } from '../limits.ts';
 
-export class Trust {
+export class HolderTrust {
   /** The number of consecutive failed requests to each node. */
   readonly #faults = new Map<NodeId, number>();
   /** The number of corrupt chunks received from each node. */

@@ -3,13 +3,13 @@
  * speed cannot be measured while the queue is empty.
  */
 import {
-  LINE_KNOWN_MS,
-  LINE_SAMPLE_BYTES,
-  LINE_SAMPLE_MS,
-  LINE_STANDING_BYTES,
+  LINK_RATE_TTL_MS,
+  LINK_SAMPLE_BYTES,
+  LINK_SAMPLE_MS,
+  LINK_BACKLOG_BYTES_MIN,
 } from '../limits.ts';
 
-export class LineRate {
+export class LinkRate {
   #bytesPerMs = 0;
   #measuredAt = -Infinity;
   /** The start time of the current sample. `#stood` is the queue size at that time. */
@@ -30,9 +30,9 @@ export class LineRate {
     const taken = this.#stood + this.#sent - queued;
     const tookMs = now - this.#since;
     // The queue may have run empty in between, so restart the sample.
-    if (this.#stood < LINE_STANDING_BYTES || queued < LINE_STANDING_BYTES)
+    if (this.#stood < LINK_BACKLOG_BYTES_MIN || queued < LINK_BACKLOG_BYTES_MIN)
       return this.#begin(queued, now);
-    if (tookMs < LINE_SAMPLE_MS || taken < LINE_SAMPLE_BYTES) return;
+    if (tookMs < LINK_SAMPLE_MS || taken < LINK_SAMPLE_BYTES) return;
     const sample = taken / tookMs;
     this.#bytesPerMs = this.#bytesPerMs === 0 ? sample : (this.#bytesPerMs + sample) / 2;
     this.#measuredAt = now;
@@ -47,7 +47,7 @@ export class LineRate {
 
   /** Returns the link speed, or Infinity if it is unknown or the measurement has expired. */
   bytesPerMs(now: number): number {
-    if (this.#bytesPerMs > 0 && now - this.#measuredAt > LINE_KNOWN_MS) this.#bytesPerMs = 0;
+    if (this.#bytesPerMs > 0 && now - this.#measuredAt > LINK_RATE_TTL_MS) this.#bytesPerMs = 0;
     return this.#bytesPerMs === 0 ? Infinity : this.#bytesPerMs;
   }
 }

@@ -10,25 +10,25 @@ import type { BlobMessage } from '../../../protocol/blob-codec.ts';
 import { readCid } from '../../../protocol/cid.ts';
 import { decodePack, packedBytes, type PackedFile } from '../../../protocol/pack-codec.ts';
 import type { NodeContext } from '../../context.ts';
-import type { Answered, AskFailure, Asks } from './chunk-requests.ts';
-import { PACK_ANSWER_BYTES_MAX, PACK_REST_MS } from '../limits.ts';
-import type { BlobRoom } from '../quota.ts';
+import type { ChunkResponse, ChunkRequestFailure, ChunkRequests } from './chunk-requests.ts';
+import { PACK_RESPONSE_BYTES_MAX, PACK_BACKOFF_MS } from '../limits.ts';
+import type { BlobSpace } from '../quota.ts';
 
 export interface PacksInit {
   readonly context: NodeContext;
   readonly store: Pick<BlobStore, 'write' | 'hasher'>;
-  readonly asks: Asks;
+  readonly asks: ChunkRequests;
   readonly send: (to: NodeId, message: BlobMessage) => boolean;
-  readonly room: () => BlobRoom;
+  readonly room: () => BlobSpace;
   /** Whether the blob is still requested. */
   readonly isWanted: (cid: Cid) => boolean;
   /** Called for each blob once it is completely stored. */
   readonly added: (cid: Cid, size: number) => void;
-  readonly ended: (node: NodeId, rest: Rest) => void;
+  readonly ended: (node: NodeId, rest: PackRemainder) => void;
 }
 
 /** The requested blobs that a pack did not contain. */
-export interface Rest {
+export interface PackRemainder {
   /** Blobs that did not fit in the pack. */
   readonly left: readonly Cid[];
   /** Blobs that the sender does not have. */
@@ -91,14 +91,14 @@ export class Packs {
     this.#init.asks.ask({
       cids,
       node,
-      bytesMax: PACK_ANSWER_BYTES_MAX + packedBytes(0) * cids.length,
+      bytesMax: PACK_RESPONSE_BYTES_MAX + packedBytes(0) * cids.length,
       done: (answer) => this.#came(node, cids, answer),
     });
   }
 
-  #came(node: NodeId, cids: readonly Cid[], answer: Answered | AskFailure): void {
+  #came(node: NodeId, cids: readonly Cid[], answer: ChunkResponse | ChunkRequestFailure): void {
     const files = typeof answer === 'string' ? [] : this.#read(answer.bytes).slice(0, cids.length);
-    if (answer === 'stalled') this.#restUntil.set(node, this.#init.context.now() + PACK_REST_MS);
+    if (answer === 'stalled') this.#restUntil.set(node, this.#init.context.now() + PACK_BACKOFF_MS);
     // Treat an empty pack as a failure, or it would be requested again forever.
     if (files.length === 0) return this.#end(node, { left: [], absent: [], failed: cids });
     const arrived: Arrived[] = [];
@@ -147,7 +147,7 @@ export class Packs {
    * Stores the blobs of a pack. A blob that cannot be written is fetched individually, because
    * `Fetch` can handle a full disk.
    */
-  #store(node: NodeId, arrived: readonly Arrived[], rest: Rest): void {
+  #store(node: NodeId, arrived: readonly Arrived[], rest: PackRemainder): void {
     const { store, added, room } = this.#init;
     const failed = [...rest.failed];
     let unwritten = arrived.length;
@@ -172,7 +172,7 @@ export class Packs {
     );
   }
 
-  #end(node: NodeId, rest: Rest): void {
+  #end(node: NodeId, rest: PackRemainder): void {
     this.#underWay--;
     this.#init.ended(node, rest);
   }

@@ -2,7 +2,7 @@
  * Measures this node's blob download rate, which the planner uses to estimate how long inputs take
  * to arrive. It only observes regular fetches and sends no probes.
  */
-import { RATE_ANSWER_BYTES_MIN, RATE_SAMPLE_BYTES, RATE_WEIGHT } from '../limits.ts';
+import { RATE_RESPONSE_BYTES_MIN, RATE_SAMPLE_BYTES, RATE_WEIGHT } from '../limits.ts';
 
 export class ReceiveRate {
   #bytesPerSecond = 0;
@@ -26,7 +26,7 @@ export class ReceiveRate {
    * throughput.
    */
   counts(bytesMax: number): boolean {
-    return bytesMax >= RATE_ANSWER_BYTES_MIN;
+    return bytesMax >= RATE_RESPONSE_BYTES_MIN;
   }
 
   /** @param now Monotonic ms. */

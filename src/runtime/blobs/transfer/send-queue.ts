@@ -4,13 +4,13 @@
  * chunks can store the first while the second arrives.
  */
 
-export interface Turn {
+export interface QueuedResponse {
   readonly id: number;
   /** The round-robin key, usually the blob's CID. Responses with the same key share one turn. */
   readonly turn: string;
 }
 
-export class Turns<T extends Turn> {
+export class ResponseQueue<T extends QueuedResponse> {
   /** The queued responses of each blob, in order. The first blob is served next. */
   readonly #blobs = new Map<string, T[]>();
   #count = 0;

@@ -12,14 +12,14 @@ import { encodePack, type PackedFile } from '../../../protocol/pack-codec.ts';
 import type { NodeContext } from '../../context.ts';
 import { Compression, type Compressible } from './compression.ts';
 import {
-  PACK_ANSWER_BYTES_MAX,
+  PACK_RESPONSE_BYTES_MAX,
   PACK_FILE_BYTES_MAX,
   READ_TOGETHER_MAX,
   SEND_AGAIN_MS,
   SERVED_PER_PEER_MAX,
 } from '../limits.ts';
 import type { RateLimit } from './rate-limit.ts';
-import { Turns } from './send-queue.ts';
+import { ResponseQueue } from './send-queue.ts';
 
 export interface ServerInit {
   readonly context: NodeContext;
@@ -73,7 +73,7 @@ interface Ready {
 
 export class BlobServer {
   readonly #init: ServerInit;
-  readonly #answers = new Map<NodeId, Turns<Answer>>();
+  readonly #answers = new Map<NodeId, ResponseQueue<Answer>>();
   /**
    * Peers that are blocked on the disk or the network, with the responses whose pieces are being
    * read.
@@ -152,7 +152,7 @@ export class BlobServer {
     for (const cid of cids) {
       const size = this.#init.size(cid, 0, repair) ?? 'absent';
       const fits = typeof size === 'number' && size <= PACK_FILE_BYTES_MAX;
-      if (fits && bytes + size > PACK_ANSWER_BYTES_MAX) break;
+      if (fits && bytes + size > PACK_RESPONSE_BYTES_MAX) break;
       bytes += fits ? size : 0;
       files.push({ cid, size: fits || size === 'absent' ? size : 'large' });
     }
@@ -210,7 +210,7 @@ export class BlobServer {
   #add(answer: Answer): void {
     const turns = this.#answers.get(answer.to);
     if (turns === undefined) {
-      const first = new Turns<Answer>();
+      const first = new ResponseQueue<Answer>();
       first.add(answer);
       this.#answers.set(answer.to, first);
     } else turns.add(answer);
@@ -251,7 +251,7 @@ export class BlobServer {
    * Reads and sends the next pieces. Small blobs are read concurrently, so that each does not wait
    * for the disk separately.
    */
-  #read(peer: NodeId, turns: Turns<Answer>): void {
+  #read(peer: NodeId, turns: ResponseQueue<Answer>): void {
     const { rate, store } = this.#init;
     const reading = new Set<Answer>();
     const batch: Ready[] = [];

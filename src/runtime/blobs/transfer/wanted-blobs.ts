@@ -5,7 +5,7 @@
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import { SkeinError } from '../../../errors.ts';
 import { readCid } from '../../../protocol/cid.ts';
-import { PACK_ASKED_MAX } from '../../../protocol/limits.ts';
+import { PACK_BLOBS_MAX } from '../../../protocol/limits.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Fetch } from './fetch.ts';
 import {
@@ -13,12 +13,12 @@ import {
   FETCHES_MAX,
   FETCHES_RESERVED,
   FETCHES_WAITING_MAX,
-  PACK_ASKED_MIN,
-  PACK_LOOKED_MAX,
+  PACK_BLOBS_MIN,
+  PACK_SCAN_MAX,
   PACKS_MAX,
   PACKS_RESERVED,
 } from '../limits.ts';
-import type { PackSource, Rest } from './packs.ts';
+import type { PackSource, PackRemainder } from './packs.ts';
 
 export type FetchDone = (error: Error | undefined, size: number) => void;
 
@@ -53,7 +53,7 @@ export interface Memory {
   readonly giveBack: (bytes: number) => void;
 }
 
-export class Wishes {
+export class FetchQueue {
   readonly #context: NodeContext;
   readonly #begin: (cid: Cid, holders: ReadonlySet<NodeId>, memory: Memory) => Fetch;
   /** All requested blobs, oldest first. */
@@ -166,7 +166,7 @@ export class Wishes {
   }
 
   /** Requeues the blobs that a pack did not contain. */
-  unpacked(node: NodeId, { left, absent, failed }: Rest): void {
+  unpacked(node: NodeId, { left, absent, failed }: PackRemainder): void {
     for (const cid of left) this.#requeue(cid, () => 'queued');
     // With several inputs, each holder is listed for all files, although it may lack some. The
     // retries terminate because a node that lacks a file is not asked for it again.
@@ -197,7 +197,7 @@ export class Wishes {
     const queue = this.#queues[urgency];
     if (this.#vain.giver === this.#packs.giver && this.#vain.left-- > 0) return;
     while (
-      queue.size >= PACK_ASKED_MIN &&
+      queue.size >= PACK_BLOBS_MIN &&
       this.#packs.underWay < places[urgency].packs &&
       !this.#context.stopped
     ) {
@@ -225,7 +225,7 @@ export class Wishes {
     const cids: Cid[] = [];
     let looked = 0;
     for (const cid of queue) {
-      if (cids.length === PACK_ASKED_MAX || ++looked > PACK_LOOKED_MAX) break;
+      if (cids.length === PACK_BLOBS_MAX || ++looked > PACK_SCAN_MAX) break;
       const { isRaw, holders, state } = this.#wishes.get(cid)!;
       if (!isRaw || state !== 'queued') continue;
       const known = [...holders].filter((holder) => peers.has(holder));
@@ -236,7 +236,7 @@ export class Wishes {
       if (node !== undefined && (known.length === 0 ? node === giver : known.includes(node)))
         cids.push(cid);
     }
-    if (node !== undefined && cids.length >= PACK_ASKED_MIN) return { node, cids };
+    if (node !== undefined && cids.length >= PACK_BLOBS_MIN) return { node, cids };
     this.#vain = { giver, left: looked };
     return undefined;
   }
@@ -251,7 +251,7 @@ export class Wishes {
         this.#packs.underWay >= packs &&
         wish.isRaw &&
         wish.state === 'queued' &&
-        this.#queues[urgency].size >= PACK_ASKED_MIN
+        this.#queues[urgency].size >= PACK_BLOBS_MIN
       )
         return;
       this.#queues[urgency].delete(cid);

@@ -11,11 +11,11 @@ export type MemberEvent =
   | { readonly type: 'led'; readonly node: NodeId }
   | { readonly type: 'voters'; readonly voters: readonly NodeId[] };
 
-export type ClusterNews =
+export type ClusterChange =
   | MemberEvent
   | Extract<CellEvent, { type: 'sessionOpened' | 'sessionClosed' | 'nodeDrain' | 'queuePaused' }>;
 
-export function isClusterNews(event: CellEvent | MemberEvent): event is ClusterNews {
+export function isClusterChange(event: CellEvent | MemberEvent): event is ClusterChange {
   switch (event.type) {
     case 'led':
     case 'voters':
@@ -47,7 +47,7 @@ export function memberEvents({ raft }: Replica, index: LogIndex): readonly Membe
 export function clusterEvent(
   sequence: number,
   at: number,
-  event: ClusterNews,
+  event: ClusterChange,
   state: CellState,
 ): ClusterEvent {
   const of = (
@@ -88,11 +88,11 @@ export function clusterEvent(
 /**
  * Yields events that describe the current cluster state, for subscribers that missed the history.
  */
-export function* presentNews({
+export function* currentClusterChanges({
   sessions,
   drained,
   queuePaused,
-}: CellState): Generator<ClusterNews> {
+}: CellState): Generator<ClusterChange> {
   for (const { id, nodeId } of sessions.values())
     yield { type: 'sessionOpened', session: id, node: nodeId };
   for (const node of drained) yield { type: 'nodeDrain', node, on: true };

@@ -9,8 +9,13 @@ import { eventPosition } from '../../../core/cell/state/lineage.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import type { ClusterEvent, RunEvent } from '../../api.ts';
-import { clusterEvent, isClusterNews, presentNews, type MemberEvent } from './cluster-events.ts';
-import { eventsOf, isTold, runEvent, type ToldEvent } from './run-event.ts';
+import {
+  clusterEvent,
+  isClusterChange,
+  currentClusterChanges,
+  type MemberEvent,
+} from './cluster-events.ts';
+import { eventsOf, isVisibleEvent, runEvent, type VisibleEvent } from './run-event.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;
@@ -49,7 +54,7 @@ export type FeedListener = (events: Told) => void;
 
 interface Kept {
   readonly sequence: number;
-  readonly event: ToldEvent | ClusterEvent;
+  readonly event: VisibleEvent | ClusterEvent;
 }
 
 interface Watcher {
@@ -142,8 +147,8 @@ export class EventFeed {
     at = state.now,
   ): void {
     this.#state = state;
-    const position = index + state.kin.eventShift;
-    if (state.kin.eventShift !== this.#shift) this.#leap(state, position);
+    const position = index + state.lineage.eventShift;
+    if (state.lineage.eventShift !== this.#shift) this.#leap(state, position);
     this.#unread.push({ index: position, events: withAdopted(events, state), at, next: 0 });
     this.#tell();
   }
@@ -155,8 +160,8 @@ export class EventFeed {
   #leap(state: CellState, position: number): void {
     const all = new Slice(Infinity);
     while (this.#unread.length > 0) this.#read(all);
-    const reached = (position - state.kin.eventShift + this.#shift) * EVENTS_PER_ENTRY;
-    this.#shift = state.kin.eventShift;
+    const reached = (position - state.lineage.eventShift + this.#shift) * EVENTS_PER_ENTRY;
+    this.#shift = state.lineage.eventShift;
     this.#whole = position * EVENTS_PER_ENTRY - 1;
     for (const topic of this.#topics.values())
       for (const watcher of topic.watchers)
@@ -175,13 +180,13 @@ export class EventFeed {
     for (let position = next; position < entry.next; position += 1) {
       const event = events[position]!;
       const sequence = index * EVENTS_PER_ENTRY + position;
-      if (isClusterNews(event)) {
+      if (isClusterChange(event)) {
         const news = { sequence, event: clusterEvent(sequence, at, event, this.#state!) };
         this.#kept.push(news);
         this.#add(everything, news);
         continue;
       }
-      if (!isTold(event)) continue;
+      if (!isVisibleEvent(event)) continue;
       const kept = { sequence, event };
       this.#kept.push(kept);
       this.#add(everything, kept);
@@ -210,7 +215,7 @@ export class EventFeed {
    */
   reset(state: CellState): void {
     this.#state = state;
-    this.#shift = state.kin.eventShift;
+    this.#shift = state.lineage.eventShift;
     this.#unread = [];
     this.#kept = [];
     this.#whole = newestSequence(state);
@@ -431,7 +436,7 @@ class Presentation {
 
 function* presentEvents(state: CellState, number: RunNumber): Generator<Kept['event']> {
   if (number === EVERYTHING)
-    for (const news of presentNews(state)) yield clusterEvent(0, state.now, news, state);
+    for (const news of currentClusterChanges(state)) yield clusterEvent(0, state.now, news, state);
   const runs: Iterable<RunRecord | undefined> =
     number <= 0 ? state.runs.values() : [state.runs.get(number)];
   for (const run of runs) if (run !== undefined) yield* eventsOf(run);

@@ -14,9 +14,9 @@ type EventOfRun = Extract<
   { type: 'runSubmitted' | 'runPaused' | 'runTurn' | 'runFinal' }
 >;
 type EventOfModule = Extract<CellEvent, { type: 'module' | 'expanded' | 'hedge' }>;
-export type ToldEvent = EventOfRun | EventOfModule;
+export type VisibleEvent = EventOfRun | EventOfModule;
 
-export function isTold(event: CellEvent): event is ToldEvent {
+export function isVisibleEvent(event: CellEvent): event is VisibleEvent {
   switch (event.type) {
     case 'module':
     case 'expanded':
@@ -32,7 +32,7 @@ export function isTold(event: CellEvent): event is ToldEvent {
 }
 
 /** @param state The state at delivery time, which may be several entries after the event. */
-export function runEvent(sequence: number, event: ToldEvent, state: CellState): RunEvent {
+export function runEvent(sequence: number, event: VisibleEvent, state: CellState): RunEvent {
   const run = state.runs.get(event.run);
   const common = {
     sequence,
@@ -128,7 +128,7 @@ function saidOfModule(
 }
 
 /** Yields events that describe the current state of a run. */
-export function* eventsOf(run: RunRecord): Generator<ToldEvent> {
+export function* eventsOf(run: RunRecord): Generator<VisibleEvent> {
   const base = { runId: run.runId, run: run.number };
   yield { type: 'runSubmitted', ...base, at: run.submittedAt };
   for (const module of run.modules) {

@@ -7,7 +7,7 @@ import {
 } from '../../../core/cell/state/execution-history.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
-import type { NodeOutlook } from '../../../core/plan/explain/nodes.ts';
+import type { SessionStatus } from '../../../core/plan/explain/nodes.ts';
 import type { ExecutionView, ModuleExecutions } from '../../api.ts';
 import { nodeName } from './views.ts';
 
@@ -15,7 +15,7 @@ import { nodeName } from './views.ts';
  * Returns when a running execution received its inputs and started. The leader gets this from the
  * node; the log records it only when the execution ends.
  */
-export type BegunOf = (
+export type StartTimesOf = (
   module: ModuleRecord,
   fence: Fence,
 ) => Pick<ExecutionView, 'filesAt' | 'beganAt'>;
@@ -26,7 +26,10 @@ const notKnown = { filesAt: 0, beganAt: 0 };
  * @param now The current time in Unix milliseconds.
  * @param outlook Undefined if this node is not the leader.
  */
-export function begunOf(now: number, outlook: readonly NodeOutlook[] | undefined): BegunOf {
+export function startTimesOf(
+  now: number,
+  outlook: readonly SessionStatus[] | undefined,
+): StartTimesOf {
   const sessions = new Map(outlook?.map((known) => [known.session, known]));
   return ({ session, startedAt, hedge }, fence) => {
     const [holder, claimedAt] =
@@ -42,7 +45,7 @@ export function begunOf(now: number, outlook: readonly NodeOutlook[] | undefined
 export function moduleExecutions(
   state: CellState,
   module: ModuleRecord,
-  begun: BegunOf,
+  begun: StartTimesOf,
 ): ModuleExecutions {
   return {
     runId: module.run.runId,

@@ -13,9 +13,9 @@ import {
 } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
-import type { NodeAnswer } from '../../../core/plan/explain/nodes.ts';
+import type { NodeExplanation } from '../../../core/plan/explain/nodes.ts';
 import { pauseReasons } from '../../../core/plan/explain/reasons.ts';
-import { span } from '../../../core/plan/explain/format.ts';
+import { formatSpan } from '../../../core/plan/explain/format.ts';
 import type { ModuleExplanation, NodeView, RunExplanation } from '../../api.ts';
 import { shownPhase } from './views.ts';
 
@@ -68,7 +68,7 @@ export function* runExplanation(
  * with the leader.
  */
 export function withGossip<
-  E extends { readonly nodes: readonly NodeAnswer[]; readonly reasons: readonly Reason[] },
+  E extends { readonly nodes: readonly NodeExplanation[]; readonly reasons: readonly Reason[] },
 >(explained: E, members: readonly NodeView[]): E {
   if (
     explained.reasons.some(
@@ -77,7 +77,7 @@ export function withGossip<
   )
     return explained;
   const troubles = new Map(members.map((node) => [node.nodeId, node.troubles ?? []]));
-  const nodes = explained.nodes.map((answer): NodeAnswer => {
+  const nodes = explained.nodes.map((answer): NodeExplanation => {
     const texts = troubles.get(answer.nodeId)?.map(({ text }) => text) ?? [];
     return texts.length === 0 || answer.verdict === 'unfit'
       ? answer
@@ -86,10 +86,10 @@ export function withGossip<
   const known = new Set(nodes.map(({ nodeId }) => nodeId));
   const strangers = members
     .filter(({ nodeId }) => !known.has(nodeId))
-    .map(({ nodeId, name, state, lastSeenMs }): NodeAnswer => {
+    .map(({ nodeId, name, state, lastSeenMs }): NodeExplanation => {
       const text =
         state === 'dead' || state === 'suspect'
-          ? `does not answer (last seen ${span(lastSeenMs)} ago)`
+          ? `does not answer (last seen ${formatSpan(lastSeenMs)} ago)`
           : 'has no session with the leader yet';
       return { node: name, nodeId, verdict: 'silent', text };
     });

@@ -3,12 +3,12 @@
  * included.
  */
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
-import type { Trouble } from '../../../core/lib/trouble.ts';
+import type { NodeCondition } from '../../../core/lib/trouble.ts';
 import { nodeOfMember } from '../../../core/lib/ids.ts';
 import type { NodeState, NodeView, VoteRole } from '../../api.ts';
-import type { ToldTrouble } from '../../../protocol/messages.ts';
+import type { ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
-import { toldTroubles } from '../../cluster/told-troubles.ts';
+import { reportedConditions } from '../../cluster/told-troubles.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;
@@ -57,23 +57,23 @@ function selfView(runtime: NodeRuntime, told: Told): NodeView {
     capabilities: context.capabilities,
     slotsUsed: worker.slotsUsed,
     load: runtime.load,
-    ...runtime.machineRoom,
+    ...runtime.hostResources,
     receiveBytesPerSecond: runtime.blobs.receiveBytesPerSecond,
     lastSeenMs: 0,
     version,
-    ...troubled(troublesOf(runtime, told, context.self, toldTroubles(context, undefined))),
+    ...troubled(troublesOf(runtime, told, context.self, reportedConditions(context, undefined))),
   };
 }
 
 /** The conditions that the leader reports for each node, including itself. */
-type Told = ReadonlyMap<NodeId, readonly ToldTrouble[]>;
+type Told = ReadonlyMap<NodeId, readonly ReportedCondition[]>;
 
 function toldByLeader(runtime: NodeRuntime): Told {
   const { context, discovery, host } = runtime;
   const leader = runtime.leaderHint().node as NodeId;
   const all =
     leader === context.self
-      ? toldTroubles(context, host.leader)
+      ? reportedConditions(context, host.leader)
       : (discovery.node(leader)?.beacon.troubles ?? []);
   return Map.groupBy(all, ({ node }) => node);
 }
@@ -86,8 +86,8 @@ function troublesOf(
   runtime: NodeRuntime,
   told: Told,
   node: NodeId,
-  own: readonly ToldTrouble[],
-): Trouble[] {
+  own: readonly ReportedCondition[],
+): NodeCondition[] {
   const ofItself = own.filter((trouble) => trouble.node === node);
   return [...(node === runtime.leaderHint().node ? [] : ofItself), ...(told.get(node) ?? [])].map(
     ({ code, text, forMs }) => ({ code, text, forMs }),
@@ -95,7 +95,7 @@ function troublesOf(
 }
 
 /** Omits the `troubles` field if there are none, which is the usual case. */
-function troubled(troubles: readonly Trouble[]): Pick<NodeView, 'troubles'> {
+function troubled(troubles: readonly NodeCondition[]): Pick<NodeView, 'troubles'> {
   return troubles.length === 0 ? {} : { troubles };
 }
 
@@ -117,7 +117,7 @@ function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
   if (runtime.leaderHint().node === node) return 'leader';
   const config = runtime.replica?.config;
   if (config === undefined) {
-    const { told, cell } = runtime;
+    const { leaderReport: told, cell } = runtime;
     if (told.voters(cell).includes(node)) return 'voter';
     return told.standbys(cell).includes(node) ? 'standby' : 'worker';
   }

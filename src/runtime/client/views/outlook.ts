@@ -2,7 +2,7 @@
  * Collects what a node knows beyond the log for answering queries. The leader also has live session
  * data and the plan.
  */
-import type { NodeOutlook } from '../../../core/plan/explain/nodes.ts';
+import type { SessionStatus } from '../../../core/plan/explain/nodes.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Leader } from '../../leader/leader.ts';
@@ -50,7 +50,7 @@ export function queryContext(
 }
 
 /** @param now Monotonic ms. */
-function outlookOf(sessions: LeaderSessions, now: number): NodeOutlook[] {
+function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
   return Array.from(
     sessions.all(),
     ({

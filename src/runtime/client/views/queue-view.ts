@@ -16,7 +16,7 @@ import {
   type CellState,
   type ModuleRecord,
   type RunRecord,
-  type Seat,
+  type Permit,
 } from '../../../core/cell/state/state.ts';
 import type { LimitView, PausedRun, PriorityView, QueueView, WaitingRun } from '../../api.ts';
 import {
@@ -133,7 +133,7 @@ function slots(state: CellState): QueueView['slots'] {
 }
 
 function limits(state: CellState, now: number): Pick<QueueView, 'limits' | 'limitsCount'> {
-  const keys = [...state.seats.keys()].filter((key) => !isOwnKey(key)).sort();
+  const keys = [...state.permits.keys()].filter((key) => !isOwnKey(key)).sort();
   return {
     limitsCount: keys.length,
     limits: keys.slice(0, LIMITS_SHOWN_MAX).map((key) => limitView(state, key, now)),
@@ -158,7 +158,7 @@ function limitView(state: CellState, key: string, now: number): LimitView {
   };
 }
 
-function holder(state: CellState, seat: Seat, now: number): LimitView['holders'][number] {
+function holder(state: CellState, seat: Permit, now: number): LimitView['holders'][number] {
   const record = moduleAt(state, seat.run, seat.module);
   return {
     runId: record?.run.runId ?? '',

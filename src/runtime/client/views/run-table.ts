@@ -3,7 +3,7 @@
  * tenth of the size of their full views.
  */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
-import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
+import { isExcused, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
 import {
   countingTimes,
   executionsOf,
@@ -98,7 +98,7 @@ export function* runTable(
       module.item === -1
         ? spec.condition !== undefined || spec.continueOnError === true
         : spec.excusedItems !== undefined && isExcused(module);
-    if (hasTerms) terms.push({ module: i, ...termsOf(spec, isExcused(module)) });
+    if (hasTerms) terms.push({ module: i, ...conditionFieldsOf(spec, isExcused(module)) });
     if (module.phase === 'failed' && failures.length < FAILURES_SHOWN_MAX)
       failures.push({
         module: i,

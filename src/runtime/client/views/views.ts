@@ -1,9 +1,9 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
-import { isExcused, termsOf } from '../../../core/cell/state/conditions.ts';
+import { isExcused, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
 import { itemName, titleField } from '../../../core/cell/state/item-names.ts';
-import { drained, type Slice } from '../../../core/lib/slice.ts';
+import { runToCompletion, type Slice } from '../../../core/lib/slice.ts';
 import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
 import { aheadOf } from '../../../core/cell/state/groups.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage.ts';
@@ -18,7 +18,7 @@ import {
 } from '../../../core/cell/state/state.ts';
 import type { ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
 import { shownError, shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
-import { wordsOf } from '../../../records/module.ts';
+import { passthroughFieldsOf } from '../../../records/module.ts';
 import { priorityOf } from '../../../core/plan/explain/ahead.ts';
 import { groupReason } from '../../../core/plan/explain/reasons.ts';
 import type {
@@ -175,7 +175,7 @@ export function runView(
   run: RunRecord,
   explain: (module: ModuleRecord) => string,
 ): RunView {
-  return drained((slice) => runViewInSlices(state, run, explain, slice));
+  return runToCompletion((slice) => runViewInSlices(state, run, explain, slice));
 }
 
 export function moduleView(
@@ -226,8 +226,8 @@ export function moduleView(
     priority: priorityOf(run.spec, spec),
     limits: modulePolicy(spec).limits,
     copy: hedgeView(state, module),
-    ...wordsOf(spec),
-    ...termsOf(spec, isExcused(module)),
+    ...passthroughFieldsOf(spec),
+    ...conditionFieldsOf(spec, isExcused(module)),
   };
 }
 

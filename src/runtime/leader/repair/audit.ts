@@ -12,9 +12,9 @@ import {
   keyOf,
   type InventoryBlob,
   type InventoryRequests,
-  type Stock,
+  type NodeInventory,
 } from '../../blobs/inventory-requests.ts';
-import { AUDIT_LOOKED_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
+import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { retainedBy, type RetainedBlob } from '../../blobs/retained.ts';
@@ -47,7 +47,7 @@ interface Item {
    */
   readonly files: Outcome['files'];
   readonly asked: Set<NodeId>;
-  readonly answers: Map<NodeId, Stock>;
+  readonly answers: Map<NodeId, NodeInventory>;
 }
 
 export class Audit {
@@ -80,7 +80,7 @@ export class Audit {
     let looked = 0;
     for (const blob of shortfall.values()) {
       if (blob.audit !== this.#number) shortfall.delete(blob);
-      if (++looked % AUDIT_LOOKED_MAX === 0) yield* this.#pause();
+      if (++looked % AUDIT_SCAN_MAX === 0) yield* this.#pause();
     }
   }
 
@@ -95,7 +95,7 @@ export class Audit {
       if (blobs.length > 0)
         batch.push({ run, module, blobs, files, asked: new Set(), answers: new Map() });
       blobCount += blobs.length;
-      if (blobCount < INVENTORY_BLOBS_MAX && ++looked < AUDIT_LOOKED_MAX) continue;
+      if (blobCount < INVENTORY_BLOBS_MAX && ++looked < AUDIT_SCAN_MAX) continue;
       yield* this.#check(batch);
       yield* this.#pause();
       [batch, blobCount, looked] = [[], 0, 0];

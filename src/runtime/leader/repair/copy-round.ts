@@ -1,8 +1,8 @@
 /** One attempt to give every blob with a single copy a second one, one batch at a time. */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
-import { keyOf, type InventoryBlob, type Stock } from '../../blobs/inventory-requests.ts';
-import { AUDIT_LOOKED_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
+import { keyOf, type InventoryBlob, type NodeInventory } from '../../blobs/inventory-requests.ts';
+import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
 import { isWithinRetention } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { all, wait, type Flow } from '../../flow.ts';
@@ -38,7 +38,7 @@ interface Batch {
 export class CopyRound {
   readonly #init: CopyRoundInit;
   /** The last response from each node that participates in this round. */
-  readonly #stocks = new Map<NodeId, Stock>();
+  readonly #stocks = new Map<NodeId, NodeInventory>();
   readonly #batches = new Map<string, Batch>();
   readonly #result: RoundResult = { left: 0, noSpace: 0 };
 
@@ -54,7 +54,7 @@ export class CopyRound {
       const batch = blob.offline ? undefined : this.#add(blob);
       if (batch?.blobs.length === INVENTORY_BLOBS_MAX || (batch?.bytes ?? 0) >= REPAIR_BATCH_BYTES)
         yield* this.#send(batch!);
-      if (++looked % AUDIT_LOOKED_MAX === 0)
+      if (++looked % AUDIT_SCAN_MAX === 0)
         yield* wait((done) => void context.after(AUDIT_PAUSE_MS, done));
     }
     for (const batch of this.#batches.values()) yield* this.#send(batch);
@@ -120,7 +120,7 @@ export class CopyRound {
     node: NodeId,
     blobs: readonly InventoryBlob[],
     source: NodeId | '',
-  ): Flow<Stock | undefined> {
+  ): Flow<NodeInventory | undefined> {
     const stock = yield* this.#init.inventory.ask(node, blobs, source);
     if (stock === undefined) this.#stocks.delete(node);
     else this.#stocks.set(node, stock);

@@ -19,7 +19,7 @@ const fastPath: Rule[] = [
           { type: 'redial', peer: 'A' },
         ]);
         cell.link(id, 'A', 'gone');
-        assert.equal(cell.raft(id).hearsLeader(cell.now), false);
+        assert.equal(cell.raft(id).hasLiveLeader(cell.now), false);
         const waitMs = cell.raft(id).nextTickAt - cell.now;
         assert.ok(waitMs >= 10 && waitMs < 70, `${waitMs} ms`);
       }
@@ -101,7 +101,7 @@ const fastPath: Rule[] = [
     check(mutants) {
       const cell = led('ABC', mutants);
       for (const state of ['down', 'gone', 'up'] as const) cell.link('B', 'A', state);
-      assert.equal(cell.raft('B').hearsLeader(cell.now), false);
+      assert.equal(cell.raft('B').hasLiveLeader(cell.now), false);
       assert.equal(cell.raft('B').leader, '');
     },
   },

@@ -266,7 +266,7 @@ const elections: Rule[] = [
       const cell = led('ABC', mutants);
       cell.step('A', { type: 'stepDown', reason: 'test' });
       assert.equal(cell.raft('A').leader, '');
-      assert.equal(cell.raft('A').hearsLeader(cell.now), false);
+      assert.equal(cell.raft('A').hasLiveLeader(cell.now), false);
       assert.equal(only(cell.receive('A', 'B', preVote(cell, 'B')), 'preVoteReply').granted, true);
     },
   },

@@ -24,7 +24,7 @@ import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
 import type { CancelMode, EndHead, JobHead } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { OutputLog } from '../../process/output-log.ts';
-import type { WorkFolder } from '../../workdir/working-directory.ts';
+import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
 /** After SIGTERM, the process group is polled at this interval, which doubles up to the maximum. */
 const GROUP_POLL_MS = 20;
@@ -62,7 +62,7 @@ export class CommandJob implements Job {
   readonly #log: OutputLog;
   readonly #files: JobFiles;
   readonly #startedAt = performance.now();
-  /** The time that `SupervisorFolder.ensure` returned when the command started. */
+  /** The time that `SupervisorDirectory.ensure` returned when the command started. */
   #madeAt = 0;
   #state: State = { name: 'new' };
   /** The timers of the current state. Every transition clears them. */
@@ -116,7 +116,7 @@ export class CommandJob implements Job {
     }
   }
 
-  async #place(folder: WorkFolder): Promise<void> {
+  async #place(folder: ExecutionDirectory): Promise<void> {
     try {
       const variables = await this.#files.beforeStart();
       if (this.#state.name === 'preparing') this.#run(folder, variables);
@@ -129,7 +129,7 @@ export class CommandJob implements Job {
    * Moves from preparing to running.
    * @param places The environment variables that the hooks returned.
    */
-  #run(folder: WorkFolder, places: Readonly<Record<string, string>>): void {
+  #run(folder: ExecutionDirectory, places: Readonly<Record<string, string>>): void {
     const { scope, boot } = this.#tools.init;
     const process = startCommand({
       command: this.#head.command,

@@ -10,17 +10,17 @@ import { treeOf, type JobTools } from '../job.ts';
 import type { LaunchRequest } from './launcher-program.ts';
 import type { CommandEnd } from './launcher.ts';
 import type { Launchers } from './launchers.ts';
-import { handOver } from './long-values.ts';
+import { spillLongValues } from './long-values.ts';
 import type { MemoryUse, MemoryWatch } from '../../process/memory-watch.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { killQuietly } from '../../process/process-killer.ts';
-import { groupLives, noteTree } from '../../process/process-table.ts';
+import { groupLives, recordTree } from '../../process/process-table.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
 import { shellArguments, type Shell } from './shell.ts';
-import type { WorkFolder } from '../../workdir/working-directory.ts';
+import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
@@ -33,7 +33,7 @@ export interface CommandTools extends JobTools {
 
 export interface CommandInit {
   readonly command: string;
-  readonly folder: WorkFolder;
+  readonly folder: ExecutionDirectory;
   /** The module's environment variables. Those of the node and of `folder` are added to them. */
   readonly env: Readonly<Record<string, string>>;
   /** The mark that every process of the module inherits in its environment. */
@@ -86,7 +86,7 @@ function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
   if (shell === undefined) throw new Error('neither bash nor sh was found on PATH');
   const { openFiles, env: nodeEnv } = tools.init;
   const whole = { ...nodeEnv, ...env, ...folder.env, [MARKER_VARIABLE]: mark };
-  const { env: short, read } = handOver(whole, Object.keys(env), folder.path, shell.name);
+  const { env: short, read } = spillLongValues(whole, Object.keys(env), folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
   const argv = [shell.path, ...shellArguments(shell, command, folder.path, `${limit}${read}`)];
   return { argv, env: short, cwd: folder.work };
@@ -201,7 +201,7 @@ export class CommandProcess {
 
   /** Sends SIGTERM to the process group. */
   terminate(): void {
-    noteTree(this.#tree);
+    recordTree(this.#tree);
     killQuietly(-this.pid, 'SIGTERM');
   }
 

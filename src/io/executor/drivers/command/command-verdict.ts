@@ -7,17 +7,17 @@ import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import type { ErrorCode } from '../../../../errors.ts';
 import {
-  failureOfTaking,
-  starvedMessage,
+  afterExitFailure,
+  outOfMemoryMessage,
   stoppedFromOutsideMessage,
   type JobTools,
 } from '../job.ts';
 import type { JobFiles } from '../job-files.ts';
 import type { CommandExit } from './launcher.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
-import type { JobHead, TakenFile } from '../../shared/messages.ts';
-import { lackAtEnd } from '../../workdir/supervisor-directory.ts';
-import { hasMarkBeforeProgram, whyNotExecuted } from './exec-failure.ts';
+import type { JobHead, StagedFile } from '../../shared/messages.ts';
+import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
+import { hasBomBeforeShebang, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
 import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
 
@@ -27,18 +27,18 @@ export interface Verdict {
   readonly message: string;
   /** The output values as JSON text. */
   readonly values?: string;
-  readonly taken?: readonly TakenFile[];
+  readonly taken?: readonly StagedFile[];
 }
 
 /** The facts about an exited command from which its result is determined. */
 export interface EndedCommand {
   readonly exit: CommandExit;
-  readonly memory: Pick<MemoryUse, 'peak' | 'starved'>;
+  readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
   readonly head: JobHead;
   readonly files: JobFiles;
   /** Returns the tail of the command's output. */
   readonly printed: () => string;
-  /** The time that `SupervisorFolder.ensure` returned when the command started. */
+  /** The time that `SupervisorDirectory.ensure` returned when the command started. */
   readonly madeAt: number;
   /** The start time, from `performance.now`. */
   readonly startedAt: number;
@@ -57,10 +57,10 @@ async function outcomeOf(command: EndedCommand): Promise<Verdict> {
   if (code === 0) return success(command);
   if (endedByStopSignal(signal, code) && !stoppedFromOutside(command))
     await setTimeout(SIGNAL_SPREAD_MS);
-  const { peak, starved } = command.memory;
-  if (starved) {
+  const { peak, oomKilled } = command.memory;
+  if (oomKilled) {
     const end = signal === null ? `exit code ${code}` : `ended by ${signal}`;
-    return failure(command, 'MODULE_MEMORY', `${end}: ${starvedMessage(peak)}`);
+    return failure(command, 'MODULE_MEMORY', `${end}: ${outOfMemoryMessage(peak)}`);
   }
   return signal === null
     ? failure(command, 'MODULE_EXIT', exitMessage(code ?? -1, command))
@@ -82,7 +82,7 @@ async function success(command: EndedCommand): Promise<Verdict> {
   try {
     return { code: '', message: '', values, taken: await files.afterSuccess() };
   } catch (error) {
-    return failureOfTaking(error);
+    return afterExitFailure(error);
   }
 }
 
@@ -101,16 +101,16 @@ function failure(command: EndedCommand, code: ErrorCode, message: string): Verdi
 }
 
 function lackOf({ tools, madeAt }: EndedCommand): string {
-  return lackAtEnd(tools.root, madeAt);
+  return nodeConditionSince(tools.root, madeAt);
 }
 
 function stoppedFromOutside({ tools, startedAt }: EndedCommand): boolean {
-  return tools.signals.heardSince(startedAt);
+  return tools.signals.receivedSince(startedAt);
 }
 
 /** Explains the exit codes that have a special meaning in shells. */
 function exitMessage(code: number, { files, printed }: EndedCommand): string {
-  if (hasMarkBeforeProgram(printed()))
+  if (hasBomBeforeShebang(printed()))
     return `exit code ${code}: a script has a byte order mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
   const why = code === 126 || code === 127 ? whyNotExecuted(printed(), files) : undefined;
   if (why !== undefined) return `exit code ${code}: ${why}`;

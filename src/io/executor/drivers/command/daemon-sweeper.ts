@@ -38,7 +38,7 @@ export class DaemonSweeper {
       return !Number.isNaN(id) && !jobs.has(id);
     };
     const running = processGroupsOf(jobs);
-    const groups = new Set(this.#launchers.giveUpHolding((pid) => running.has(pid)));
+    const groups = new Set(this.#launchers.dismissHolding((pid) => running.has(pid)));
     const query = { groups, owns, known: new Map<number, string>() };
     try {
       if (groups.size > 0 || new ProcessTable().findTree(query).length > 0) void killer.kill(query);

@@ -34,7 +34,7 @@ export function whyNotExecuted(
     const name = COMPLAINT.exec(line)?.[1];
     if (name === undefined) continue;
     const file = isAbsolute(name) ? name : resolve(work, name);
-    const why = troubleWith(file);
+    const why = diagnoseFile(file);
     if (why !== undefined) return `${file === script ? 'the command' : name} ${why}`;
   }
   return undefined;
@@ -45,11 +45,11 @@ export function whyNotExecuted(
  * add. The kernel then misses the `#!` and the shell interprets the script itself, with any exit
  * code.
  */
-export function hasMarkBeforeProgram(printed: string): boolean {
+export function hasBomBeforeShebang(printed: string): boolean {
   return printed.includes(': \ufeff#!');
 }
 
-function troubleWith(file: string): string | undefined {
+function diagnoseFile(file: string): string | undefined {
   try {
     const stats = statSync(file);
     if (!stats.isFile()) return undefined;

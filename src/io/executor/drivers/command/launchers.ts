@@ -14,7 +14,7 @@ export interface LaunchersInit {
   readonly perl: string | undefined;
   readonly countMax: number;
   readonly mark: string;
-  readonly signals: Pick<StopSignals, 'heardSince'>;
+  readonly signals: Pick<StopSignals, 'receivedSince'>;
   /** Called if a launcher is killed while its command is running. */
   readonly onLost: () => void;
 }
@@ -47,7 +47,7 @@ export class Launchers {
     // A stop signal may have killed the launcher's waiting child, and the next command would then
     // appear to fail.
     for (const launcher of this.#ready)
-      if (this.#init.signals.heardSince(launcher.startedAt)) launcher.dismiss();
+      if (this.#init.signals.receivedSince(launcher.startedAt)) launcher.dismiss();
     if (this.#ready.length === 0) {
       if (isBusy) this.#add();
       return undefined;
@@ -61,7 +61,7 @@ export class Launchers {
    * @param isRunning Whether the module whose command has this process ID is still running.
    * @returns The launchers' process groups, which the caller must kill with all descendants.
    */
-  giveUpHolding(isRunning: (pid: number) => boolean): number[] {
+  dismissHolding(isRunning: (pid: number) => boolean): number[] {
     const holding = [...this.#all].filter(
       ({ holdsFor }) => holdsFor !== undefined && !isRunning(holdsFor),
     );

@@ -22,7 +22,7 @@ const readers: Readonly<Record<Shell['name'], (name: string, file: string) => st
   sh: (name, file) => `${name}=$(cat ${file}; printf x); ${name}=\${${name}%x};`,
 };
 
-export interface HandedOver {
+export interface SpilledEnvironment {
   readonly env: Readonly<Record<string, string>>;
   /**
    * Shell code to run before the command, which reads the long values. It is '' if all values fit.
@@ -35,12 +35,12 @@ export interface HandedOver {
  * @param own The names of the variables that may be moved.
  * @param folder A directory that only this user can read.
  */
-export function handOver(
+export function spillLongValues(
   env: Readonly<Record<string, string>>,
   own: readonly string[],
   folder: string,
   shell: Shell['name'],
-): HandedOver {
+): SpilledEnvironment {
   const long = longOnes(env, own);
   if (long.length === 0) return { env, read: '' };
   const kept: Record<string, string> = { ...env };

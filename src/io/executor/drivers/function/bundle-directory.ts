@@ -3,7 +3,7 @@ import { constants, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { copyFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-export class BundleFolder {
+export class BundleDirectory {
   readonly #folder: string;
   /** The copies in progress, by hash. These promises never reject. */
   readonly #arriving = new Map<string, Promise<void>>();

@@ -17,8 +17,8 @@ import { assert, unreachable } from '../../../../core/lib/assert.ts';
 import type { ErrorCode } from '../../../../errors.ts';
 import {
   endWithLog,
-  failureOfTaking,
-  starvedMessage,
+  afterExitFailure,
+  outOfMemoryMessage,
   stopMessage,
   stoppedFromOutsideMessage,
 } from '../job.ts';
@@ -26,11 +26,11 @@ import type { Job, JobTools } from '../job.ts';
 import { JobFiles } from '../job-files.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
-import type { CancelMode, EndHead, TakenFile } from '../../shared/messages.ts';
+import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { OutputLog } from '../../process/output-log.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
-import { lackAtEnd } from '../../workdir/supervisor-directory.ts';
+import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import type { CallHead } from './messages.ts';
 
 /** The operations that a job needs from the pooled process that runs it. */
@@ -78,7 +78,7 @@ export class CallJob implements Job {
   readonly waitingSince = performance.now();
   readonly #queue: JobQueue;
   readonly #tools: JobTools;
-  /** The time that `SupervisorFolder.ensure` returned when the job started. */
+  /** The time that `SupervisorDirectory.ensure` returned when the job started. */
   #made = 0;
   #memory: Readonly<MemoryUse> | undefined;
   #state: State = { name: 'waiting' };
@@ -218,9 +218,9 @@ export class CallJob implements Job {
     if (!files.hasAfterExit) return this.#end(told, values);
     this.#take();
     files.afterSuccess().then(
-      (taken: readonly TakenFile[]) => this.#end(told, values, taken),
+      (taken: readonly StagedFile[]) => this.#end(told, values, taken),
       (error: unknown) => {
-        const { code, message } = failureOfTaking(error);
+        const { code, message } = afterExitFailure(error);
         this.#end(JSON.stringify(this.#headOf(code, message, null)), '{}');
       },
     );
@@ -259,17 +259,17 @@ export class CallJob implements Job {
    * lack of resources; its `retry` decides whether it runs again.
    */
   get #excuse(): { readonly code: ErrorCode; readonly message: string } | undefined {
-    const lack = lackAtEnd(this.#tools.root, this.#made);
+    const lack = nodeConditionSince(this.#tools.root, this.#made);
     if (lack !== '' && !this.head.effectful) return { code: 'NODE_EXHAUSTED', message: lack };
     const startedAt = this.#startedAt;
-    return startedAt !== undefined && this.#tools.signals.heardSince(startedAt)
+    return startedAt !== undefined && this.#tools.signals.receivedSince(startedAt)
       ? { code: 'NODE_STOPPING', message: stoppedFromOutsideMessage }
       : undefined;
   }
 
   get #starved(): { readonly code: ErrorCode; readonly message: string } | undefined {
-    return this.#memory?.starved === true
-      ? { code: 'MODULE_MEMORY', message: starvedMessage(this.#memory.peak) }
+    return this.#memory?.oomKilled === true
+      ? { code: 'MODULE_MEMORY', message: outOfMemoryMessage(this.#memory.peak) }
       : undefined;
   }
 
@@ -285,7 +285,7 @@ export class CallJob implements Job {
     return { code, message, exitCode, durationMs, tail };
   }
 
-  #end(head: string, values: string, taken?: readonly TakenFile[]): void {
+  #end(head: string, values: string, taken?: readonly StagedFile[]): void {
     this.#become({ name: 'ended' }, 'waiting', 'running', 'stopping', 'taking');
     const memory = memoryOf(this.#memory);
     const told = memory.memory === undefined ? head : withChange(head, memory);

@@ -23,7 +23,7 @@ export const functionDriver: Driver<ActionOf<'bundle'>> = {
           bundle,
           export: action.export,
           sourceName,
-          tellsMemory: tellsMemory(execution.spec),
+          tellsMemory: handlesMemoryErrors(execution.spec),
         };
         const handle = task.startJob({
           head,
@@ -93,7 +93,7 @@ function contextOf({ execution, env, needs }: Task): string {
  * Whether the module's `retry` refers to MODULE_MEMORY. Other modules keep getting MODULE_THREW, as
  * pipelines written before that code existed expect.
  */
-function tellsMemory({ retry }: ModuleSpec): boolean {
+function handlesMemoryErrors({ retry }: ModuleSpec): boolean {
   const { only = [], never = [], memoryFactor } = retry;
   return memoryFactor !== undefined || [...only, ...never].includes('MODULE_MEMORY');
 }

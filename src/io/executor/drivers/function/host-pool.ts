@@ -9,7 +9,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { BundleFolder } from './bundle-directory.ts';
+import { BundleDirectory } from './bundle-directory.ts';
 import type { CallJob, JobQueue } from './call-job.ts';
 import type { JobTools } from '../job.ts';
 import { HOST_EXECUTIONS_MAX, HOST_IDLE_MS } from '../../shared/limits.ts';
@@ -28,7 +28,7 @@ const TURN_MS = 500;
 const GROW_MS = 50;
 
 export class HostPool implements JobQueue {
-  readonly bundles: BundleFolder;
+  readonly bundles: BundleDirectory;
   readonly #tools: JobTools;
   readonly #hosts = new Set<PooledHost>();
   /**
@@ -46,7 +46,7 @@ export class HostPool implements JobQueue {
 
   constructor(tools: JobTools) {
     this.#tools = tools;
-    this.bundles = new BundleFolder(tools.folder);
+    this.bundles = new BundleDirectory(tools.folder);
     this.#base = Math.min(tools.init.pooledMax, availableParallelism());
   }
 
@@ -96,7 +96,7 @@ export class HostPool implements JobQueue {
 
   #idleHost(bundle: string): PooledHost | undefined {
     for (const host of this.#hosts)
-      if (host.usable && !host.busy && !host.homeless && host.bundle === bundle) return host;
+      if (host.usable && !host.busy && !host.directoryLost && host.bundle === bundle) return host;
     return undefined;
   }
 
@@ -159,7 +159,7 @@ export class HostPool implements JobQueue {
   }
 
   #freed(host: PooledHost): void {
-    if (host.executions >= HOST_EXECUTIONS_MAX || host.homeless) {
+    if (host.executions >= HOST_EXECUTIONS_MAX || host.directoryLost) {
       host.kill();
       this.#serve();
       return;

@@ -83,7 +83,7 @@ export class PooledHost implements JobHost {
    * Whether the process's directory was deleted from outside. It could not write files then, so it
    * gets no more jobs.
    */
-  get homeless(): boolean {
+  get directoryLost(): boolean {
     return this.#made !== this.#tools.root.made;
   }
 

@@ -66,7 +66,7 @@ class RegisteredCall implements ModuleContext {
   #reason: SkeinError | undefined;
   #tail: Tail | undefined;
   /** The progress that the function last reported. */
-  said: Progress | undefined;
+  lastProgress: Progress | undefined;
 
   constructor(task: Task<Action>, target: ModuleFunction, done: Done) {
     const { execution, action, env } = task;
@@ -99,7 +99,7 @@ class RegisteredCall implements ModuleContext {
   }
 
   get progress(): (fraction: number, message?: string) => void {
-    return (fraction, message = '') => void (this.said = progressOf(fraction, message));
+    return (fraction, message = '') => void (this.lastProgress = progressOf(fraction, message));
   }
 
   get log(): (...parts: unknown[]) => void {
@@ -188,7 +188,7 @@ class RegisteredRunner implements Runner<Action> {
     this.#schedule();
     return {
       cancel: (_mode, code) => call.stop(code),
-      progress: () => call.said,
+      progress: () => call.lastProgress,
       readLog: (offset, _length, done) =>
         this.#clock.defer(() => done(call.printed(offset) ?? { offset, bytes: new Uint8Array(0) })),
     };

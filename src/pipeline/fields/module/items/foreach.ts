@@ -2,7 +2,12 @@
 import { FunctionCall } from '@actions/expressions/ast';
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { Matrix } from '../../../../core/lib/matrix.ts';
-import { notedList, notedMap, notedNumber, type Noted } from '../../../../core/lib/written.ts';
+import {
+  spelledList,
+  spelledMap,
+  spelledNumber,
+  type SpelledValue,
+} from '../../../../core/lib/written.ts';
 import type { Json } from '../../../../records/json.ts';
 import type { Rename } from '../../../expressions/renaming.ts';
 import {
@@ -135,7 +140,7 @@ function listSource(
       allowed: `at most ${FOREACH_ITEMS_MAX}`,
     });
   const before = problems.count;
-  const list = notedList(items.map((item) => notedOf(item, fields, problems)));
+  const list = spelledList(items.map((item) => notedOf(item, fields, problems)));
   return problems.count > before ? undefined : { type: 'list', ...list };
 }
 
@@ -145,7 +150,7 @@ export function notedOf(
   fields: Fields,
   problems: Problems,
   key = 'foreach',
-): Noted {
+): SpelledValue {
   switch (node.kind) {
     case 'scalar':
       if (typeof node.value === 'string' && hasExpression(node.value)) {
@@ -158,9 +163,9 @@ export function notedOf(
           },
         );
       }
-      return typeof node.value === 'number' ? notedNumber(node.source) : { value: node.value };
+      return typeof node.value === 'number' ? spelledNumber(node.source) : { value: node.value };
     case 'list': {
-      const list = notedList(node.items.map((item) => notedOf(item, fields, problems, key)));
+      const list = spelledList(node.items.map((item) => notedOf(item, fields, problems, key)));
       return list.written === undefined
         ? { value: list.values }
         : { value: list.values, written: list.written };
@@ -172,7 +177,7 @@ export function notedOf(
           reserved.keySpan,
           `${fields.label(key)}: ${quote(reserved.key)} cannot name a field`,
         );
-      return notedMap(
+      return spelledMap(
         node.entries.map(({ key, value }) => [key, notedOf(value, fields, problems, key)]),
       );
     }

@@ -1,6 +1,6 @@
 /** `requires` that differs between the items of a `foreach` or a matrix: `os: ${{ matrix.os }}`. */
 import type { Json, Requires } from '../../../../core/cell/spec/types.ts';
-import type { Noted } from '../../../../core/lib/written.ts';
+import type { SpelledValue } from '../../../../core/lib/written.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
 import {
   asExpression,
@@ -47,7 +47,7 @@ export function withRequires(
 export function requiresOfItems(
   module: string,
   written: InputNode,
-  items: readonly Noted[],
+  items: readonly SpelledValue[],
   params: Readonly<Record<string, Json>>,
   file: string,
 ): Requires[] {
@@ -66,7 +66,7 @@ export function requiresOfItems(
 
 interface Given {
   readonly params: Readonly<Record<string, Json>>;
-  readonly item: Noted;
+  readonly item: SpelledValue;
   /** The parameters have no values yet: what depends on them is left out. */
   readonly isSeen: boolean;
   readonly where: string;

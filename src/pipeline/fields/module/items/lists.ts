@@ -8,7 +8,7 @@ import {
   MatrixProblem,
   type Matrix,
 } from '../../../../core/lib/matrix.ts';
-import { notedList, type Noted } from '../../../../core/lib/written.ts';
+import { spelledList, type SpelledValue } from '../../../../core/lib/written.ts';
 import { SkeinError } from '../../../../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
@@ -25,11 +25,11 @@ export function combinations(
   module: string,
   matrix: Matrix | string,
   { params, standIns, onDoubt }: GivenParams,
-): ReturnType<typeof notedList> {
+): ReturnType<typeof spelledList> {
   if (readsStandIns(matrix, standIns)) return { values: [{}] };
   try {
-    const evaluate = (text: string): Noted => evaluateOverParams(text, params);
-    const parsed = (text: string): Noted => {
+    const evaluate = (text: string): SpelledValue => evaluateOverParams(text, params);
+    const parsed = (text: string): SpelledValue => {
       const given = evaluate(text);
       return typeof given.value === 'string' ? evaluate(`fromJSON(${text})`) : given;
     };
@@ -39,7 +39,7 @@ export function combinations(
         : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
     for (const doubt of strayExcludes(matrix, parsed))
       onDoubt?.(`module ${quote(module)}: the matrix that the parameters make: ${doubt}`);
-    return notedList(made);
+    return spelledList(made);
   } catch (error) {
     throw new SkeinError(
       'PARAM_INVALID',
@@ -75,7 +75,7 @@ export function strayExclude(key: string, names: readonly string[]): string {
 }
 
 /** Of a matrix whose combinations could be made. An `exclude` that stands in the file was looked at there. */
-function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Noted): string[] {
+function strayExcludes(matrix: Matrix | string, parsed: (text: string) => SpelledValue): string[] {
   const told = (names: readonly string[], exclude: Json = []): string[] =>
     [...new Set((exclude as readonly object[]).flatMap((entry) => Object.keys(entry)))]
       .filter((key) => !names.includes(key))
@@ -127,7 +127,7 @@ function listOfParams(
   params: Params,
 ): Pick<Extract<ForeachSource, { type: 'list' }>, 'values' | 'written'> {
   const what = `module ${quote(module)}: \`foreach\`: ${quote(`\${{ ${text} }}`)}`;
-  let list: Noted;
+  let list: SpelledValue;
   try {
     list = evaluateOverParams(text, params);
   } catch (error) {

@@ -6,7 +6,7 @@ import {
   type Matrix,
   type MatrixList,
 } from '../../../../core/lib/matrix.ts';
-import { notedList, type Noted } from '../../../../core/lib/written.ts';
+import { spelledList, type SpelledValue } from '../../../../core/lib/written.ts';
 import { ExpressionProblem, onlyExpression } from '../../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../../text/input.ts';
 import { describe, Fields, isReserved } from '../../../text/map-reader.ts';
@@ -117,7 +117,7 @@ function sourceOf(
     problems.add(node.span, `${strategy.label('matrix')} ${combinations}`);
     return undefined;
   }
-  return { type: 'list', ...notedList(combinations) };
+  return { type: 'list', ...spelledList(combinations) };
 }
 
 function doubtExcludes(
@@ -134,7 +134,7 @@ function doubtExcludes(
         problems.doubt(keySpan, `${strategy.label('matrix')}: ${strayExclude(key, names)}`);
 }
 
-function literalCombinations(matrix: Matrix): readonly Noted[] | string {
+function literalCombinations(matrix: Matrix): readonly SpelledValue[] | string {
   try {
     const made = combinationsOf(matrix, () => ({ value: null }), FOREACH_ITEMS_MAX, chargeMatrix);
     return made.length === 0 ? 'has no combination' : made;
