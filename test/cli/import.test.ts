@@ -55,7 +55,7 @@ modules:
 test('pipeline import writes to standard output, or to a file that is not replaced unasked', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'wf.json'), workflow);
-  const note = 'note: 1 task below half a millisecond: planned as 1 ms\n';
+  const note = 'note: 1 task shorter than half a millisecond: planned as 1 ms\n';
   assert.deepEqual(await bed.run(['pipeline', 'import', 'wf.json', '--scale', '0.5']), {
     code: 0,
     stdout: half,
@@ -151,7 +151,7 @@ test('mistakes: no file, no text, a scale that is none, a folder that is not the
     [['bytes'], /PIPELINE_INVALID: bytes: the file is not UTF-8 text/],
     [
       ['bad.json'],
-      /bad\.json:1:\d+ task `b`: the parent `x` does not exist[^]*allowed: the id of a task[^]*hint: .*docs\/planning\.md/,
+      /bad\.json:1:\d+ task `b`: the parent `x` does not exist[^]*allowed: the id of a task[^]*hint: .*docs\/pipelines\/import\.md/,
     ],
     [
       ['wf.json', '--scale', 'half'],
