@@ -185,7 +185,7 @@ test('a workflow that somebody wrote: the file, its parts beside it, and a list 
   writeFileSync(join(folder, 'part.yml'), `on: workflow_call\njobs:\n  c: { ${steps} }\n`);
   const argv = ['pipeline', 'import', '.github/workflows/ci.yml'];
   const { code, stdout, stderr } = await bed.run([...argv, '--out', 'ci.yaml']);
-  const note = 'there is no action `a/b`: write the commands that it stands for in this place';
+  const note = 'the action `a/b` is not supported: replace it with equivalent commands';
   assert.deepEqual([code, stdout], [0, '']);
   assert.equal(
     stderr,

@@ -44,8 +44,7 @@ const usualWording: Wording = { verdict: 'is not supported', fallback: 'Skein ha
  * when the workflow is imported again.
  */
 export const commandWording: Wording = {
-  verdict: 'cannot be said',
-  fallback: 'there is no word for it',
+  ...usualWording,
 };
 
 export class Notes {

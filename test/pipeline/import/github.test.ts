@@ -226,8 +226,8 @@ jobs:
     '2 `permissions` is not supported',
     '6 the image `node',
     "8 the condition `hashFiles('x') != ''` cannot be converted",
-    '10 there is no action `somebody/action`',
-    '11 the step `Tell` is left out',
+    '10 the action `somebody/action` is not supported',
+    '11 the step `Tell` was dropped',
   ]);
   for (const line of [1, 2, 6, 8, 10, 11])
     assert.match(yaml, new RegExp(`^ *# line ${line}: `, 'm'));

@@ -20,10 +20,10 @@ interface Action {
 }
 
 const cacheHints: Hints = {
-  enableCrossOsArchive: unless(/^false$/, 'a cache is found on the same system only'),
+  enableCrossOsArchive: unless(/^false$/, 'a cache is restored only on the same platform'),
   'fail-on-cache-miss': unless(/^false$/, 'test "$SKEIN_CACHE_HIT" in the command'),
   'lookup-only': unless(/^false$/, 'test "$SKEIN_CACHE_HIT" in the command'),
-  'save-always': unless(/^false$/, 'write `when: always` into the cache'),
+  'save-always': unless(/^false$/, 'set `when: always` on the cache'),
   'upload-chunk-size': nothing,
 };
 
@@ -34,23 +34,27 @@ const actions: Readonly<Record<string, Action>> = {
       return [];
     },
     hints: {
-      repository: 'the files beside the pipeline come along; call git in the command for others',
-      ref: 'the files beside the pipeline come along as they are; call git in the command for others',
-      path: 'the files lie in the work folder itself',
+      repository:
+        'the source files come from the pipeline directory; clone other repositories in the command',
+      ref: 'the source files are uploaded as they are; check out other refs in the command',
+      path: 'the source files are placed directly in the working directory',
       'fetch-depth': unless(
         /^1$/,
-        '.git does not come along with `source`: name it there, as [., .git], where a command needs it',
+        '.git is not uploaded by default; set `source: [., .git]` if a command needs it',
       ),
       'fetch-tags': unless(
         /^false$/,
-        '.git does not come along with `source`: name it there, as [., .git], where a command needs it',
+        '.git is not uploaded by default; set `source: [., .git]` if a command needs it',
       ),
       submodules: unless(
         /^false$/,
-        'what lies in your folder comes along: fetch it there once, with git submodule update --init',
+        'your local files are uploaded; run `git submodule update --init` before submitting',
       ),
-      lfs: unless(/^false$/, 'what lies in your folder comes along: fetch it there once'),
-      'sparse-checkout': 'name the files under `source`',
+      lfs: unless(
+        /^false$/,
+        'your local files are uploaded; fetch the LFS files before submitting',
+      ),
+      'sparse-checkout': 'list the files under `source`',
       filter: nothing,
       // No checkout takes place, so options for credentials, cleaning and progress output do not
       // matter.
@@ -60,13 +64,13 @@ const actions: Readonly<Record<string, Action>> = {
       'persist-credentials': nothing,
       'show-progress': nothing,
       'set-safe-directory': nothing,
-      '*': 'the files beside the pipeline come along as they are',
+      '*': 'the source files are uploaded as they are',
     },
   },
   'actions/upload-artifact': {
     read: readUpload,
     hints: {
-      'retention-days': 'each node keeps files as long as its --blob-retention says',
+      'retention-days': 'each node keeps artifacts for the time set by its --blob-retention option',
       'compression-level': nothing,
       overwrite: nothing,
       'include-hidden-files': nothing,
@@ -93,7 +97,7 @@ const actions: Readonly<Record<string, Action>> = {
   },
   'golangci/golangci-lint-action': {
     read: (given) => [`golangci-lint run ${argument(given, 'args')}`.trimEnd()],
-    hints: { version: 'the module finds the golangci-lint that the node has' },
+    hints: { version: 'the module uses the golangci-lint installed on the node' },
   },
   'pre-commit/action': {
     read: (given) => [
@@ -111,7 +115,7 @@ const actions: Readonly<Record<string, Action>> = {
  * Suggested replacements for actions that depend on GitHub itself or are too complex to translate.
  */
 const insteadOf: Readonly<Record<string, string>> = {
-  'actions/github-script': 'call `gh api` in a command, where a node has gh',
+  'actions/github-script': 'call `gh api` in a command, on a node that has gh installed',
   'actions/create-release': 'call `gh release create` in a command',
   'softprops/action-gh-release': 'call `gh release create` in a command',
   'docker/build-push-action': 'call `docker build` and `docker push` in a command',
@@ -141,9 +145,11 @@ export function readAction(given: ActionStep, into: JobNeeds): string[] {
     ? 'call docker in a command'
     : Object.hasOwn(insteadOf, name)
       ? insteadOf[name]!
-      : 'write the commands that it stands for in this place';
+      : 'replace it with equivalent commands';
   return [
-    ...comments([notes.add(at(step, 'uses')!, `there is no action ${quote(name)}`, instead)]),
+    ...comments([
+      notes.add(at(step, 'uses')!, `the action ${quote(name)} is not supported`, instead),
+    ]),
     // If this action was the job's only work, the job must fail so that it is not mistaken for a
     // success.
     `echo ${word(`left out: ${oneLine(name)}`)} >&2${given.isAlone ? '; false' : ''}`,
@@ -190,8 +196,8 @@ function everythingChanged(
   const all = [...found.filter((name) => name !== ''), ...more];
   const note = notes.add(
     at(step, 'uses')!,
-    `what has changed is not known (${all.join(', ')})`,
-    'all of it counts as changed; compare with git where that matters, with `source: [., .git]`',
+    `changed files cannot be detected (${all.join(', ')})`,
+    'everything counts as changed; to compare commits, set `source: [., .git]` and call git',
   );
   return [...comments([note]), ...all.map((name) => `echo "${name}=true" >> "$GITHUB_OUTPUT"`)];
 }

@@ -53,14 +53,18 @@ export function readUpload(given: ActionStep, into: JobNeeds): string[] {
     left.push(
       notes.add(
         at(step, 'if')!,
-        'the condition of an upload',
-        'files are kept whenever they are there',
+        'the condition of this upload is ignored',
+        'the files are kept whenever they exist',
       ),
     );
   const paths = at(step, 'with', 'path') ?? step;
   if (/^\s*!/m.test(textOf(paths) ?? ''))
     left.push(
-      notes.add(paths, 'what an upload leaves out with `!`', 'remove it in the command before'),
+      notes.add(
+        paths,
+        '`!` exclusions in an upload are ignored',
+        'delete those files in the command',
+      ),
     );
   const isNeeded = textAt(step, 'with', 'if-no-files-found') === 'error';
   for (const [name, { output, path, written }] of artifactsOf(step, '')) {
@@ -69,8 +73,8 @@ export function readUpload(given: ActionStep, into: JobNeeds): string[] {
       left.push(
         notes.add(
           at(step, 'with', 'name')!,
-          `the name ${quote(name)} of files`,
-          `the output is ${output}, a numbered folder for each combination`,
+          `the artifact name ${quote(name)} contains an expression`,
+          `the output is ${output}, with a numbered directory for each matrix combination`,
         ),
       );
     into.outputs.set(output, isNeeded ? path : { path, optional: true });
@@ -98,12 +102,12 @@ export function readDownload(given: ActionStep, into: JobNeeds): string[] {
   const from = at(step, 'with', 'run-id') ?? at(step, 'with', 'repository');
   if (found.length === 0 || from !== undefined || hasExpression(to)) {
     const what = textAt(step, 'with', 'name') ?? textAt(step, 'with', 'pattern');
-    const where = from === undefined ? '' : ' of another run';
+    const where = from === undefined ? '' : ' from another run';
     return comments([
       notes.add(
         taken(step),
-        `the download of ${what === undefined ? 'files' : quote(what)}${where}${hasExpression(to) ? ` to ${quote(to)}` : ''}`,
-        'name the `outputs` of the module that makes them in `inputs`, and copy them',
+        `the download of ${what === undefined ? 'files' : quote(what)}${where}${hasExpression(to) ? ` to ${quote(to)}` : ''} cannot be converted`,
+        'under `inputs`, refer to an output of the module that produces the files, and copy them in the command',
       ),
     ]);
   }

@@ -37,9 +37,13 @@ export function readCache(given: ActionStep, into: JobNeeds): readonly string[] 
     }
   } catch (error) {
     if (!(error instanceof Unsayable)) throw error;
-    const what = `the key of a cache: ${error.message}`;
+    const what = `the cache key cannot be converted: ${error.message}`;
     lost.push(
-      notes.add(key ?? step, what, 'write `cache: { key, paths }` with what is known before'),
+      notes.add(
+        key ?? step,
+        what,
+        'set `cache: { key, paths }` using values that are known before the command starts',
+      ),
     );
   }
   const told = has(step, 'id') ? ['echo "cache-hit=$SKEIN_CACHE_HIT" >> "$GITHUB_OUTPUT"'] : [];
@@ -72,8 +76,9 @@ function placeOf(
     return [home.path];
   }
   if (!/^(?:[!~/]|[A-Za-z]:)|\$\{\{|(?:^|\/)\.\.(?:\/|$)/.test(path)) return [path];
-  const instead = 'let the program keep it below "$SKEIN_WORK_DIR", and name that under `paths`';
-  lost.push(notes.add(node, `the cache of ${quote(path)}`, instead));
+  const instead =
+    'make the tool cache inside "$SKEIN_WORK_DIR", and list that directory under `paths`';
+  lost.push(notes.add(node, `the cache path ${quote(path)} was dropped`, instead));
   return [];
 }
 

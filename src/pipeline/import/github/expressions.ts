@@ -213,7 +213,8 @@ export class Expressions {
       .map((part) => {
         if (part.kind === 'literal') return literal(part.text);
         const { text, dynamic } = this.#translate(part.text, node);
-        if (dynamic === '') throw new Unsayable(`it computes with what only a running step knows`);
+        if (dynamic === '')
+          throw new Unsayable(`it computes with a value that exists only while the job runs`);
         if (dynamic !== undefined) return placed(dynamicText(dynamic));
         const constant = /^\s*\(?'((?:[^']|'')*)'\)?\s*$/.exec(text)?.[1];
         if (constant !== undefined && !hasExpression(constant))
@@ -251,7 +252,7 @@ export class Expressions {
     const [first = '', second = '', third = ''] = path;
     const written = [context, ...path].join('.');
     if (path.length === 0 && context !== 'matrix' && context !== 'needs')
-      throw new Unsayable(`there is no ${quote(written)} as a whole`);
+      throw new Unsayable(`${quote(written)} cannot be used as a whole`);
     switch (context) {
       case 'matrix':
       case 'needs':
@@ -307,7 +308,7 @@ export class Expressions {
           return { text: params.input(third, node), parts: 3 };
         return { text: params.add(written, written, node), parts: path.length };
     }
-    throw new Unsayable(`there is no ${quote(written)}`);
+    throw new Unsayable(`${quote(written)} is not supported`);
   }
 
   /** Translates one operand of a comparison into a shell word. */
@@ -364,7 +365,7 @@ export class Expressions {
       if (sides.length === 2)
         return `[ ${sides.map((side) => this.#side(side, node)).join(` ${operator} `)} ]`;
     }
-    throw new Unsayable('it computes with what only a running step knows');
+    throw new Unsayable('it computes with a value that exists only while the job runs');
   }
 }
 

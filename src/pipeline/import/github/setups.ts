@@ -40,13 +40,13 @@ export const setups: Readonly<Record<string, Setup>> = {
   'subosito/flutter-action': { tool: 'flutter', version: 'flutter-version' },
 };
 
-const INSTALLED = 'a module finds the program as it is installed on the node: set it up there';
+const INSTALLED = 'the module uses the tool installed on the node; configure it there';
 
 const hints: Hints = {
   // Nothing is downloaded, so checking for newer versions and authenticating do not matter.
   'check-latest': nothing,
   token: nothing,
-  cache: 'write `cache: { key, paths }` for the folder in which it keeps what it fetches',
+  cache: 'set `cache: { key, paths }` for the download directory of the tool',
   'registry-url': 'write .npmrc in a command, or on the nodes',
   '*': INSTALLED,
 };
@@ -67,14 +67,14 @@ export function readSetup(name: string, given: ActionStep, into: JobNeeds): stri
     range === undefined
       ? notes.add(
           node ?? step,
-          `${tool} in the version ${quote(written)} cannot be asked for`,
-          'any version will do: write a range such as ">=3" under `requires: tools`',
+          `the ${tool} version ${quote(written)} is not a version range`,
+          'any version is accepted until you set a range such as ">=3" under `requires: tools`',
         )
       : node === undefined && file !== undefined
         ? notes.add(
             file,
             `the version of ${tool} in ${quote(textOf(file) ?? '')} is not read`,
-            'any version will do: write a range such as ">=3" under `requires: tools`',
+            'any version is accepted until you set a range such as ">=3" under `requires: tools`',
           )
         : undefined;
   readSetupCache(tool, given, into);

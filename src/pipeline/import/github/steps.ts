@@ -110,7 +110,7 @@ export function readSteps(given: StepsOfJob, into: JobNeeds): JobCommand {
         } catch (error) {
           if (!(error instanceof Unsayable)) throw error;
           return [
-            `# ${notes.add(node, `the output ${quote(key)}: ${error.message}`, 'write it to "$SKEIN_OUTPUT" in a command')}`,
+            `# ${notes.add(node, `the output ${quote(key)} cannot be converted: ${error.message}`, 'write it to "$SKEIN_OUTPUT" in a command')}`,
           ];
         }
       });
@@ -204,11 +204,11 @@ function readStep(given: StepsOfJob, step: InputNode, common: string, into: JobN
     return { ...part, condition: condition === 'true' ? undefined : condition, command, tolerated };
   } catch (error) {
     if (!(error instanceof Unsayable)) throw error;
-    const what = `the step ${quote(name ?? oneLine(textAt(step, 'run') ?? '').slice(0, 60))} is left out: ${error.message}`;
+    const what = `the step ${quote(name ?? oneLine(textAt(step, 'run') ?? '').slice(0, 60))} was dropped: ${error.message}`;
     return {
       ...part,
       isLast: false,
-      command: `# ${notes.add(step, what, 'write it with variables of the shell')}`,
+      command: `# ${notes.add(step, what, 'rewrite it with shell variables')}`,
     };
   }
 }
@@ -237,7 +237,9 @@ function readUses(
 ): string[] {
   const uses = textAt(step, 'uses');
   if (uses === undefined)
-    return [`# ${notes.add(taken(step), 'a step without `run` and `uses`', 'it does nothing')}`];
+    return [
+      `# ${notes.add(taken(step), 'this step has neither `run` nor `uses`', 'it was dropped')}`,
+    ];
   const isAlone = itemsOf(at(job, 'steps')).every(
     (each) => !isCommand(each) && !isWork(textAt(each, 'uses') ?? ''),
   );
@@ -323,7 +325,7 @@ function scriptOf(shell: string, text: string, expressions: Expressions, node: I
     ({ python: 'python3 {0}', pwsh: 'pwsh -File {0}' } as Record<string, string | undefined>)[
       shell
     ] ?? shell;
-  if (!form.includes('{0}')) throw new Unsayable(`there is no shell ${quote(shell)}`);
+  if (!form.includes('{0}')) throw new Unsayable(`the shell ${quote(shell)} is not supported`);
   const quoted = (template: string): string => expressions.quoted(template, node);
   return hereScript(form, text, quoted, shell === 'pwsh' ? '.step.ps1' : '.step');
 }
