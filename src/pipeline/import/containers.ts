@@ -1,5 +1,5 @@
 /** Translates a job's service containers into a module's `services`. */
-import type { Plain } from './node.ts';
+import type { YamlValue } from './node.ts';
 
 export interface Container {
   readonly name: string;
@@ -21,7 +21,7 @@ const READY_WITHIN = '5m';
  * Returns a service that runs the container. The service is ready when the container's health check
  * passes or, without a health check, as soon as the container is running.
  */
-export function serviceOf({ name, options, image, args, port }: Container): Plain {
+export function serviceOf({ name, options, image, args, port }: Container): YamlValue {
   const id = `.${name}.cid`;
   const hasCheck = options.some((option) => /--health-cmd\b/.test(option));
   const [asked, good] = hasCheck ? ['.State.Health.Status', 'healthy'] : ['.State.Running', 'true'];

@@ -1,14 +1,14 @@
 /** Builds the YAML of an imported pipeline: ordered keys with comments between them. */
 import { stringify } from 'yaml';
 import { escapeControls, hasControls } from '../../terminal/sanitize.ts';
-import type { Plain } from './node.ts';
+import type { YamlValue } from './node.ts';
 
 /** Lists and maps of up to this many characters are written on one line, in flow style. */
 const FLOW_LENGTH_MAX = 100;
 
 interface Entry {
   readonly key: string;
-  readonly value: Plain | Draft;
+  readonly value: YamlValue | Draft;
   readonly comments: readonly string[];
 }
 
@@ -18,7 +18,7 @@ export class Draft {
   #comments: string[] = [];
 
   /** Appends a key. Does nothing if the value is undefined, an empty list or an empty map. */
-  set(key: string, value: Plain | Draft | undefined): this {
+  set(key: string, value: YamlValue | Draft | undefined): this {
     if (value === undefined || isEmpty(value)) return this;
     this.#entries.push({ key, value, comments: this.#comments });
     this.#comments = [];
@@ -73,12 +73,12 @@ export class Draft {
   }
 }
 
-function isEmpty(value: Plain | Draft): boolean {
+function isEmpty(value: YamlValue | Draft): boolean {
   if (value instanceof Draft) return value.isEmpty;
   return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 }
 
-function entryLines(key: string, value: Plain, indent: string): string[] {
+function entryLines(key: string, value: YamlValue, indent: string): string[] {
   const start = `${indent}${scalar(key)}:`;
   if (typeof value === 'string' && value.includes('\n'))
     return [`${start} ${block(value, indent)}`];
@@ -95,7 +95,7 @@ function entryLines(key: string, value: Plain, indent: string): string[] {
       start,
       ...Object.entries(value).flatMap(([name, each]) => entryLines(name, each, inner)),
     ];
-  return [start, ...(value as readonly Plain[]).map((each) => `${inner}- ${flow(each)}`)];
+  return [start, ...(value as readonly YamlValue[]).map((each) => `${inner}- ${flow(each)}`)];
 }
 
 /** Formats multi-line text as a YAML block scalar. */
@@ -107,9 +107,9 @@ function block(text: string, indent: string): string {
   return `${body.startsWith(' ') ? '|2' : '|'}\n${body.replaceAll(/^(?=.)/gm, `${indent}  `)}`;
 }
 
-function flow(value: Plain): string {
+function flow(value: YamlValue): string {
   if (typeof value !== 'object' || value === null) return scalar(value);
-  if (Array.isArray(value)) return `[${(value as readonly Plain[]).map(flow).join(', ')}]`;
+  if (Array.isArray(value)) return `[${(value as readonly YamlValue[]).map(flow).join(', ')}]`;
   const entries = Object.entries(value).map(([key, each]) => `${scalar(key)}: ${flow(each)}`);
   return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
 }

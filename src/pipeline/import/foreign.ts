@@ -13,15 +13,15 @@ import { isGitlab, readGitlab } from './gitlab/gitlab.ts';
 import { withInputs } from './gitlab/inputs.ts';
 import { entriesOf, has } from './node.ts';
 import { Notes, oneLine, type ImportNote } from './notes.ts';
-import type { Reading, ReadPart } from './reading.ts';
-import { Sources, type ReadBeside } from './sources.ts';
+import type { ImportContext, ImportReusable } from './reading.ts';
+import { Sources, type ReadRepositoryFile } from './sources.ts';
 
-export type { ReadBeside } from './sources.ts';
+export type { ReadRepositoryFile as ReadBeside } from './sources.ts';
 
 interface Format {
   readonly name: string;
   readonly is: (root: InputNode) => boolean;
-  readonly read: (root: InputNode, reading: Reading) => Draft;
+  readonly read: (root: InputNode, reading: ImportContext) => Draft;
 }
 
 const formats: readonly Format[] = [
@@ -60,9 +60,13 @@ export interface ImportedFile {
  * Converts a workflow. Returns the main pipeline, followed by the reusable pipelines that it uses.
  * @throws SkeinError PIPELINE_INVALID
  */
-export function importPipeline(text: string, file: string, readBeside: ReadBeside): ImportedFile[] {
+export function importPipeline(
+  text: string,
+  file: string,
+  readBeside: ReadRepositoryFile,
+): ImportedFile[] {
   const found = new Map<string, ImportedFile | undefined>();
-  const readPart: ReadPart = (beside) => {
+  const readPart: ImportReusable = (beside) => {
     const name = beside.replace(/^.*\//, '').replace(/\.ya?ml$/, '.yaml');
     if (!found.has(beside)) {
       const content = readBeside(beside);
@@ -81,8 +85,8 @@ export function importPipeline(text: string, file: string, readBeside: ReadBesid
 function importOne(
   text: string,
   file: string,
-  readBeside: ReadBeside,
-  readPart: ReadPart,
+  readBeside: ReadRepositoryFile,
+  readPart: ImportReusable,
 ): ImportedFile {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
     throw new SkeinError(
@@ -90,7 +94,7 @@ function importOne(
       `${file} has ${text.length} characters, but the limit for a workflow is ${PIPELINE_FILE_BYTES_MAX}`,
     );
   const sources = new Sources(readBeside);
-  const roots = sources.first(file, withInputs(text, {}));
+  const roots = sources.readMain(file, withInputs(text, {}));
   const root = roots.findLast((each) => formats.some(({ is }) => is(each)));
   if (root === undefined) {
     const keys = entriesOf(roots[0])
@@ -104,7 +108,7 @@ function importOne(
   }
   const format = formats.find(({ is }) => is(root))!;
   const notes = new Notes(sources);
-  const draft = format.read(root, { notes, sources, readPart });
+  const draft = format.read(root, { notes, sources, importReusable: readPart });
   const modules = draft.count('modules');
   if (modules === 0)
     throw new SkeinError(

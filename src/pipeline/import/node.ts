@@ -5,9 +5,9 @@
 import type { InputEntry, InputNode } from '../text/input.ts';
 import type { Span } from '../text/problems.ts';
 
-export type Plain = string | number | boolean | null | readonly Plain[] | PlainMap;
-export interface PlainMap {
-  readonly [key: string]: Plain;
+export type YamlValue = string | number | boolean | null | readonly YamlValue[] | YamlMap;
+export interface YamlMap {
+  readonly [key: string]: YamlValue;
 }
 
 /**
@@ -31,7 +31,7 @@ export function entriesOf(node: InputNode | undefined): readonly InputEntry[] {
 }
 
 /** Returns the entries of a map whose keys are user-chosen names, and marks the keys as read. */
-export function namedIn(node: InputNode | undefined): readonly InputEntry[] {
+export function readEntries(node: InputNode | undefined): readonly InputEntry[] {
   const entries = entriesOf(node);
   for (const { keySpan } of entries) asked.add(keySpan);
   return entries;
@@ -64,16 +64,16 @@ function isNothing(node: InputNode): boolean {
  * Marks a whole subtree as read, for values that are passed through unchanged or reported in a
  * single note.
  */
-export function taken<Node extends InputNode | undefined>(node: Node): Node {
-  if (node?.kind === 'list') for (const item of node.items) taken(item);
-  for (const { value } of namedIn(node)) taken(value);
+export function markRead<Node extends InputNode | undefined>(node: Node): Node {
+  if (node?.kind === 'list') for (const item of node.items) markRead(item);
+  for (const { value } of readEntries(node)) markRead(value);
   return node;
 }
 
 /** Returns the text of all scalars in a subtree without marking any key as read. */
-export function textBelow(node: InputNode): string {
-  if (node.kind === 'list') return node.items.map(textBelow).join('\n');
-  if (node.kind === 'map') return node.entries.map(({ value }) => textBelow(value)).join('\n');
+export function subtreeText(node: InputNode): string {
+  if (node.kind === 'list') return node.items.map(subtreeText).join('\n');
+  if (node.kind === 'map') return node.entries.map(({ value }) => subtreeText(value)).join('\n');
   return node.kind === 'scalar' ? node.source : '';
 }
 
@@ -121,10 +121,10 @@ export function textsOf(node: InputNode | undefined): string[] {
   return itemsOf(node).flatMap((item) => textOf(item) ?? []);
 }
 
-export function plainOf(node: InputNode): Plain {
-  if (node.kind === 'list') return node.items.map(plainOf);
+export function yamlValueOf(node: InputNode): YamlValue {
+  if (node.kind === 'list') return node.items.map(yamlValueOf);
   if (node.kind === 'map')
-    return Object.fromEntries(namedIn(node).map(({ key, value }) => [key, plainOf(value)]));
+    return Object.fromEntries(readEntries(node).map(({ key, value }) => [key, yamlValueOf(value)]));
   if (node.kind === 'other') return null;
   return typeof node.value === 'number' ? numberOf(node.value, node.source) : node.value;
 }

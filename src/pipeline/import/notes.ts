@@ -23,7 +23,7 @@ export interface ImportNote {
 export type Hints = Readonly<Record<string, string | ((value: InputNode) => string | undefined)>>;
 
 /** The hint for a key that can be ignored without a note. */
-export const nothing = (): undefined => undefined;
+export const noNote = (): undefined => undefined;
 
 /** Returns a hint that produces a note unless the key's value matches `usual`. */
 export function unless(usual: RegExp, instead: string): (value: InputNode) => string | undefined {

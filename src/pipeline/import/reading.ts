@@ -6,16 +6,16 @@ import type { Sources } from './sources.ts';
  * Imports another workflow of the same repository as a reusable pipeline. Returns undefined if the
  * file does not exist.
  */
-export type ReadPart = (
+export type ImportReusable = (
   file: string,
 ) => { readonly name: string; readonly hasSource: boolean } | undefined;
 
-export interface Reading {
+export interface ImportContext {
   readonly notes: Notes;
   /**
    * Reads other files of the repository whose content is inlined, such as includes and local
    * actions.
    */
   readonly sources: Sources;
-  readonly readPart: ReadPart;
+  readonly importReusable: ImportReusable;
 }

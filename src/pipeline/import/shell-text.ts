@@ -7,7 +7,7 @@ export function word(text: string): string {
 }
 
 /** Escapes text for use inside shell double quotes. */
-export function withinDouble(text: string): string {
+export function escapeInDoubleQuotes(text: string): string {
   return text.replaceAll(/[\\"$`]/g, String.raw`\$&`);
 }
 
@@ -43,7 +43,7 @@ function hasWholeQuotes(line: string): boolean {
  * Whether a command might exit the shell or change its directory, variables or options. Such a step
  * must run in a subshell.
  */
-export function leavesTraces(command: string): boolean {
+export function needsSubshell(command: string): boolean {
   return /(?:^|[\s;&|({])(?:cd|pushd|popd|exit|exec|set|shopt|export|unset|source|trap|alias|umask|eval|return|\.)(?=[\s;]|$)|^\s*\w+\+?=|\(\)\s*\{/m.test(
     command,
   );

@@ -13,13 +13,13 @@ import { documentsOf, withIndentedQuotes, withoutReferences } from './yaml-of-ot
 /**
  * Returns the text of a file, given its path in the repository, or undefined if it does not exist.
  */
-export type ReadBeside = (file: string) => string | undefined;
+export type ReadRepositoryFile = (file: string) => string | undefined;
 
 /** The maximum number of files that one workflow may include. */
 const FILES_MAX = 100;
 
 export class Sources {
-  readonly #readBeside: ReadBeside;
+  readonly #readBeside: ReadRepositoryFile;
   /**
    * The files read so far. They share one range of offsets: each file starts at `from`, just after
    * the previous file ends.
@@ -29,7 +29,7 @@ export class Sources {
   readonly #known = new Map<string, InputNode | string>();
   #end = 0;
 
-  constructor(readBeside: ReadBeside) {
+  constructor(readBeside: ReadRepositoryFile) {
     this.#readBeside = readBeside;
   }
 
@@ -37,7 +37,7 @@ export class Sources {
    * Parses the main workflow file and returns all its YAML documents.
    * @throws SkeinError PIPELINE_INVALID
    */
-  first(file: string, text: string): InputNode[] {
+  readMain(file: string, text: string): InputNode[] {
     return this.#read('', file, text);
   }
 
@@ -46,7 +46,10 @@ export class Sources {
    * explains why it cannot be read.
    * @param change Transforms the text before it is parsed.
    */
-  beside(file: string, change: (text: string) => string = (text) => text): InputNode | string {
+  readIncluded(
+    file: string,
+    change: (text: string) => string = (text) => text,
+  ): InputNode | string {
     const text = this.#readBeside(file);
     if (text === undefined) return 'was not found';
     const changed = change(text);

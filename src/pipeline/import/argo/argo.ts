@@ -4,13 +4,13 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
-import { at, entriesOf, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
-import { nothing, type Hints, type Notes } from '../notes.ts';
-import type { Reading } from '../reading.ts';
+import { at, entriesOf, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
+import { noNote, type Hints, type Notes } from '../notes.ts';
+import type { ImportContext } from '../reading.ts';
 import { hooksOf } from './hooks.ts';
 import { Templates } from './templates.ts';
 import { paramOf } from './text.ts';
-import type { Use } from './use.ts';
+import type { TemplateUse } from './use.ts';
 
 export function isArgo(root: InputNode): boolean {
   const version = entriesOf(root).find(({ key }) => key === 'apiVersion')?.value;
@@ -27,16 +27,16 @@ const KUBERNETES = 'Skein does not run on Kubernetes';
 const CRON = 'schedule `skein run` with cron';
 
 const hints: Hints = {
-  'metadata.namespace': nothing,
-  'metadata.labels': nothing,
-  'metadata.annotations': nothing,
-  apiVersion: nothing,
-  kind: nothing,
-  status: nothing,
+  'metadata.namespace': noNote,
+  'metadata.labels': noNote,
+  'metadata.annotations': noNote,
+  apiVersion: noNote,
+  kind: noNote,
+  status: noNote,
   activeDeadlineSeconds: 'set `timeout` on the modules, or stop the run with `skein runs cancel`',
   affinity: 'list the node requirements under `requires`',
   'arguments.artifacts': 'declare parameters of type `files` and list them under `inputs`',
-  'parameters.description': nothing,
+  'parameters.description': noNote,
   concurrencyPolicy: CRON,
   schedule: CRON,
   schedules: CRON,
@@ -50,7 +50,7 @@ const hints: Hints = {
   '*': KUBERNETES,
 };
 
-export function readArgo(root: InputNode, { notes }: Reading): Draft {
+export function readArgo(root: InputNode, { notes }: ImportContext): Draft {
   const spec = specOf(root)!;
   const params = paramsOf(spec);
   const defaults = itemsOf(at(spec, 'arguments', 'parameters')).flatMap((node) => {
@@ -60,7 +60,7 @@ export function readArgo(root: InputNode, { notes }: Reading): Draft {
   const templates = new Templates(spec, notes, new Map(defaults));
   const other = textAt(spec, 'workflowTemplateRef', 'name');
   const first = other ?? textAt(spec, 'entrypoint') ?? templates.first;
-  const use: Use = {
+  const use: TemplateUse = {
     name: '',
     inputs: new Map(params.map(([name]) => [name, `\${{ ${paramOf(name)} }}`])),
     files: new Map(),
@@ -84,7 +84,7 @@ export function readArgo(root: InputNode, { notes }: Reading): Draft {
     .lead(...restOf(root, spec, notes));
 }
 
-function paramsOf(spec: InputNode): [string, Plain][] {
+function paramsOf(spec: InputNode): [string, YamlValue][] {
   return itemsOf(at(spec, 'arguments', 'parameters')).map((node) => {
     const value = at(node, 'value') ?? at(node, 'default');
     const options = textsOf(at(node, 'enum'));

@@ -3,19 +3,19 @@
  * directory, because modules on the same node share directories such as /tmp.
  */
 import type { InputNode } from '../../text/input.ts';
-import { at, itemsOf, taken, textAt, type Plain } from '../node.ts';
+import { at, itemsOf, markRead, textAt, type YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { word } from '../shell-text.ts';
 import { needOf } from './conditions.ts';
 import { shellWord } from './text.ts';
-import type { LeftFile } from './use.ts';
+import type { TaskArtifact } from './use.ts';
 
 export interface NamedFile {
   readonly name: string;
   /** The path as written in the Argo template, usually absolute. */
   readonly path: string;
   /** The path after import, relative to the working directory. */
-  readonly own: string;
+  readonly relativePath: string;
   readonly node: InputNode;
 }
 
@@ -30,13 +30,13 @@ export function filesAt(node: InputNode, side: string, kind: string): NamedFile[
 /**
  * Rewrites the paths of `files` in a command so that they are relative to the working directory.
  */
-export function withOwnPaths(command: string, files: readonly NamedFile[]): string {
+export function withRelativePaths(command: string, files: readonly NamedFile[]): string {
   // Replace longer paths first, because a shorter path may be a prefix of a longer one.
   return files
     .filter(({ path }) => path !== '')
     .toSorted((a, b) => b.path.length - a.path.length)
     .reduce(
-      (text, { path, own }) =>
+      (text, { path, relativePath: own }) =>
         text.replaceAll(
           new RegExp(`(?<![\\w./-])${escaped(path.replace(/\/+$/, ''))}(?![\\w-])`, 'g'),
           own,
@@ -71,14 +71,14 @@ export interface PlacedInputs {
  */
 export function placeInputs(
   wanted: readonly NamedFile[],
-  files: ReadonlyMap<string, LeftFile>,
+  files: ReadonlyMap<string, TaskArtifact>,
   notes: Notes,
   textOf: (written: string) => string,
 ): PlacedInputs {
   const inputs: Record<string, string> = {};
   const lines: string[] = [];
   const comments: string[] = [];
-  for (const { name, own, node } of wanted) {
+  for (const { name, relativePath: own, node } of wanted) {
     const left = files.get(name);
     const folder = own.includes('/') ? own.replace(/\/[^/]*$/, '') : '';
     const made = folder === '' ? [] : [`mkdir -p ${word(folder)}`];
@@ -108,7 +108,7 @@ export function placeInputs(
     } else if (textAt(node, 'optional') !== 'true')
       comments.push(
         notes.add(
-          taken(node),
+          markRead(node),
           `the artifact \`${name}\` comes from an unsupported source`,
           'declare a parameter of type `files` and list it under `inputs`, or download the files in the command',
         ),
@@ -121,7 +121,7 @@ export function placeInputs(
  * Returns a shell line that copies an input to `to`. The input is either a single file or a
  * directory that holds the files under their original paths.
  */
-function copyOf(variable: string, { path, isMany }: LeftFile, to: string): string {
+function copyOf(variable: string, { path, isMany }: TaskArtifact, to: string): string {
   const from = `"$${variable}"`;
   if (isMany) return `mkdir -p ${word(to)} && cp -r ${from}/. ${word(to)}`;
   return `if [ -d ${from} ]; then mkdir -p ${word(to)} && cp -r ${from}/${word(path)}/. ${word(to)}; else cp ${from} ${word(to)}; fi`;
@@ -132,9 +132,9 @@ export function outputName(name: string): string {
   return name.replaceAll(/[^\w-]/g, '-').replace(/^(?=[\d-])/, '_');
 }
 
-export function outputsOf(files: readonly NamedFile[]): Plain {
+export function outputsOf(files: readonly NamedFile[]): YamlValue {
   return Object.fromEntries(
-    files.map(({ name, own, node }) => [
+    files.map(({ name, relativePath: own, node }) => [
       outputName(name),
       textAt(node, 'optional') === 'true' ? { path: own, optional: true } : own,
     ]),

@@ -2,15 +2,15 @@
  * Translates Argo's `onExit` and `hooks` into modules that run after other modules have finished.
  */
 import type { InputNode } from '../../text/input.ts';
-import { at, itemsOf, namedIn, taken, textAt } from '../node.ts';
+import { at, itemsOf, readEntries, markRead, textAt } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { needOf } from './conditions.ts';
 import { textIn } from './text.ts';
-import type { Task, Use } from './use.ts';
+import type { Task, TemplateUse } from './use.ts';
 
 export interface Hook {
   readonly template: string;
-  readonly use: Use;
+  readonly use: TemplateUse;
 }
 
 /**
@@ -18,13 +18,13 @@ export interface Hook {
  * @param task The task that the hooks run after.
  * @param use The context of that task; its name is empty for the whole workflow.
  */
-export function hooksOf(node: InputNode, task: Task, use: Use, notes: Notes): Hook[] {
+export function hooksOf(node: InputNode, task: Task, use: TemplateUse, notes: Notes): Hook[] {
   const exit = textAt(node, 'onExit');
-  const hooks = namedIn(at(node, 'hooks')).flatMap(({ key, value }): Hook[] => {
+  const hooks = readEntries(at(node, 'hooks')).flatMap(({ key, value }): Hook[] => {
     const expression = textAt(value, 'expression');
     const condition = expression === undefined ? 'always()' : conditionOf(expression, task, use);
     if (condition === undefined) {
-      taken(value);
+      markRead(value);
       notes.add(
         at(value, 'expression')!,
         `the hook \`${key}\` (${expression}) cannot be converted`,
@@ -40,7 +40,7 @@ export function hooksOf(node: InputNode, task: Task, use: Use, notes: Notes): Ho
   ];
 
   function hookOf(key: string, template: string, condition: string, place: InputNode): Hook {
-    const own: Use = {
+    const own: TemplateUse = {
       ...use,
       name: use.name === '' ? key : `${use.name}/${key}`,
       needs: task.ends,
@@ -67,7 +67,7 @@ const standing: Readonly<Record<string, string>> = {
  * Translates a hook expression such as `workflow.status == "Failed"` or `steps["a"].status ==
  * "Succeeded"`. Returns undefined unless the expression tests for a final status.
  */
-function conditionOf(expression: string, { ends }: Task, use: Use): string | undefined {
+function conditionOf(expression: string, { ends }: Task, use: TemplateUse): string | undefined {
   const [, whose = '', sign = '', status = ''] =
     /^\s*(workflow|(?:tasks|steps)\S*)\.status\s*([=!]=)\s*["'](\w+)["']\s*$/.exec(expression) ??
     [];

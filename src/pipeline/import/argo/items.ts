@@ -1,7 +1,7 @@
 /** Translates Argo's `withItems`, `withParam` and `withSequence` into `foreach` lists. */
 import { hasExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
-import { at, plainOf, textAt, textBelow, type Plain } from '../node.ts';
+import { at, yamlValueOf, textAt, subtreeText, type YamlValue } from '../node.ts';
 
 const SEQUENCE_MAX = 10_000;
 
@@ -16,10 +16,10 @@ export function itemsIn(
   node: InputNode,
   textOf: (written: string) => string,
   defaults: ReadonlyMap<string, string>,
-): Plain | undefined {
+): YamlValue | undefined {
   const list = at(node, 'withItems');
   if (list !== undefined)
-    return list.kind === 'list' ? plainOf(list) : listOf(textOf(textBelow(list)));
+    return list.kind === 'list' ? yamlValueOf(list) : listOf(textOf(subtreeText(list)));
   const written = textAt(node, 'withParam');
   if (written !== undefined) return listOf(textOf(written));
   const sequence = at(node, 'withSequence');
@@ -33,16 +33,16 @@ export function itemsIn(
       );
 }
 
-function listOf(text: string): Plain {
+function listOf(text: string): YamlValue {
   if (hasExpression(text)) return text;
   try {
-    return JSON.parse(text) as Plain;
+    return JSON.parse(text) as YamlValue;
   } catch {
     return [text];
   }
 }
 
-function sequenceOf(node: InputNode, textOf: (written: string) => string): Plain {
+function sequenceOf(node: InputNode, textOf: (written: string) => string): YamlValue {
   const numberAt = (key: string): number | undefined => {
     const written = textAt(node, key);
     return written === undefined ? undefined : Number(textOf(written));

@@ -3,25 +3,25 @@ import { outOfSingleQuotes, group, hereScript, word } from '../shell-text.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, itemsOf, textAt, textsOf, type Plain } from '../node.ts';
-import { nothing, unless, type Hints, type Notes } from '../notes.ts';
+import { at, itemsOf, textAt, textsOf, type YamlValue } from '../node.ts';
+import { noNote, unless, type Hints, type Notes } from '../notes.ts';
 import {
   filesAt,
   outputName,
   outputsOf,
   placeInputs,
   withNamedPaths,
-  withOwnPaths,
+  withRelativePaths,
   type NamedFile,
 } from './files.ts';
 import { shellWord, textIn, withinTemplate } from './text.ts';
-import type { Use } from './use.ts';
+import type { TemplateUse } from './use.ts';
 
 /**
  * The command of a task that could not be imported. It fails, so that the missing work is not
  * mistaken for a success.
  */
-export const LEFT_OUT = 'echo "left out when this was imported" >&2; exit 1';
+export const FAILING_PLACEHOLDER = 'echo "left out when this was imported" >&2; exit 1';
 
 /** Matches Argo tags that `textIn` could not translate. */
 const UNKNOWN = /(?<!\$)\{\{(?:=|\s*(?:inputs|item|node|outputs|steps|tasks|workflow)\b)/;
@@ -36,9 +36,9 @@ const hints: Hints = {
     /^false$/,
     'other branches continue after a failure; stop them with `skein runs cancel`',
   ),
-  'inputs.parameters.enum': nothing,
-  'parameters.description': nothing,
-  imagePullPolicy: nothing,
+  'inputs.parameters.enum': noNote,
+  'parameters.description': noNote,
+  imagePullPolicy: noNote,
   initContainers: "run their commands at the start of the module's command",
   'resources.limits': 'limits are not enforced; use `requires` to reserve resources',
   memoize: 'set `cache: true` to reuse the result of an identical module',
@@ -46,7 +46,7 @@ const hints: Hints = {
   nodeSelector: 'list the required node labels under `requires: labels`',
   parallelism: 'set `max-parallel` on the pipeline, which limits all its modules',
   priority: 'set `priority` on the module, from 1 to 10',
-  'retryStrategy.affinity': nothing,
+  'retryStrategy.affinity': noNote,
   'retryStrategy.expression': 'list the exit codes to retry under `retry: only`',
   'backoff.maxDuration': 'use `timeout` to limit each attempt and `attempts` to limit their number',
   semaphore: 'set `limit: { key: NAME, max: N }` on the modules',
@@ -57,8 +57,8 @@ const hints: Hints = {
   volumeMounts: FILES,
   workingDir: 'set `working-directory`, or call cd in the command',
   globalName: 'refer to it as an output of the module instead',
-  'artifacts.archive': nothing,
-  'artifacts.archiveLogs': nothing,
+  'artifacts.archive': noNote,
+  'artifacts.archiveLogs': noNote,
   'artifacts.mode': 'call chmod in the command',
   'outputs.artifacts.s3':
     'artifacts are stored in the cluster; upload them to the bucket in the command',
@@ -79,7 +79,7 @@ export interface Leaf {
  */
 export function leafOf(
   template: InputNode,
-  use: Use,
+  use: TemplateUse,
   notes: Notes,
   asked: ReadonlySet<string>,
 ): Leaf {
@@ -113,10 +113,10 @@ export function leafOf(
         'put the entrypoint command in `run`',
       ),
     );
-    command = LEFT_OUT;
+    command = FAILING_PLACEHOLDER;
   }
-  if (UNKNOWN.test(command)) command = `${LEFT_OUT}\n${command}`;
-  command = withOwnPaths(command, [...values, ...artifacts, ...wanted]);
+  if (UNKNOWN.test(command)) command = `${FAILING_PLACEHOLDER}\n${command}`;
+  command = withRelativePaths(command, [...values, ...artifacts, ...wanted]);
   const run = [
     ...placed.lines,
     ...foldersOf([...values, ...artifacts]),
@@ -131,7 +131,7 @@ export function leafOf(
 }
 
 /** Reports the keys of a template or task that the importer has not read. */
-export function leftOver(node: InputNode, notes: Notes): string[] {
+export function noteUnreadKeys(node: InputNode, notes: Notes): string[] {
   return notes.unread(node, hints);
 }
 
@@ -139,7 +139,9 @@ export { outputsOf };
 
 function foldersOf(files: readonly NamedFile[]): string[] {
   const folders = new Set(
-    files.map(({ own }) => own.replace(/\/?[^/]*$/, '')).filter((folder) => folder !== ''),
+    files
+      .map(({ relativePath: own }) => own.replace(/\/?[^/]*$/, ''))
+      .filter((folder) => folder !== ''),
   );
   return [...folders].map((folder) => `mkdir -p ${word(folder)}`);
 }
@@ -151,7 +153,7 @@ function withValues(
   asked: ReadonlySet<string>,
 ): string[] {
   const files = values.filter(({ path }) => path !== '');
-  const usual = ({ own, node }: NamedFile): string => {
+  const usual = ({ relativePath: own, node }: NamedFile): string => {
     const fallback = textAt(node, 'valueFrom', 'default');
     return fallback === undefined
       ? `$(cat ${word(own)})`
@@ -178,7 +180,7 @@ function withValues(
  */
 function parametersOf(files: readonly NamedFile[]): string {
   const form = files.map(({ name }) => `"${name}":"%s"`).join(',');
-  return `printf 'parameters={${form}}\\n' ${files.map(({ own }) => `"$(cat ${word(own)})"`).join(' ')} >> "$SKEIN_OUTPUT"`;
+  return `printf 'parameters={${form}}\\n' ${files.map(({ relativePath: own }) => `"$(cat ${word(own)})"`).join(' ')} >> "$SKEIN_OUTPUT"`;
 }
 
 function environmentOf(
@@ -186,7 +188,7 @@ function environmentOf(
   textOf: (written: string) => string,
   notes: Notes,
   module: Draft,
-): Plain {
+): YamlValue {
   return Object.fromEntries(
     itemsOf(at(container, 'env')).flatMap((node): [string, string][] => {
       const value = textAt(node, 'value');
@@ -240,7 +242,7 @@ function commandOf(container: InputNode, textOf: (written: string) => string): s
 function setLimits(
   template: InputNode,
   container: InputNode,
-  use: Use,
+  use: TemplateUse,
   notes: Notes,
   module: Draft,
 ): void {
@@ -280,7 +282,7 @@ function durationOf(text: string): string {
 
 const ATTEMPTS_MAX = 100;
 
-function retryOf(template: InputNode): Plain | undefined {
+function retryOf(template: InputNode): YamlValue | undefined {
   const strategy = at(template, 'retryStrategy');
   const limit = Number(textAt(strategy, 'limit'));
   const policy = textAt(strategy, 'retryPolicy') ?? 'OnFailure';

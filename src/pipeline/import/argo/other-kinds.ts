@@ -4,10 +4,10 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
-import { at, entriesOf, itemsOf, taken, textAt } from '../node.ts';
+import { at, entriesOf, itemsOf, markRead, textAt } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { shellWord, textIn } from './text.ts';
-import type { Use } from './use.ts';
+import type { TemplateUse } from './use.ts';
 
 const words = new Set(['name', 'inputs', 'outputs', 'metadata']);
 
@@ -17,7 +17,7 @@ const words = new Set(['name', 'inputs', 'outputs', 'metadata']);
  */
 export function otherKind(
   template: InputNode,
-  use: Use,
+  use: TemplateUse,
   notes: Notes,
 ): { readonly module: Draft; readonly run: string } | string {
   const textOf = (text: string): string => textIn(text, use, notes);
@@ -42,6 +42,6 @@ export function otherKind(
     return { module: new Draft().lead(...notes.unread(at(template, 'http'), {}, 'http')), run };
   }
   const kind = entriesOf(template).find(({ key }) => !words.has(key))?.key ?? 'nothing';
-  taken(template);
+  markRead(template);
   return kind;
 }

@@ -7,16 +7,25 @@ import { allOf } from '../all-of.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_EXPANSION } from '../limits.ts';
 import { Draft } from '../draft.ts';
-import { at, has, itemsOf, taken, textAt, textBelow, textsOf, type Plain } from '../node.ts';
+import {
+  at,
+  has,
+  itemsOf,
+  markRead,
+  textAt,
+  subtreeText,
+  textsOf,
+  type YamlValue,
+} from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { readDepends, readWhen } from './conditions.ts';
 import { outputName } from './files.ts';
 import { hooksOf } from './hooks.ts';
 import { itemsIn } from './items.ts';
-import { leafOf, leftOver, LEFT_OUT, outputsOf } from './leaf.ts';
+import { leafOf, noteUnreadKeys, FAILING_PLACEHOLDER, outputsOf } from './leaf.ts';
 import { otherKind } from './other-kinds.ts';
 import { textIn } from './text.ts';
-import { together, type LeftFile, type Task, type Use } from './use.ts';
+import { combineTasks, type TaskArtifact, type Task, type TemplateUse } from './use.ts';
 
 /** The work-limit steps charged for each dependency of an expanded task. */
 const STEPS_PER_NEED = 50;
@@ -42,7 +51,7 @@ export class Templates {
     );
     this.#asked = new Set(
       Array.from(
-        textBelow(spec).matchAll(
+        subtreeText(spec).matchAll(
           /\b(?:tasks|steps)\.([\w-]+\.outputs\.(?:result|parameters))\b(?!\.)/g,
         ),
         ([, asked]) => asked!,
@@ -58,7 +67,7 @@ export class Templates {
     return this.#templates.get(name);
   }
 
-  use(name: string, use: Use, inline?: InputNode): Task {
+  use(name: string, use: TemplateUse, inline?: InputNode): Task {
     const template = inline ?? this.#templates.get(name);
     if (this.#count > PIPELINE_MODULES_MAX)
       throw new SkeinError(
@@ -91,7 +100,7 @@ export class Templates {
             ? this.#dag(at(template, kind)!, inner)
             : this.#steps(at(template, kind)!, inner);
         const left = { ...task, ...this.#leftBy(template, { ...inner, tasks }) };
-        this.modules.comment(...leftOver(template, this.#notes));
+        this.modules.comment(...noteUnreadKeys(template, this.#notes));
         return left;
       }
     if (has(template, 'container') || has(template, 'script')) return this.#leaf(template, inner);
@@ -104,19 +113,19 @@ export class Templates {
   }
 
   #leftOut(
-    use: Use,
+    use: TemplateUse,
     what: string,
     instead = 'the module fails until you replace its placeholder command',
   ): Task {
     const module = new Draft().lead(this.#notes.add(use.place, what, instead));
-    return this.#module(use, module, LEFT_OUT);
+    return this.#module(use, module, FAILING_PLACEHOLDER);
   }
 
   /**
    * Resolves the output parameters and artifacts that a `dag` or `steps` template forwards from its
    * tasks.
    */
-  #leftBy(template: InputNode, use: Use): Pick<Task, 'parameters' | 'files'> {
+  #leftBy(template: InputNode, use: TemplateUse): Pick<Task, 'parameters' | 'files'> {
     const parameters = itemsOf(at(template, 'outputs', 'parameters')).map(
       (node): [string, string] => {
         const from =
@@ -126,7 +135,7 @@ export class Templates {
       },
     );
     const files = itemsOf(at(template, 'outputs', 'artifacts')).flatMap(
-      (node): [string, LeftFile][] => {
+      (node): [string, TaskArtifact][] => {
         const found = this.#fileOf(
           textAt(node, 'from') ?? textAt(node, 'fromExpression'),
           use,
@@ -142,7 +151,11 @@ export class Templates {
    * Resolves an artifact reference: `{{tasks.NAME.outputs.artifacts.NAME}}` or
    * `{{inputs.artifacts.NAME}}`.
    */
-  #fileOf(written: string | undefined, use: Use, node: InputNode): LeftFile | undefined {
+  #fileOf(
+    written: string | undefined,
+    use: TemplateUse,
+    node: InputNode,
+  ): TaskArtifact | undefined {
     const name = /^\s*(?:\{\{)?=?\s*([\w.-]+)\s*(?:\}\})?\s*$/.exec(written ?? '')?.[1] ?? '';
     const [, task = '', file = ''] =
       /^(?:tasks|steps)\.([\w-]+)\.outputs\.artifacts\.([\w-]+)$/.exec(name) ?? [];
@@ -159,7 +172,7 @@ export class Templates {
   }
 
   /** Expands the tasks of a `dag` template in dependency order. */
-  #dag(dag: InputNode, use: Use): Tasks {
+  #dag(dag: InputNode, use: TemplateUse): Tasks {
     const nodes = new Map(
       itemsOf(at(dag, 'tasks')).map((node) => [textAt(node, 'name') ?? '', node]),
     );
@@ -194,7 +207,7 @@ export class Templates {
     };
     for (const name of this.#targetsOf(dag, nodes)) visit(name);
     const ends = [...tasks].filter(([name]) => !needed.has(name)).map(([, task]) => task);
-    return { task: together(ends), tasks };
+    return { task: combineTasks(ends), tasks };
   }
 
   /**
@@ -218,7 +231,7 @@ export class Templates {
    * Expands a `steps` template. Step groups run in sequence, and the steps within a group run in
    * parallel.
    */
-  #steps(steps: InputNode, use: Use): Tasks {
+  #steps(steps: InputNode, use: TemplateUse): Tasks {
     const tasks = new Map<string, Task>();
     let last: Task = { ends: use.needs, isConditional: false };
     for (const [index, step] of itemsOf(steps).entries()) {
@@ -231,12 +244,12 @@ export class Templates {
         tasks.set(name, task);
         return task;
       });
-      last = together(found);
+      last = combineTasks(found);
     }
     return { task: last, tasks };
   }
 
-  #task(node: InputNode, name: string, use: Use): Task {
+  #task(node: InputNode, name: string, use: TemplateUse): Task {
     const template = textAt(node, 'template') ?? '';
     const full = moduleName(use.name === '' ? name : `${use.name}/${name}`);
     const place = { ...use, name: full, place: node };
@@ -252,8 +265,8 @@ export class Templates {
     const hasJsonItems = /\.outputs\.parameters\s*\}\}/.test(textAt(node, 'withParam') ?? '');
     const inner = { ...place, hasJsonItems };
     if (isNested && Array.isArray(items))
-      return together(
-        (items as readonly Plain[]).map((item, index) =>
+      return combineTasks(
+        (items as readonly YamlValue[]).map((item, index) =>
           this.#used(node, template, { ...inner, name: `${full}.${index}` }, item),
         ),
       );
@@ -270,7 +283,7 @@ export class Templates {
     );
   }
 
-  #used(node: InputNode, template: string, use: Use, item?: Plain): Task {
+  #used(node: InputNode, template: string, use: TemplateUse, item?: YamlValue): Task {
     const inputs = new Map(
       itemsOf(at(node, 'arguments', 'parameters')).map((each) => [
         textAt(each, 'name') ?? '',
@@ -282,7 +295,7 @@ export class Templates {
       ]),
     );
     const files = new Map(
-      itemsOf(at(node, 'arguments', 'artifacts')).flatMap((each): [string, LeftFile][] => {
+      itemsOf(at(node, 'arguments', 'artifacts')).flatMap((each): [string, TaskArtifact][] => {
         const found = this.#fileOf(textAt(each, 'from'), use, each);
         return found === undefined ? [] : [[textAt(each, 'name') ?? '', found]];
       }),
@@ -303,28 +316,28 @@ export class Templates {
     const inner = { ...use, inputs, files, conditions, continues };
     const task = has(node, 'templateRef')
       ? this.#leftOut(
-          { ...inner, place: taken(node) },
+          { ...inner, place: markRead(node) },
           '`templateRef` refers to a template in another file',
         )
       : this.use(template, inner, at(node, 'inline'));
     const after = hooksOf(node, task, use, this.#notes);
     for (const hook of after) this.use(hook.template, hook.use);
-    this.modules.comment(...leftOver(node, this.#notes));
+    this.modules.comment(...noteUnreadKeys(node, this.#notes));
     return { ...task, isConditional: task.isConditional || when !== undefined };
   }
 
-  #text(written: string, use: Use, item?: Plain): string {
+  #text(written: string, use: TemplateUse, item?: YamlValue): string {
     return textIn(written, use, this.#notes, item);
   }
 
-  #leaf(template: InputNode, use: Use): Task {
+  #leaf(template: InputNode, use: TemplateUse): Task {
     const name = use.name.replace(/^.*\//, '').replace(/\.\d+$/, '');
     const asked = ['result', 'parameters'].filter((what) =>
       this.#asked.has(`${name}.outputs.${what}`),
     );
     const { module, run, artifacts } = leafOf(template, use, this.#notes, new Set(asked));
     const task = this.#module(use, module, run, outputsOf(artifacts));
-    const files = artifacts.map(({ name: file, own }): [string, LeftFile] => [
+    const files = artifacts.map(({ name: file, relativePath: own }): [string, TaskArtifact] => [
       file,
       {
         module: task.ends[0]!,
@@ -336,7 +349,7 @@ export class Templates {
     return { ...task, files: new Map(files) };
   }
 
-  #module(use: Use, module: Draft, run: string, outputs?: Plain): Task {
+  #module(use: TemplateUse, module: Draft, run: string, outputs?: YamlValue): Task {
     this.#count++;
     const name = use.name === '' ? 'main' : use.name;
     const text = [run, ...use.conditions, JSON.stringify(use.foreach ?? ''), module.toYaml()].join(

@@ -6,13 +6,13 @@ import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import { literal } from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
-import type { Plain } from '../node.ts';
+import type { YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import { withinDouble, word } from '../shell-text.ts';
+import { escapeInDoubleQuotes, word } from '../shell-text.ts';
 import { needOf } from './conditions.ts';
-import type { Task, Use } from './use.ts';
+import type { Task, TemplateUse } from './use.ts';
 
-export function textIn(written: string, use: Use, notes: Notes, item?: Plain): string {
+export function textIn(written: string, use: TemplateUse, notes: Notes, item?: YamlValue): string {
   return written
     .replaceAll('${{', "${{ '${{' }}")
     .replaceAll(/(?<!\$)\{\{([^{}]*)\}\}/g, (whole, inner: string) => {
@@ -31,21 +31,21 @@ export function textIn(written: string, use: Use, notes: Notes, item?: Plain): s
 }
 
 /** Resolves `item` or `item.KEY` for a loop item that is known at import time. */
-function partOf(item: Plain, name: string): string {
+function partOf(item: YamlValue, name: string): string {
   const value = name
     .split('.')
     .slice(1)
-    .reduce<Plain>(
+    .reduce<YamlValue>(
       (whole, key) =>
         typeof whole === 'object' && whole !== null
-          ? ((whole as Record<string, Plain>)[key] ?? '')
+          ? ((whole as Record<string, YamlValue>)[key] ?? '')
           : '',
       item,
     );
   return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }
 
-function nameIn(name: string, use: Use): string | undefined {
+function nameIn(name: string, use: TemplateUse): string | undefined {
   const [context = '', ...path] = name.split('.');
   const key = path.join('.');
   const last = path.slice(1).join('.');
@@ -100,7 +100,9 @@ export function paramOf(name: string): string {
 /** Escapes text for use inside shell double quotes, leaving `${{ }}` expressions intact. */
 export function withinTemplate(text: string): string {
   return parseTemplate(text)
-    .map((part) => (part.kind === 'literal' ? withinDouble(part.text) : `\${{${part.text}}}`))
+    .map((part) =>
+      part.kind === 'literal' ? escapeInDoubleQuotes(part.text) : `\${{${part.text}}}`,
+    )
     .join('');
 }
 

@@ -1,6 +1,6 @@
 /** The context in which an Argo template is expanded, and the result of expanding it. */
 import type { InputNode } from '../../text/input.ts';
-import type { Plain } from '../node.ts';
+import type { YamlValue } from '../node.ts';
 
 /** The modules that an Argo task was expanded into. */
 export interface Task {
@@ -13,11 +13,11 @@ export interface Task {
    * only module are used.
    */
   readonly parameters?: ReadonlyMap<string, string>;
-  readonly files?: ReadonlyMap<string, LeftFile>;
+  readonly files?: ReadonlyMap<string, TaskArtifact>;
 }
 
 /** An artifact that a module produces. */
-export interface LeftFile {
+export interface TaskArtifact {
   readonly module: string;
   readonly output: string;
   /** The artifact's path, relative to the working directory. */
@@ -26,17 +26,17 @@ export interface LeftFile {
   readonly isMany: boolean;
 }
 
-export interface Use {
+export interface TemplateUse {
   readonly name: string;
   /** The values of `inputs.parameters.NAME`, by name. They may contain expressions. */
   readonly inputs: ReadonlyMap<string, string>;
   /** The artifacts that `inputs.artifacts.NAME` refers to, by name. */
-  readonly files: ReadonlyMap<string, LeftFile>;
+  readonly files: ReadonlyMap<string, TaskArtifact>;
   readonly needs: readonly string[];
   readonly conditions: readonly string[];
   /** The sibling tasks that `{{tasks.NAME…}}` can refer to, by name. */
   readonly tasks: ReadonlyMap<string, Task>;
-  readonly foreach?: Plain;
+  readonly foreach?: YamlValue;
   /** Whether each `foreach` item is a JSON string that encodes a map. */
   readonly hasJsonItems?: boolean;
   readonly continues: boolean;
@@ -45,7 +45,7 @@ export interface Use {
   readonly place: InputNode;
 }
 
-export function together(tasks: readonly Task[]): Task {
+export function combineTasks(tasks: readonly Task[]): Task {
   return {
     ends: tasks.flatMap(({ ends }) => ends),
     isConditional: tasks.some(({ isConditional }) => isConditional),

@@ -1,18 +1,18 @@
 /** Types for translating a GitHub Actions step that has `uses`. */
 import type { InputNode } from '../../text/input.ts';
-import type { Plain } from '../node.ts';
+import type { YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
 
 /**
  * The module settings, other than the command, that are collected while a job's steps are
  * translated.
  */
-export interface JobNeeds {
+export interface JobSettings {
   readonly tools: Map<string, string>;
-  readonly outputs: Map<string, Plain>;
+  readonly outputs: Map<string, YamlValue>;
   readonly inputs: Map<string, string>;
-  readonly services: Map<string, Plain>;
-  readonly caches: Plain[];
+  readonly services: Map<string, YamlValue>;
+  readonly caches: YamlValue[];
   /** Shell lines that export environment variables for all steps. */
   readonly exports: string[];
   /** The mutexes that the module must hold, such as one for each fixed port. */

@@ -1,9 +1,9 @@
 /** Translates the well-known GitHub actions that have an equivalent in a pipeline. */
 import { quote } from '../../text/problems.ts';
-import { at, taken, textAt, textOf } from '../node.ts';
-import { commandWording, nothing, oneLine, unless, type Hints } from '../notes.ts';
+import { at, markRead, textAt, textOf } from '../node.ts';
+import { commandWording, noNote, oneLine, unless, type Hints } from '../notes.ts';
 import { word } from '../shell-text.ts';
-import { comments, type ActionStep, type JobNeeds } from './action-step.ts';
+import { comments, type ActionStep, type JobSettings } from './action-step.ts';
 import { readDownload, readUpload } from './artifacts.ts';
 import { readCache } from './caches.ts';
 import { addContainer } from './services.ts';
@@ -14,7 +14,7 @@ interface Action {
    * Translates the step and returns lines for the module's command, which may include shell
    * comments.
    */
-  readonly read: (given: ActionStep, into: JobNeeds) => readonly string[];
+  readonly read: (given: ActionStep, into: JobSettings) => readonly string[];
   /** Hints for the unsupported keys of the step's `with`. */
   readonly hints?: Hints;
 }
@@ -24,7 +24,7 @@ const cacheHints: Hints = {
   'fail-on-cache-miss': unless(/^false$/, 'test "$SKEIN_CACHE_HIT" in the command'),
   'lookup-only': unless(/^false$/, 'test "$SKEIN_CACHE_HIT" in the command'),
   'save-always': unless(/^false$/, 'set `when: always` on the cache'),
-  'upload-chunk-size': nothing,
+  'upload-chunk-size': noNote,
 };
 
 const actions: Readonly<Record<string, Action>> = {
@@ -55,15 +55,15 @@ const actions: Readonly<Record<string, Action>> = {
         'your local files are uploaded; fetch the LFS files before submitting',
       ),
       'sparse-checkout': 'list the files under `source`',
-      filter: nothing,
+      filter: noNote,
       // No checkout takes place, so options for credentials, cleaning and progress output do not
       // matter.
-      clean: nothing,
-      token: nothing,
-      'ssh-key': nothing,
-      'persist-credentials': nothing,
-      'show-progress': nothing,
-      'set-safe-directory': nothing,
+      clean: noNote,
+      token: noNote,
+      'ssh-key': noNote,
+      'persist-credentials': noNote,
+      'show-progress': noNote,
+      'set-safe-directory': noNote,
       '*': 'the source files are uploaded as they are',
     },
   },
@@ -71,22 +71,22 @@ const actions: Readonly<Record<string, Action>> = {
     read: readUpload,
     hints: {
       'retention-days': 'each node keeps artifacts for the time set by its --blob-retention option',
-      'compression-level': nothing,
-      overwrite: nothing,
-      'include-hidden-files': nothing,
+      'compression-level': noNote,
+      overwrite: noNote,
+      'include-hidden-files': noNote,
     },
   },
   'actions/download-artifact': {
     read: readDownload,
-    hints: { 'github-token': nothing, 'merge-multiple': nothing },
+    hints: { 'github-token': noNote, 'merge-multiple': noNote },
   },
   'dorny/paths-filter': {
     read: (given) => everythingChanged(given, /^([\w-]+):/gm, 'filters'),
-    hints: { '*': nothing },
+    hints: { '*': noNote },
   },
   'tj-actions/changed-files': {
     read: (given) => everythingChanged(given, /()$/g, 'files', ['any_changed', 'any_modified']),
-    hints: { '*': nothing },
+    hints: { '*': noNote },
   },
   'supercharge/redis-github-action': { read: (given, into) => readRedis(given, into) },
   'actions-rs/cargo': {
@@ -128,7 +128,7 @@ const insteadOf: Readonly<Record<string, string>> = {
  * Translates a `uses` step and returns lines for the module's command, which may include shell
  * comments.
  */
-export function readAction(given: ActionStep, into: JobNeeds): string[] {
+export function readAction(given: ActionStep, into: JobSettings): string[] {
   const { uses, step, notes } = given;
   const name = uses.replace(/@.*$/, '');
   const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
@@ -136,11 +136,11 @@ export function readAction(given: ActionStep, into: JobNeeds): string[] {
   if (action !== undefined) {
     const lines = action.read(given, into);
     const lost = notes.unread(options, action.hints ?? {}, name, commandWording);
-    taken(options);
+    markRead(options);
     return [...comments(lost), ...lines];
   }
   if (Object.hasOwn(setups, name)) return readSetup(name, given, into);
-  taken(options);
+  markRead(options);
   const instead = uses.startsWith('docker://')
     ? 'call docker in a command'
     : Object.hasOwn(insteadOf, name)
@@ -177,7 +177,7 @@ function argument({ step, value }: ActionStep, key: string): string {
   return node === undefined ? '' : value(textOf(node) ?? '', node).trim();
 }
 
-function needsDocker(_given: ActionStep, into: JobNeeds): readonly string[] {
+function needsDocker(_given: ActionStep, into: JobSettings): readonly string[] {
   into.tools.set('docker', '*');
   return [];
 }
@@ -202,7 +202,7 @@ function everythingChanged(
   return [...comments([note]), ...all.map((name) => `echo "${name}=true" >> "$GITHUB_OUTPUT"`)];
 }
 
-function readRedis(given: ActionStep, into: JobNeeds): readonly string[] {
+function readRedis(given: ActionStep, into: JobSettings): readonly string[] {
   const { step, word: asWord } = given;
   const node = at(step, 'with', 'redis-version') ?? step;
   const image = textAt(step, 'with', 'redis-image') ?? 'redis';

@@ -2,9 +2,9 @@
 import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, taken, textAt, textOf } from '../node.ts';
+import { at, markRead, textAt, textOf } from '../node.ts';
 import { word } from '../shell-text.ts';
-import { comments, type ActionStep, type Artifact, type JobNeeds } from './action-step.ts';
+import { comments, type ActionStep, type Artifact, type JobSettings } from './action-step.ts';
 
 /** Converts an artifact name into a valid output name, dropping any expressions in it. */
 function outputName(written: string): string {
@@ -45,7 +45,7 @@ function isElsewhere(path: string): boolean {
   return /^(?:[/~]|\.\.)/.test(path) || hasExpression(path);
 }
 
-export function readUpload(given: ActionStep, into: JobNeeds): string[] {
+export function readUpload(given: ActionStep, into: JobSettings): string[] {
   const { step, notes, condition } = given;
   const left: string[] = [];
   const copies: string[] = [];
@@ -95,7 +95,7 @@ const STANDING = /\b(?:always|failure|cancelled)\s*\(/i;
 const ONLY_STANDING =
   /^(?:\$\{\{)?\s*(?:!\s*)?(?:always|failure|cancelled|success)\(\)\s*(?:\}\})?$/i;
 
-export function readDownload(given: ActionStep, into: JobNeeds): string[] {
+export function readDownload(given: ActionStep, into: JobSettings): string[] {
   const { step, notes } = given;
   const found = wantedBy(given);
   const to = textAt(step, 'with', 'path') ?? '.';
@@ -105,7 +105,7 @@ export function readDownload(given: ActionStep, into: JobNeeds): string[] {
     const where = from === undefined ? '' : ' from another run';
     return comments([
       notes.add(
-        taken(step),
+        markRead(step),
         `the download of ${what === undefined ? 'files' : quote(what)}${where}${hasExpression(to) ? ` to ${quote(to)}` : ''} cannot be converted`,
         'under `inputs`, refer to an output of the module that produces the files, and copy them in the command',
       ),

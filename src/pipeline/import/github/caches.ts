@@ -6,13 +6,13 @@ import type { InputNode } from '../../text/input.ts';
 import { homeCache } from '../../fields/module/home-caches.ts';
 import { quote } from '../../text/problems.ts';
 import { literal } from '../../expressions/renaming.ts';
-import { at, has, namedIn, textAt, textOf } from '../node.ts';
-import { comments, type ActionStep, type JobNeeds } from './action-step.ts';
-import { Unsayable } from './expressions.ts';
+import { at, has, readEntries, textAt, textOf } from '../node.ts';
+import { comments, type ActionStep, type JobSettings } from './action-step.ts';
+import { UntranslatableError } from './expressions.ts';
 
 const HASH_FILES = /hashFiles\((?:\s*'[^']*'\s*,?)*\)/gi;
 
-export function readCache(given: ActionStep, into: JobNeeds): readonly string[] {
+export function readCache(given: ActionStep, into: JobSettings): readonly string[] {
   const { step, notes, uses } = given;
   const name = uses.replace(/@.*$/, '');
   const path = at(step, 'with', 'path');
@@ -36,7 +36,7 @@ export function readCache(given: ActionStep, into: JobNeeds): readonly string[] 
       });
     }
   } catch (error) {
-    if (!(error instanceof Unsayable)) throw error;
+    if (!(error instanceof UntranslatableError)) throw error;
     const what = `the cache key cannot be converted: ${error.message}`;
     lost.push(
       notes.add(
@@ -66,7 +66,7 @@ function placeOf(
   written: string,
   node: InputNode,
   { notes }: ActionStep,
-  into: JobNeeds,
+  into: JobSettings,
   lost: string[],
 ): readonly string[] {
   const path = written.replace(/^\$\{\{\s*github\.workspace\s*\}\}\//, '');
@@ -87,7 +87,9 @@ function placeOf(
  * restored on the same platform.
  */
 function keyOf(written: string, node: InputNode, { step, value }: ActionStep): string {
-  const own = new Map(namedIn(at(step, 'env')).map((each) => [each.key, textOf(each.value) ?? '']));
+  const own = new Map(
+    readEntries(at(step, 'env')).map((each) => [each.key, textOf(each.value) ?? '']),
+  );
   const calls: string[] = [];
   const text = written
     .trim()
@@ -131,7 +133,7 @@ const managers: Readonly<Record<string, Readonly<Record<string, Manager>>>> = {
  * Translates the `cache` option of a setup action, such as `cache: npm`. An unknown value is left
  * unread, so that it is reported as unsupported.
  */
-export function readSetupCache(tool: string, { step }: ActionStep, into: JobNeeds): void {
+export function readSetupCache(tool: string, { step }: ActionStep, into: JobSettings): void {
   const options = at(step, 'with');
   const manager = managers[tool]?.[textIn(options, 'cache')];
   if (manager === undefined) return;

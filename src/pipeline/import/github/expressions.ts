@@ -15,9 +15,9 @@ import {
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { asExpression, enclosed, renamed } from '../../expressions/renaming.ts';
-import { textBelow } from '../node.ts';
+import { subtreeText } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import { QuoteScan, withinDouble, word } from '../shell-text.ts';
+import { QuoteScan, escapeInDoubleQuotes, word } from '../shell-text.ts';
 
 /**
  * Collects the pipeline parameters that replace values which GitHub would provide, such as
@@ -89,13 +89,13 @@ export interface JobScope {
 }
 
 /** Returns the IDs of the steps whose `outcome` or `conclusion` the job refers to. */
-export function endingsAskedIn(job: InputNode): ReadonlySet<string> {
-  const found = textBelow(job).matchAll(/\bsteps\.([\w-]+)\.(?:outcome|conclusion)\b/g);
+export function referencedOutcomes(job: InputNode): ReadonlySet<string> {
+  const found = subtreeText(job).matchAll(/\bsteps\.([\w-]+)\.(?:outcome|conclusion)\b/g);
   return new Set(Array.from(found, ([, id]) => id!));
 }
 
 /** Returns the name of the shell variable that holds a step's outcome. */
-export function endingOf(step: string): string {
+export function outcomeVariable(step: string): string {
   return `outcome_${step.replaceAll(/\W/g, '_')}`;
 }
 
@@ -103,7 +103,7 @@ export function endingOf(step: string): string {
  * Thrown when a GitHub expression can be translated neither into a pipeline expression nor into
  * shell syntax.
  */
-export class Unsayable extends Error {}
+export class UntranslatableError extends Error {}
 
 interface Translated {
   readonly text: string;
@@ -138,7 +138,7 @@ export class Expressions {
       node,
       (text) => text,
       (dynamic) => {
-        throw new Unsayable(dynamic);
+        throw new UntranslatableError(dynamic);
       },
     );
   }
@@ -150,7 +150,7 @@ export class Expressions {
   condition(written: string, node: InputNode): string {
     const { text, dynamic } = this.#translate(bare(written), node);
     if (dynamic !== undefined)
-      throw new Unsayable(
+      throw new UntranslatableError(
         `it uses ${dynamic === '' ? 'a value' : `${dynamic}, a value`} that exists only while the job runs`,
       );
     checked(() => parseCondition(text));
@@ -190,7 +190,7 @@ export class Expressions {
    * @throws Unsayable
    */
   quoted(template: string, node: InputNode): string {
-    return this.#map(template, node, withinDouble, (dynamic) => dynamic);
+    return this.#map(template, node, escapeInDoubleQuotes, (dynamic) => dynamic);
   }
 
   /**
@@ -214,7 +214,9 @@ export class Expressions {
         if (part.kind === 'literal') return literal(part.text);
         const { text, dynamic } = this.#translate(part.text, node);
         if (dynamic === '')
-          throw new Unsayable(`it computes with a value that exists only while the job runs`);
+          throw new UntranslatableError(
+            `it computes with a value that exists only while the job runs`,
+          );
         if (dynamic !== undefined) return placed(dynamicText(dynamic));
         const constant = /^\s*\(?'((?:[^']|'')*)'\)?\s*$/.exec(text)?.[1];
         if (constant !== undefined && !hasExpression(constant))
@@ -252,7 +254,7 @@ export class Expressions {
     const [first = '', second = '', third = ''] = path;
     const written = [context, ...path].join('.');
     if (path.length === 0 && context !== 'matrix' && context !== 'needs')
-      throw new Unsayable(`${quote(written)} cannot be used as a whole`);
+      throw new UntranslatableError(`${quote(written)} cannot be used as a whole`);
     switch (context) {
       case 'matrix':
       case 'needs':
@@ -273,7 +275,7 @@ export class Expressions {
         return { shell: `\${${first}}` };
       case 'steps':
         if (second === 'outcome' || second === 'conclusion') {
-          const ending = endingOf(first);
+          const ending = outcomeVariable(first);
           return second === 'conclusion' && this.#scope.tolerated.has(first)
             ? { shell: `$([ -n "$${ending}" ] && echo success || echo skipped)` }
             : { shell: `\${${ending}:-skipped}` };
@@ -308,7 +310,7 @@ export class Expressions {
           return { text: params.input(third, node), parts: 3 };
         return { text: params.add(written, written, node), parts: path.length };
     }
-    throw new Unsayable(`${quote(written)} is not supported`);
+    throw new UntranslatableError(`${quote(written)} is not supported`);
   }
 
   /** Translates one operand of a comparison into a shell word. */
@@ -365,7 +367,7 @@ export class Expressions {
       if (sides.length === 2)
         return `[ ${sides.map((side) => this.#side(side, node)).join(` ${operator} `)} ]`;
     }
-    throw new Unsayable('it computes with a value that exists only while the job runs');
+    throw new UntranslatableError('it computes with a value that exists only while the job runs');
   }
 }
 
@@ -413,7 +415,7 @@ function checked<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof ExpressionProblem) throw new Unsayable(error.message);
+    if (error instanceof ExpressionProblem) throw new UntranslatableError(error.message);
     throw error;
   }
 }

@@ -3,25 +3,25 @@ import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
-import { nothing, type Hints } from '../notes.ts';
-import type { Reading } from '../reading.ts';
-import type { Artifacts, JobNeeds } from './action-step.ts';
+import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
+import { noNote, type Hints } from '../notes.ts';
+import type { ImportContext } from '../reading.ts';
+import type { Artifacts, JobSettings } from './action-step.ts';
 import {
   bare,
-  endingsAskedIn,
+  referencedOutcomes,
   Expressions,
-  Unsayable,
+  UntranslatableError,
   type ImportedParams,
 } from './expressions.ts';
-import { readPart } from './part.ts';
+import { readWorkflowCall } from './part.ts';
 import { readRunsOn } from './runs-on.ts';
 import { readServices } from './services.ts';
 import { readSteps, type StepsOfJob } from './steps.ts';
-import { readStrategy, settled } from './strategy.ts';
-import { readVariables, usualVariables, type Variables } from './variables.ts';
+import { readStrategy, submitTimeExpression } from './strategy.ts';
+import { readVariables, defaultVariables, type Variables } from './variables.ts';
 
-export interface Surroundings extends Reading {
+export interface WorkflowContext extends ImportContext {
   readonly root: InputNode;
   readonly params: ImportedParams;
   /** The workflow-level environment variables. */
@@ -51,8 +51,8 @@ const hints: Hints = {
   'steps.cancel': 'call `kill` in the command',
   'steps.parallel': 'start the steps with `&` in one command, or make them separate modules',
   // These keys stay unread only on a step without `run`, where they have no effect.
-  'steps.shell': nothing,
-  'steps.working-directory': nothing,
+  'steps.shell': noNote,
+  'steps.working-directory': noNote,
 };
 
 export interface ReadJob {
@@ -60,7 +60,7 @@ export interface ReadJob {
   readonly hasSource: boolean;
 }
 
-export function readJob(entry: InputEntry, given: Surroundings): ReadJob {
+export function readJob(entry: InputEntry, given: WorkflowContext): ReadJob {
   const { value: job } = entry;
   const module = new Draft();
   const hasSource = has(job, 'uses')
@@ -77,7 +77,7 @@ function setHead(
   job: InputNode,
   needs: ReadonlySet<string>,
   expressions: Expressions,
-  { notes }: Surroundings,
+  { notes }: WorkflowContext,
   module: Draft,
 ): void {
   const name = textAt(job, 'name');
@@ -96,14 +96,18 @@ function titleOf(name: string): string | undefined {
   return parts.some((part) => /\w/.test(part)) ? parts.join('') : undefined;
 }
 
-function partOf({ key: id, value: job }: InputEntry, given: Surroundings, module: Draft): boolean {
+function partOf(
+  { key: id, value: job }: InputEntry,
+  given: WorkflowContext,
+  module: Draft,
+): boolean {
   const expressions = expressionsOf(id, job, given, {
     env: new Map(),
     inlined: new Map(given.variables.inlined),
     exports: [],
   });
   setHead(job, new Set(textsOf(at(job, 'needs'))), expressions.all, given, module);
-  return readPart(job, expressions.all, given, module);
+  return readWorkflowCall(job, expressions.all, given, module);
 }
 
 interface ScopedExpressions {
@@ -115,7 +119,7 @@ interface ScopedExpressions {
 function expressionsOf(
   id: string,
   job: InputNode,
-  { params, notes, variables }: Surroundings,
+  { params, notes, variables }: WorkflowContext,
   own: Variables,
   runnerOs?: string,
 ): ScopedExpressions {
@@ -151,7 +155,7 @@ function expressionsOf(
 
 function commandOf(
   { key: id, value: job }: InputEntry,
-  given: Surroundings,
+  given: WorkflowContext,
   module: Draft,
 ): boolean {
   const { root, notes, variables, artifacts } = given;
@@ -163,7 +167,7 @@ function commandOf(
     exports: [...variables.exports],
   };
   const { all: expressions, asked, ports } = expressionsOf(id, job, given, own, runnerOs);
-  const into: JobNeeds = {
+  const into: JobSettings = {
     tools: new Map(),
     outputs: new Map(),
     inputs: new Map(),
@@ -187,11 +191,11 @@ function commandOf(
     defaults,
     usualShell: windows === 'all' ? 'pwsh' : undefined,
     asked,
-    endings: endingsAskedIn(job),
+    endings: referencedOutcomes(job),
     exports: own.exports,
   };
   const command = readSteps(steps, into);
-  const found = usualVariables(command.run, { id, runnerOs }, given.params, job);
+  const found = defaultVariables(command.run, { id, runnerOs }, given.params, job);
   if (windows === 'some' && asksForUsualShell(job, defaults))
     module.lead(
       notes.add(
@@ -226,7 +230,7 @@ function commandOf(
   return into.hasSource;
 }
 
-function imageOf(job: InputNode, notes: Surroundings['notes']): string[] {
+function imageOf(job: InputNode, notes: WorkflowContext['notes']): string[] {
   const container = at(job, 'container');
   if (container === undefined) return [];
   const image = textOf(container) ?? textAt(container, 'image') ?? '';
@@ -242,7 +246,7 @@ function asksForUsualShell(job: InputNode, defaults: StepsOfJob['defaults']): bo
 }
 
 /** Sets the module's `timeout` from `timeout-minutes`. */
-function setLimits(job: InputNode, { notes }: Surroundings, module: Draft): void {
+function setLimits(job: InputNode, { notes }: WorkflowContext, module: Draft): void {
   const minutes = textAt(job, 'timeout-minutes');
   const isExpression = minutes !== undefined && hasExpression(minutes);
   if (isExpression)
@@ -260,9 +264,9 @@ function setLimits(job: InputNode, { notes }: Surroundings, module: Draft): void
 /** Translates the job's `continue-on-error`. */
 function setTolerance(
   job: InputNode,
-  strategy: Plain | undefined,
+  strategy: YamlValue | undefined,
   expressions: Expressions,
-  { notes }: Surroundings,
+  { notes }: WorkflowContext,
   module: Draft,
 ): void {
   const tolerated = textAt(job, 'continue-on-error');
@@ -270,7 +274,8 @@ function setTolerance(
   const isListKnown = strategy !== undefined && !/\bneeds[.[]/.test(JSON.stringify(strategy));
   const known = isListKnown ? ['params', 'matrix'] : ['params'];
   const said =
-    tolerated === 'true' || settled(job, at(job, 'continue-on-error')!, expressions, known);
+    tolerated === 'true' ||
+    submitTimeExpression(job, at(job, 'continue-on-error')!, expressions, known);
   if (said !== undefined) module.set('continue-on-error', said);
   else
     module.lead(
@@ -285,7 +290,7 @@ function setTolerance(
 function setCondition(
   job: InputNode,
   expressions: Expressions,
-  notes: Surroundings['notes'],
+  notes: WorkflowContext['notes'],
   module: Draft,
 ): void {
   const node = at(job, 'if');
@@ -294,7 +299,7 @@ function setCondition(
   try {
     module.set('if', expressions.condition(written, node).trim());
   } catch (error) {
-    if (!(error instanceof Unsayable)) throw error;
+    if (!(error instanceof UntranslatableError)) throw error;
     module
       .lead(
         notes.add(
@@ -307,7 +312,7 @@ function setCondition(
   }
 }
 
-function toolsOf(tools: ReadonlyMap<string, string>): Plain {
+function toolsOf(tools: ReadonlyMap<string, string>): YamlValue {
   return [...tools.values()].every((range) => range === '*')
     ? [...tools.keys()]
     : Object.fromEntries(tools);

@@ -11,15 +11,15 @@ import {
 import { chargePipeline } from '../../work-limit.ts';
 import { allOf } from '../all-of.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
-import { at, entriesOf, has, itemsOf, namedIn, textAt, textBelow, textOf } from '../node.ts';
-import type { Reading } from '../reading.ts';
+import { at, entriesOf, has, itemsOf, readEntries, textAt, subtreeText, textOf } from '../node.ts';
+import type { ImportContext } from '../reading.ts';
 import { word } from '../shell-text.ts';
 import { bare } from './expressions.ts';
 
 const DEPTH_MAX = 10;
 
 /** Returns the job with its local actions inlined and the references to their outputs rewritten. */
-export function withOwnActions(job: InputNode, reading: Reading): InputNode {
+export function inlineLocalActions(job: InputNode, reading: ImportContext): InputNode {
   const writer = new Writer(reading);
   const steps = at(job, 'steps');
   if (steps === undefined || !itemsOf(steps).some((step) => isOwn(step))) return job;
@@ -33,13 +33,13 @@ function isOwn(step: InputNode): boolean {
 }
 
 class Writer {
-  readonly #reading: Reading;
+  readonly #reading: ImportContext;
   /**
    * The expressions that replace `steps.ID.outputs.NAME` for inlined actions, keyed by `ID NAME`.
    */
   readonly outputs = new Map<string, string>();
 
-  constructor(reading: Reading) {
+  constructor(reading: ImportContext) {
     this.#reading = reading;
   }
 
@@ -54,7 +54,7 @@ class Writer {
   steps(steps: readonly InputNode[], prefix: string, depth: number): InputNode[] {
     return steps.flatMap((step, index) => {
       chargePipeline(
-        STEPS_PER_EXPANSION + STEPS_PER_CHARACTER * textBelow(step).length,
+        STEPS_PER_EXPANSION + STEPS_PER_CHARACTER * subtreeText(step).length,
         'expanding its actions',
       );
       const path = isOwn(step) ? textAt(step, 'uses')!.replace(/^\.\/|\/$/g, '') : undefined;
@@ -67,7 +67,7 @@ class Writer {
 
   #read(path: string): InputNode | undefined {
     for (const name of ['action.yml', 'action.yaml']) {
-      const found = this.#reading.sources.beside(`${path}/${name}`);
+      const found = this.#reading.sources.readIncluded(`${path}/${name}`);
       if (typeof found !== 'string') return found;
     }
     return undefined;
@@ -91,7 +91,7 @@ class Writer {
       `${id}_`,
       depth + 1,
     );
-    for (const { key, value } of namedIn(at(action, 'outputs'))) {
+    for (const { key, value } of readEntries(at(action, 'outputs'))) {
       const text = withName(textAt(value, 'value') ?? '', rename);
       this.outputs.set(`${id} ${key}`, asPart(withName(text, this.outputsAnew)));
     }
@@ -108,9 +108,9 @@ interface Use {
 
 /** Returns the value of each of the action's inputs as an expression. */
 function inputsOf({ step, action }: Use): ReadonlyMap<string, string> {
-  const given = new Map(namedIn(at(step, 'with')).map(({ key, value }) => [key, value]));
+  const given = new Map(readEntries(at(step, 'with')).map(({ key, value }) => [key, value]));
   return new Map(
-    namedIn(at(action, 'inputs')).map(({ key, value }) => {
+    readEntries(at(action, 'inputs')).map(({ key, value }) => {
       const text = textOf(given.get(key)) ?? textAt(value, 'default') ?? '';
       return [key, asPart(text)];
     }),
@@ -145,7 +145,7 @@ function within(step: InputNode, outer: InputNode): InputNode {
     const text = textAt(each, 'if');
     return text === undefined ? [] : [bare(text).trim()];
   });
-  const env = [...namedIn(at(outer, 'env')), ...entriesOf(at(step, 'env'))];
+  const env = [...readEntries(at(outer, 'env')), ...entriesOf(at(step, 'env'))];
   const unique = [...new Map(env.map((entry) => [entry.key, entry])).values()];
   const conditional =
     conditions.length === 0

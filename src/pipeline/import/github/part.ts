@@ -3,26 +3,26 @@ import { hasExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import type { Draft } from '../draft.ts';
-import { at, namedIn, plainOf, taken, textAt, textOf, type Plain } from '../node.ts';
+import { at, readEntries, yamlValueOf, markRead, textAt, textOf, type YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import type { Reading } from '../reading.ts';
+import type { ImportContext } from '../reading.ts';
 import { word } from '../shell-text.ts';
-import { Unsayable, type Expressions } from './expressions.ts';
+import { UntranslatableError, type Expressions } from './expressions.ts';
 import { readStrategy } from './strategy.ts';
 
 /** Fills in the module. Returns whether the called workflow needs the project's source files. */
-export function readPart(
+export function readWorkflowCall(
   job: InputNode,
   expressions: Expressions,
-  { notes, readPart: read }: Reading,
+  { notes, importReusable: read }: ImportContext,
   module: Draft,
 ): boolean {
   const uses = textAt(job, 'uses')!;
   const file = /^\.\/(\.github\/workflows\/[\w.-]+\.ya?ml)$/.exec(uses)?.[1];
   const part = file === undefined ? undefined : read(file);
   if (part === undefined) {
-    taken(at(job, 'with'));
-    taken(at(job, 'strategy'));
+    markRead(at(job, 'with'));
+    markRead(at(job, 'strategy'));
     module
       .lead(
         notes.add(
@@ -35,7 +35,7 @@ export function readPart(
       .set('run', `echo ${word(`left out: ${uses.replaceAll(/[^\w./@-]/g, '')}`)} >&2; exit 1`);
     return false;
   }
-  const given = namedIn(at(job, 'with')).map(({ key, value }): [string, Plain] => [
+  const given = readEntries(at(job, 'with')).map(({ key, value }): [string, YamlValue] => [
     key,
     valueOf(value, key, expressions, notes),
   ]);
@@ -46,13 +46,13 @@ export function readPart(
   return part.hasSource;
 }
 
-function valueOf(node: InputNode, key: string, expressions: Expressions, notes: Notes): Plain {
+function valueOf(node: InputNode, key: string, expressions: Expressions, notes: Notes): YamlValue {
   const text = textOf(node);
-  if (text === undefined || !hasExpression(text)) return plainOf(node);
+  if (text === undefined || !hasExpression(text)) return yamlValueOf(node);
   try {
     return expressions.value(text, node);
   } catch (error) {
-    if (!(error instanceof Unsayable)) throw error;
+    if (!(error instanceof UntranslatableError)) throw error;
     notes.add(
       node,
       `the value of ${quote(key)} cannot be converted: ${error.message}`,

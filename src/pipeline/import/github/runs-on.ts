@@ -1,11 +1,11 @@
 /** Translates a job's `runs-on` into node requirements. */
 import { hasExpression } from '../../expressions/syntax.ts';
-import { at, itemsOf, textOf, textsOf, type Plain } from '../node.ts';
+import { at, itemsOf, textOf, textsOf, type YamlValue } from '../node.ts';
 import type { InputNode } from '../../text/input.ts';
 import type { Notes } from '../notes.ts';
 
 export interface RunsOn {
-  readonly requires: { readonly [key: string]: Plain };
+  readonly requires: { readonly [key: string]: YamlValue };
   readonly comments: readonly string[];
   /** The expression that replaces `runner.os`, or undefined if the operating system is unknown. */
   readonly runnerOs: string | undefined;

@@ -4,10 +4,10 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { serviceName, serviceOf } from '../containers.ts';
-import { at, namedIn, textAt, textOf, textsOf } from '../node.ts';
+import { at, readEntries, textAt, textOf, textsOf } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import type { JobNeeds } from './action-step.ts';
-import { Unsayable, type Expressions } from './expressions.ts';
+import type { JobSettings } from './action-step.ts';
+import { UntranslatableError, type Expressions } from './expressions.ts';
 
 interface Given {
   readonly name: string;
@@ -24,7 +24,7 @@ interface Given {
  */
 export function addContainer(
   { name, image, ports, options = [] }: Given,
-  into: JobNeeds,
+  into: JobSettings,
 ): ReadonlyMap<string, string> {
   const known = new Map<string, string>();
   const published: string[] = [];
@@ -67,10 +67,10 @@ export function readServices(
   job: InputNode,
   expressions: Expressions,
   notes: Notes,
-  into: JobNeeds,
+  into: JobSettings,
 ): ReadonlyMap<string, string> {
   const ports = new Map<string, string>();
-  for (const { key: name, keySpan, value } of namedIn(at(job, 'services'))) {
+  for (const { key: name, keySpan, value } of readEntries(at(job, 'services'))) {
     try {
       const node = at(value, 'image') ?? value;
       const known = addContainer(
@@ -79,7 +79,7 @@ export function readServices(
           image: expressions.word(textOf(node) ?? '', node),
           ports: textsOf(at(value, 'ports')),
           options: [
-            ...namedIn(at(value, 'env')).map(
+            ...readEntries(at(value, 'env')).map(
               ({ key, value: text }) => `-e ${key}=${expressions.word(textOf(text) ?? '', text)}`,
             ),
             ...textsOf(at(value, 'volumes')).map(
@@ -99,7 +99,7 @@ export function readServices(
       );
       for (const [port, text] of known) ports.set(`${name} ${port}`, text);
     } catch (error) {
-      if (!(error instanceof Unsayable)) throw error;
+      if (!(error instanceof UntranslatableError)) throw error;
       notes.add(
         { span: keySpan },
         `the service \`${name}\` cannot be converted: ${error.message}`,

@@ -5,10 +5,10 @@
 import { isVersionRange } from '../../../core/lib/version-range.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, itemsOf, taken, textOf } from '../node.ts';
-import { commandWording, nothing, type Hints } from '../notes.ts';
+import { at, itemsOf, markRead, textOf } from '../node.ts';
+import { commandWording, noNote, type Hints } from '../notes.ts';
 import { readSetupCache } from './caches.ts';
-import { comments, type ActionStep, type JobNeeds } from './action-step.ts';
+import { comments, type ActionStep, type JobSettings } from './action-step.ts';
 import { literalOf } from './shells.ts';
 
 interface Setup {
@@ -44,14 +44,14 @@ const INSTALLED = 'the module uses the tool installed on the node; configure it 
 
 const hints: Hints = {
   // Nothing is downloaded, so checking for newer versions and authenticating do not matter.
-  'check-latest': nothing,
-  token: nothing,
+  'check-latest': noNote,
+  token: noNote,
   cache: 'set `cache: { key, paths }` for the download directory of the tool',
   'registry-url': 'write .npmrc in a command, or on the nodes',
   '*': INSTALLED,
 };
 
-export function readSetup(name: string, given: ActionStep, into: JobNeeds): string[] {
+export function readSetup(name: string, given: ActionStep, into: JobSettings): string[] {
   const { step, job, notes, value } = given;
   const { tool, version } = setups[name]!;
   const node = at(step, 'with', version);
@@ -80,7 +80,7 @@ export function readSetup(name: string, given: ActionStep, into: JobNeeds): stri
   readSetupCache(tool, given, into);
   const options = at(step, 'with');
   const more = notes.unread(options, hints, name, commandWording);
-  taken(options);
+  markRead(options);
   return comments([...(lost === undefined ? [] : [lost]), ...more]);
 }
 

@@ -4,7 +4,7 @@
  */
 
 /** Returns the parts of the preamble that the job's steps use. */
-export function headOf(body: readonly string[], isPlain: boolean): string[] {
+export function preambleOf(body: readonly string[], isPlain: boolean): string[] {
   const text = body.join('\n');
   const hasOutputs = !isPlain && /GITHUB_OUTPUT|output_of/.test(text);
   const hasEnv = /GITHUB_(?:ENV|PATH)/.test(text);

@@ -2,14 +2,14 @@
 import type { InputNode } from '../../text/input.ts';
 import { hasExpression } from '../../expressions/syntax.ts';
 import { quote } from '../../text/problems.ts';
-import { at, has, itemsOf, namedIn, taken, textAt, textOf } from '../node.ts';
+import { at, has, itemsOf, readEntries, markRead, textAt, textOf } from '../node.ts';
 import { oneLine, type Notes } from '../notes.ts';
-import { group, hereScript, indented, leavesTraces } from '../shell-text.ts';
-import type { Artifacts, JobNeeds } from './action-step.ts';
+import { group, hereScript, indented, needsSubshell } from '../shell-text.ts';
+import type { Artifacts, JobSettings } from './action-step.ts';
 import { isWork, readAction } from './actions.ts';
-import { endingOf, Unsayable, type Expressions } from './expressions.ts';
+import { outcomeVariable, UntranslatableError, type Expressions } from './expressions.ts';
 import { shellOf } from './shells.ts';
-import { headOf } from './steps-head.ts';
+import { preambleOf } from './steps-head.ts';
 import { exported } from './variables.ts';
 
 export interface StepsOfJob {
@@ -55,7 +55,7 @@ export interface JobCommand {
 
 const STANDING = /\b(?:always|failure|cancelled)\s*\(/i;
 
-export function readSteps(given: StepsOfJob, into: JobNeeds): JobCommand {
+export function readSteps(given: StepsOfJob, into: JobSettings): JobCommand {
   const { job, expressions, notes } = given;
   const steps = itemsOf(at(job, 'steps'));
   const folders = new Set(
@@ -74,11 +74,9 @@ export function readSteps(given: StepsOfJob, into: JobNeeds): JobCommand {
   const parts = steps
     .map((step) => readStep(given, step, common, into))
     .filter(({ command }) => command !== '');
-  const outputs = namedIn(at(job, 'outputs')).map(({ key, value }): [string, string, InputNode] => [
-    key,
-    textOf(value) ?? '',
-    value,
-  ]);
+  const outputs = readEntries(at(job, 'outputs')).map(
+    ({ key, value }): [string, string, InputNode] => [key, textOf(value) ?? '', value],
+  );
   // Only these steps still write outputs. A job output that came from any other action is lost and
   // must be reported.
   const commands = new Set([
@@ -108,7 +106,7 @@ export function readSteps(given: StepsOfJob, into: JobNeeds): JobCommand {
             `echo "${key}=${expressions.word(text, node).replaceAll(/^"|"$/g, '')}" >> "$SKEIN_OUTPUT"`,
           ];
         } catch (error) {
-          if (!(error instanceof Unsayable)) throw error;
+          if (!(error instanceof UntranslatableError)) throw error;
           return [
             `# ${notes.add(node, `the output ${quote(key)} cannot be converted: ${error.message}`, 'write it to "$SKEIN_OUTPUT" in a command')}`,
           ];
@@ -118,7 +116,7 @@ export function readSteps(given: StepsOfJob, into: JobNeeds): JobCommand {
     isPlain ? { ...part, command: withPlainOutput(part, named) } : withOwnOutput(part),
   );
   const body = [...assemble(written, tail, given.endings), ...lost];
-  const head = [...headOf(body, isPlain), ...given.exports];
+  const head = [...preambleOf(body, isPlain), ...given.exports];
   const run = [...head, ...body].join('\n');
   return {
     run: isOnlyComment(run) ? `${run}${run === '' ? '' : '\n'}true` : run,
@@ -171,7 +169,7 @@ function onlyScript(
     : { run: run.trim() === '' ? 'true' : run, shell };
 }
 
-function readStep(given: StepsOfJob, step: InputNode, common: string, into: JobNeeds): Part {
+function readStep(given: StepsOfJob, step: InputNode, common: string, into: JobSettings): Part {
   const { expressions, notes } = given;
   const written = textAt(step, 'if');
   const name = textAt(step, 'name');
@@ -203,7 +201,7 @@ function readStep(given: StepsOfJob, step: InputNode, common: string, into: JobN
     const tolerated = toleratedIf(given, step);
     return { ...part, condition: condition === 'true' ? undefined : condition, command, tolerated };
   } catch (error) {
-    if (!(error instanceof Unsayable)) throw error;
+    if (!(error instanceof UntranslatableError)) throw error;
     const what = `the step ${quote(name ?? oneLine(textAt(step, 'run') ?? '').slice(0, 60))} was dropped: ${error.message}`;
     return {
       ...part,
@@ -221,7 +219,7 @@ function conditionOfUses(expressions: Expressions, step: InputNode): string | un
   try {
     return expressions.test(textAt(step, 'if') ?? '', at(step, 'if')!);
   } catch (error) {
-    if (error instanceof Unsayable) return undefined;
+    if (error instanceof UntranslatableError) return undefined;
     throw error;
   }
 }
@@ -233,12 +231,12 @@ function isOnlyComment(command: string): boolean {
 function readUses(
   { id, root, job, expressions, notes, artifacts }: StepsOfJob,
   step: InputNode,
-  into: JobNeeds,
+  into: JobSettings,
 ): string[] {
   const uses = textAt(step, 'uses');
   if (uses === undefined)
     return [
-      `# ${notes.add(taken(step), 'this step has neither `run` nor `uses`', 'it was dropped')}`,
+      `# ${notes.add(markRead(step), 'this step has neither `run` nor `uses`', 'it was dropped')}`,
     ];
   const isAlone = itemsOf(at(job, 'steps')).every(
     (each) => !isCommand(each) && !isWork(textAt(each, 'uses') ?? ''),
@@ -263,7 +261,7 @@ function readUses(
   // The action produced no commands, so its `env` and `continue-on-error` do not matter. Mark them
   // as read to avoid needless notes.
   if (lines.every((line) => line.startsWith('#'))) {
-    taken(at(step, 'env'));
+    markRead(at(step, 'env'));
     at(step, 'continue-on-error');
   }
   return lines;
@@ -275,7 +273,7 @@ function commandOf(given: StepsOfJob, step: InputNode, common: string): string {
   const node = at(step, 'run')!;
   const text = (textOf(node) ?? '').trimEnd();
   const lines: string[] = [];
-  for (const { key, value } of namedIn(at(step, 'env'))) {
+  for (const { key, value } of readEntries(at(step, 'env'))) {
     const content = textOf(value) ?? '';
     if (/^[A-Za-z_]\w*$/.test(key)) lines.push(...exported(key, expressions.word(content, value)));
     else
@@ -325,7 +323,8 @@ function scriptOf(shell: string, text: string, expressions: Expressions, node: I
     ({ python: 'python3 {0}', pwsh: 'pwsh -File {0}' } as Record<string, string | undefined>)[
       shell
     ] ?? shell;
-  if (!form.includes('{0}')) throw new Unsayable(`the shell ${quote(shell)} is not supported`);
+  if (!form.includes('{0}'))
+    throw new UntranslatableError(`the shell ${quote(shell)} is not supported`);
   const quoted = (template: string): string => expressions.quoted(template, node);
   return hereScript(form, text, quoted, shell === 'pwsh' ? '.step.ps1' : '.step');
 }
@@ -363,11 +362,11 @@ function framed(part: Part, isEnd: boolean, endings: ReadonlySet<string>): strin
   const { id, command, tolerated } = part;
   if (command === '') return [];
   if (isOnlyComment(command)) return [command];
-  const ending = id !== undefined && endings.has(id) ? endingOf(id) : undefined;
+  const ending = id !== undefined && endings.has(id) ? outcomeVariable(id) : undefined;
   const failed = ending === undefined ? [] : [`${ending}=failure`];
   if (tolerated === undefined) {
     const isLast = isEnd && ending === undefined;
-    const own = !isLast && leavesTraces(command) ? group(command) : command;
+    const own = !isLast && needsSubshell(command) ? group(command) : command;
     return [...failed, own, ...(ending === undefined ? [] : [`${ending}=success`])];
   }
   return [

@@ -4,16 +4,16 @@ import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { namesIn } from '../../expressions/renaming.ts';
 import type { Draft } from '../draft.ts';
-import { at, namedIn, plainOf, textAt, textOf, type Plain } from '../node.ts';
+import { at, readEntries, yamlValueOf, textAt, textOf, type YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import { Unsayable, type Expressions } from './expressions.ts';
+import { UntranslatableError, type Expressions } from './expressions.ts';
 
 export function readStrategy(
   job: InputNode,
   expressions: Expressions,
   notes: Notes,
   module: Draft,
-): Plain | undefined {
+): YamlValue | undefined {
   const strategy = at(job, 'strategy');
   const node = at(strategy, 'matrix');
   if (node === undefined) return undefined;
@@ -26,11 +26,11 @@ export function readStrategy(
       ['fail-fast', 'by default, the first combination that fails cancels the others'],
       ['max-parallel', 'by default, as many combinations run at once as capacity allows'],
     ] as const
-  ).flatMap(([key, usual]): [string, Plain][] => {
+  ).flatMap(([key, usual]): [string, YamlValue][] => {
     const text = textAt(strategy, key);
     if (text === undefined || text === 'true') return [];
     if (!hasExpression(text)) return [[key, text === 'false' ? false : Number(text)]];
-    const said = settled(job, at(strategy, key)!, expressions, ['params']);
+    const said = submitTimeExpression(job, at(strategy, key)!, expressions, ['params']);
     if (said !== undefined) return [[key, said]];
     module.lead(
       notes.add(
@@ -48,7 +48,7 @@ export function readStrategy(
  * Translates a value that is a single expression and uses only the contexts in `known`, which are
  * available when the run is submitted. Returns undefined for any other value.
  */
-export function settled(
+export function submitTimeExpression(
   job: InputNode,
   node: InputNode,
   expressions: Expressions,
@@ -63,7 +63,7 @@ export function settled(
       ? template
       : undefined;
   } catch (error) {
-    if (error instanceof Unsayable) return undefined;
+    if (error instanceof UntranslatableError) return undefined;
     throw error;
   }
 }
@@ -72,7 +72,7 @@ export function settled(
  * Translates a matrix that is given as a single expression. If the expression uses a dependency's
  * output, that output becomes the whole matrix.
  */
-function madeByAnother(node: InputNode, expressions: Expressions, notes: Notes): Plain {
+function madeByAnother(node: InputNode, expressions: Expressions, notes: Notes): YamlValue {
   const output = /\bneeds\.[\w-]+\.outputs\.[\w-]+/.exec(textOf(node) ?? '')?.[0];
   if (output === undefined) return translated(node, expressions, notes);
   if (
@@ -88,18 +88,18 @@ function madeByAnother(node: InputNode, expressions: Expressions, notes: Notes):
   return `\${{ ${output} }}`;
 }
 
-function translated(node: InputNode, expressions: Expressions, notes: Notes): Plain {
+function translated(node: InputNode, expressions: Expressions, notes: Notes): YamlValue {
   if (node.kind === 'list') return node.items.map((item) => translated(item, expressions, notes));
   if (node.kind === 'map')
     return Object.fromEntries(
-      namedIn(node).map(({ key, value }) => [key, translated(value, expressions, notes)]),
+      readEntries(node).map(({ key, value }) => [key, translated(value, expressions, notes)]),
     );
   const text = textOf(node);
-  if (text === undefined || !hasExpression(text)) return plainOf(node);
+  if (text === undefined || !hasExpression(text)) return yamlValueOf(node);
   try {
     return expressions.value(text, node);
   } catch (error) {
-    if (!(error instanceof Unsayable)) throw error;
+    if (!(error instanceof UntranslatableError)) throw error;
     notes.add(
       node,
       `${quote(text)} in a matrix cannot be converted: ${error.message}`,

@@ -4,9 +4,14 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { namedIn, textOf } from '../node.ts';
+import { readEntries, textOf } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import { Expressions, Unsayable, type ImportedParams, type JobScope } from './expressions.ts';
+import {
+  Expressions,
+  UntranslatableError,
+  type ImportedParams,
+  type JobScope,
+} from './expressions.ts';
 
 export interface Variables {
   readonly env: Map<string, string>;
@@ -48,7 +53,7 @@ export function readVariables(
     env: known,
     inlined: into.inlined,
   });
-  for (const { key, value } of namedIn(node)) {
+  for (const { key, value } of readEntries(node)) {
     const text = textOf(value) ?? '';
     const isName = /^[A-Za-z_]\w*$/.test(key);
     try {
@@ -61,11 +66,11 @@ export function readVariables(
           'to keep it as a variable, use only letters, digits and _ in its name',
         );
     } catch (error) {
-      if (!(error instanceof Unsayable)) throw error;
+      if (!(error instanceof UntranslatableError)) throw error;
       try {
         into.exports.push(...exported(key, expressions.word(text, value)));
       } catch (second) {
-        if (!(second instanceof Unsayable)) throw second;
+        if (!(second instanceof UntranslatableError)) throw second;
         notes.add(
           value,
           `the environment variable ${quote(key)} cannot be converted: ${second.message}`,
@@ -99,7 +104,7 @@ const known: Readonly<Record<string, string>> = {
 /**
  * Returns `env` entries for those of GitHub's default environment variables that the command uses.
  */
-export function usualVariables(
+export function defaultVariables(
   command: string,
   { id, runnerOs }: Pick<JobScope, 'id' | 'runnerOs'>,
   params: ImportedParams,

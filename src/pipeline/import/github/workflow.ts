@@ -9,22 +9,22 @@ import {
   entriesOf,
   has,
   itemsOf,
-  namedIn,
-  plainOf,
-  taken,
+  readEntries,
+  yamlValueOf,
+  markRead,
   textAt,
   textOf,
   textsOf,
-  type Plain,
+  type YamlValue,
 } from '../node.ts';
-import { nothing, type Hints, type Notes } from '../notes.ts';
-import type { Reading } from '../reading.ts';
+import { noNote, type Hints, type Notes } from '../notes.ts';
+import type { ImportContext } from '../reading.ts';
 import type { Artifact } from './action-step.ts';
 import { artifactsOf } from './artifacts.ts';
-import { Expressions, ImportedParams, Unsayable } from './expressions.ts';
+import { Expressions, ImportedParams, UntranslatableError } from './expressions.ts';
 import { readJob } from './job.ts';
 import { shellOf } from './shells.ts';
-import { withOwnActions } from './own-actions.ts';
+import { inlineLocalActions } from './own-actions.ts';
 import { readVariables, type Variables } from './variables.ts';
 
 export function isGithubWorkflow(root: InputNode): boolean {
@@ -32,7 +32,7 @@ export function isGithubWorkflow(root: InputNode): boolean {
   return jobs.length > 0 && jobs.every(({ value }) => has(value, 'steps') || has(value, 'uses'));
 }
 
-export function readGithubWorkflow(root: InputNode, reading: Reading): Draft {
+export function readGithubWorkflow(root: InputNode, reading: ImportContext): Draft {
   return new Workflow(root, reading).read();
 }
 
@@ -42,17 +42,17 @@ const hints: Hints = {
   'run-name': "runs are named after the pipeline's `name`",
   'inputs.deprecationMessage': "put the message in the parameter's `description`",
   'workflow_call.secrets': 'set them as environment variables on the nodes that may use them',
-  'outputs.description': nothing,
+  'outputs.description': noNote,
 };
 
 class Workflow {
   readonly #root: InputNode;
-  readonly #reading: Reading;
+  readonly #reading: ImportContext;
   readonly #notes: Notes;
   readonly #params: ImportedParams;
   readonly #artifacts = new Map<string, Artifact[]>();
 
-  constructor(root: InputNode, reading: Reading) {
+  constructor(root: InputNode, reading: ImportContext) {
     this.#root = root;
     this.#reading = reading;
     this.#notes = reading.notes;
@@ -64,9 +64,9 @@ class Workflow {
 
   read(): Draft {
     const root = this.#root;
-    const jobs = namedIn(at(root, 'jobs')).map((entry) => ({
+    const jobs = readEntries(at(root, 'jobs')).map((entry) => ({
       ...entry,
-      value: withOwnActions(entry.value, this.#reading),
+      value: inlineLocalActions(entry.value, this.#reading),
     }));
     for (const { key, value } of jobs)
       for (const [name, artifact] of itemsOf(at(value, 'steps')).flatMap((step) =>
@@ -108,7 +108,7 @@ class Workflow {
   }
 
   /** Translates `concurrency`, which is either a group name or a map with a `group` key. */
-  #concurrency(node: InputNode | undefined): Plain | undefined {
+  #concurrency(node: InputNode | undefined): YamlValue | undefined {
     if (node === undefined) return undefined;
     const expressions = new Expressions({
       id: '',
@@ -122,16 +122,16 @@ class Workflow {
       env: new Set(),
       inlined: new Map(),
     });
-    const translated = (value: InputNode): Plain => {
+    const translated = (value: InputNode): YamlValue => {
       const text = textOf(value) ?? '';
-      return hasExpression(text) ? expressions.value(text, value) : plainOf(value);
+      return hasExpression(text) ? expressions.value(text, value) : yamlValueOf(value);
     };
     try {
       return node.kind === 'map'
-        ? Object.fromEntries(namedIn(node).map(({ key, value }) => [key, translated(value)]))
+        ? Object.fromEntries(readEntries(node).map(({ key, value }) => [key, translated(value)]))
         : translated(node);
     } catch (error) {
-      if (!(error instanceof Unsayable)) throw error;
+      if (!(error instanceof UntranslatableError)) throw error;
       this.#notes.add(
         node,
         `\`concurrency\` cannot be converted: ${error.message}`,
@@ -144,12 +144,12 @@ class Workflow {
   #triggers(): string[] {
     const on = at(this.#root, 'on');
     if (on === undefined) return [];
-    const names = on.kind === 'map' ? namedIn(on).map(({ key }) => key) : textsOf(on);
+    const names = on.kind === 'map' ? readEntries(on).map(({ key }) => key) : textsOf(on);
     const triggers = names.filter(
       (name) => name !== 'workflow_dispatch' && name !== 'workflow_call',
     );
     if (triggers.length === 0) return [];
-    for (const name of triggers) taken(at(on, name));
+    for (const name of triggers) markRead(at(on, name));
     const times = itemsOf(at(on, 'schedule')).flatMap((each) => textAt(each, 'cron') ?? []);
     return [
       this.#notes.add(
@@ -161,9 +161,9 @@ class Workflow {
   }
 
   /** Translates the outputs that a reusable workflow declares under `workflow_call`. */
-  #outputs(): Plain {
+  #outputs(): YamlValue {
     return Object.fromEntries(
-      namedIn(at(this.#root, 'on', 'workflow_call', 'outputs')).map(({ key, value }) => [
+      readEntries(at(this.#root, 'on', 'workflow_call', 'outputs')).map(({ key, value }) => [
         key,
         (textAt(value, 'value') ?? '').replaceAll(/\bjobs\./g, 'modules.'),
       ]),
@@ -178,7 +178,7 @@ class Workflow {
       ({ key }) => !/^workflow_(?:dispatch|call)$/.test(key),
     );
     for (const trigger of ['workflow_dispatch', 'workflow_call'])
-      for (const { key, value } of namedIn(at(this.#root, 'on', trigger, 'inputs'))) {
+      for (const { key, value } of readEntries(at(this.#root, 'on', trigger, 'inputs'))) {
         const type = textAt(value, 'type') ?? 'string';
         const options = at(value, 'options');
         const fallback = at(value, 'default');
@@ -193,7 +193,7 @@ class Workflow {
             : {
                 default:
                   type === 'boolean' || type === 'number'
-                    ? plainOf(fallback)
+                    ? yamlValueOf(fallback)
                     : (textOf(fallback) ?? ''),
               }),
           ...(fallback === undefined && (isOptional || !isRequired) ? { required: false } : {}),
@@ -212,7 +212,7 @@ class Workflow {
  * Translates `defaults.run`. `powershell` becomes `pwsh`; the `cmd` shell and a working directory
  * with expressions are dropped.
  */
-function defaultsOf(root: InputNode): Plain {
+function defaultsOf(root: InputNode): YamlValue {
   const shell = shellOf(textAt(root, 'defaults', 'run', 'shell'), [root]);
   const folder = textAt(root, 'defaults', 'run', 'working-directory');
   const run = {

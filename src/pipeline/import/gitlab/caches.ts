@@ -4,12 +4,12 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
+import { at, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
 import type { GitlabFile } from './file.ts';
 
-export function cachesOf(job: InputNode, file: GitlabFile): Plain[] {
+export function cachesOf(job: InputNode, file: GitlabFile): YamlValue[] {
   const node = at(job, 'cache');
-  return (node?.kind === 'map' ? [node] : itemsOf(node)).flatMap((cache): Plain[] => {
+  return (node?.kind === 'map' ? [node] : itemsOf(node)).flatMap((cache): YamlValue[] => {
     const paths = textsOf(at(cache, 'paths')).flatMap((path) => placeOf(path, cache, file));
     if (paths.length === 0) return [];
     const policy = textAt(cache, 'policy') ?? 'pull-push';

@@ -8,16 +8,16 @@ import {
   at,
   entriesOf,
   itemsOf,
-  namedIn,
-  plainOf,
-  taken,
+  readEntries,
+  yamlValueOf,
+  markRead,
   textAt,
   textOf,
   textsOf,
-  type Plain,
+  type YamlValue,
 } from '../node.ts';
 import type { Notes } from '../notes.ts';
-import type { Reading } from '../reading.ts';
+import type { ImportContext } from '../reading.ts';
 import { withInputs } from './inputs.ts';
 
 /** The job keys that can be inherited from `default` or from the top level of the file. */
@@ -48,13 +48,13 @@ interface Variable {
 export class GitlabFile {
   readonly root: InputMap;
   readonly notes: Notes;
-  readonly params = new Map<string, Plain>();
+  readonly params = new Map<string, YamlValue>();
   readonly variables: ReadonlyMap<string, Variable>;
   /** The `CI_*` and `GITLAB_*` variables that the scripts use. */
   readonly used = new Set<string>();
   readonly #extended = new Map<string, InputMap>();
 
-  constructor(root: InputNode, reading: Reading) {
+  constructor(root: InputNode, reading: ImportContext) {
     this.notes = reading.notes;
     this.root = withIncluded(root as InputMap, reading);
     this.variables = this.#variables();
@@ -166,7 +166,7 @@ export class GitlabFile {
    */
   #variables(): ReadonlyMap<string, Variable> {
     return new Map(
-      namedIn(at(this.root, 'variables')).map(({ key, value }) => {
+      readEntries(at(this.root, 'variables')).map(({ key, value }) => {
         const text = textOf(value) ?? textAt(value, 'value') ?? '';
         const description = textAt(value, 'description');
         const options = textsOf(at(value, 'options'));
@@ -201,7 +201,7 @@ function merged(below: InputMap, above: InputMap): InputMap {
  * Merges included local files into `root`, whose own keys take precedence. Other kinds of `include`
  * are reported as unsupported.
  */
-function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
+function withIncluded(root: InputMap, reading: ImportContext, depth = 0): InputMap {
   let result: InputMap = { ...root, entries: [] };
   for (const item of itemsOf(at(root, 'include'))) {
     const written = textOf(item) ?? textAt(item, 'local');
@@ -209,7 +209,7 @@ function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
     const found =
       file === undefined || depth > INCLUDE_DEPTH_MAX
         ? 'is not in this repository'
-        : reading.sources.beside(file.replace(/^\/+/, ''), (text) =>
+        : reading.sources.readIncluded(file.replace(/^\/+/, ''), (text) =>
             withInputs(text, inputsOf(item)),
           );
     if (typeof found !== 'string' && found.kind === 'map') {
@@ -219,7 +219,7 @@ function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
     const name = ['project', 'template', 'remote', 'component'].flatMap(
       (key) => textAt(item, key) ?? [],
     );
-    taken(item);
+    markRead(item);
     reading.notes.add(
       item,
       `the include ${quote(written ?? name[0] ?? '')} ${typeof found === 'string' ? found : 'is not a YAML map'}`,
@@ -229,7 +229,7 @@ function withIncluded(root: InputMap, reading: Reading, depth = 0): InputMap {
   return merged(result, root);
 }
 
-function inputsOf(item: InputNode): Readonly<Record<string, Plain>> {
+function inputsOf(item: InputNode): Readonly<Record<string, YamlValue>> {
   const inputs = at(item, 'inputs');
-  return inputs === undefined ? {} : (plainOf(inputs) as Readonly<Record<string, Plain>>);
+  return inputs === undefined ? {} : (yamlValueOf(inputs) as Readonly<Record<string, YamlValue>>);
 }

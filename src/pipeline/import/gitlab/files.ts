@@ -1,15 +1,15 @@
 /** Translates GitLab `artifacts` into a module's outputs and the inputs of downstream modules. */
 import type { InputMap } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, has, namedIn, textAt, textsOf, type Plain } from '../node.ts';
+import { at, has, readEntries, textAt, textsOf, type YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { word } from '../shell-text.ts';
-import { isTaken, type Job, type Output } from './needs.ts';
+import { downloadsArtifactsOf, type Job, type Output } from './needs.ts';
 
 export function filesOf(node: InputMap, notes: Notes): Output[] {
   const artifacts = at(node, 'artifacts');
   const paths = textsOf(at(artifacts, 'paths')).map((path) => ({ path, name: 'files' }));
-  const reports = namedIn(at(artifacts, 'reports')).flatMap(({ key, value }) => {
+  const reports = readEntries(at(artifacts, 'reports')).flatMap(({ key, value }) => {
     const all = value.kind === 'map' ? [textAt(value, 'path') ?? ''] : textsOf(value);
     return all.map((path) => ({ path, name: key }));
   });
@@ -32,7 +32,7 @@ export function filesOf(node: InputMap, notes: Notes): Output[] {
   });
 }
 
-export interface TakenFiles {
+export interface ReceivedArtifacts {
   readonly inputs: Readonly<Record<string, string>>;
   /** Shell lines that copy each artifact to the path that it had in the job that produced it. */
   readonly copies: readonly string[];
@@ -42,13 +42,13 @@ export interface TakenFiles {
  * Returns the artifacts that a job receives from its dependencies. Reports are not passed on,
  * except for `dotenv` reports.
  */
-export function takenFrom(
+export function receivedArtifacts(
   node: InputMap,
   before: readonly Job[],
   nameOf: (job: string) => string,
-): TakenFiles {
+): ReceivedArtifacts {
   const files = before
-    .filter((job) => isTaken(node, job.name))
+    .filter((job) => downloadsArtifactsOf(node, job.name))
     .flatMap((job) =>
       job.outputs
         .filter(({ name, isEnv }) => isEnv || /^files(?:-\d+)?$/.test(name))
@@ -86,7 +86,7 @@ function copyOf({ variable, path, isMany, isEnv }: Copied): string {
   return `if [ -d "$${variable}" ]; then cp -r "$${variable}"/. .${file}; fi`;
 }
 
-export function outputsOf(outputs: readonly Output[]): Plain {
+export function outputsOf(outputs: readonly Output[]): YamlValue {
   return Object.fromEntries(
     // Every output is optional, because a missing artifact is only a warning in GitLab.
     outputs.map(({ name, path }) => [name, { path, optional: true }]),

@@ -7,12 +7,19 @@ import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { at, entriesOf, has, textAt, textsOf } from '../node.ts';
 import type { Hints } from '../notes.ts';
-import type { Reading } from '../reading.ts';
+import type { ImportContext } from '../reading.ts';
 import { GitlabFile, isJob } from './file.ts';
 import { filesOf } from './files.ts';
-import { isOfJob, readJob } from './job.ts';
+import { isPerJobVariable, readJob } from './job.ts';
 import { needsOf, type Job } from './needs.ts';
-import { both, conditionOfRefs, not, readRules, type Condition, type Ruled } from './rules.ts';
+import {
+  both,
+  conditionOfRefs,
+  not,
+  readRules,
+  type Condition,
+  type TranslatedRules,
+} from './rules.ts';
 
 export function isGitlab(root: InputNode): boolean {
   const services = entriesOf(root).find(({ key }) => key === 'services')?.value;
@@ -26,7 +33,7 @@ export function isGitlab(root: InputNode): boolean {
   );
 }
 
-export function readGitlab(root: InputNode, reading: Reading): Draft {
+export function readGitlab(root: InputNode, reading: ImportContext): Draft {
   const file = new GitlabFile(root, reading);
   const written = textsOf(at(file.root, 'stages'));
   const stages = ['.pre', ...(written.length > 0 ? written : usualStages), '.post'];
@@ -42,7 +49,7 @@ export function readGitlab(root: InputNode, reading: Reading): Draft {
   for (const [name, { isParam }] of file.variables)
     if (isParam) env[name] = `\${{ params.${name} }}`;
   for (const name of file.used)
-    if (!isOfJob(name) && !Object.hasOwn(env, name))
+    if (!isPerJobVariable(name) && !Object.hasOwn(env, name))
       env[name] =
         `\${{ ${/^CI_PIPELINE_I?ID$/.test(name) ? 'run.id' : file.lookup(name, file.root)} }}`;
   const name = textAt(file.root, 'workflow', 'name');
@@ -80,7 +87,7 @@ function jobOf(
   { key: name, value }: InputEntry,
   module: string,
   stages: readonly string[],
-): Job & { readonly ruled: Ruled | undefined } {
+): Job & { readonly ruled: TranslatedRules | undefined } {
   const node = file.jobOf(name, value as InputMap);
   const written = textAt(node, 'stage') ?? 'test';
   const stage = stages.indexOf(written);
@@ -105,7 +112,7 @@ function conditionOf(
   name: string,
   module: string,
   node: InputMap,
-): Pick<Job, 'condition' | 'standing'> & { readonly ruled: Ruled | undefined } {
+): Pick<Job, 'condition' | 'standing'> & { readonly ruled: TranslatedRules | undefined } {
   const { notes } = file;
   let standing: string | undefined;
   const lookup = (variable: string, place: InputNode): string => file.lookup(variable, place);
@@ -124,7 +131,7 @@ function conditionOf(
   const rules = at(node, 'rules');
   if (rules !== undefined) {
     const ruled = readRules(rules, notes, lookup, whenOf);
-    return { condition: ruled.condition, standing, ruled };
+    return { condition: ruled.condition, statusCondition: standing, ruled };
   }
   let condition = whenOf(textAt(node, 'when') ?? 'on_success', at(node, 'when') ?? node);
   const only = at(node, 'only');
@@ -132,7 +139,7 @@ function conditionOf(
   if (only !== undefined) condition = both(condition, conditionOfRefs(only, notes, lookup));
   if (except !== undefined)
     condition = both(condition, not(conditionOfRefs(except, notes, lookup)));
-  return { condition, standing, ruled: undefined };
+  return { condition, statusCondition: standing, ruled: undefined };
 }
 
 /** Converts job names into valid, unique module names. */

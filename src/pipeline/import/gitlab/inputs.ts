@@ -4,11 +4,11 @@
 import { parseAllDocuments } from 'yaml';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
-import type { Plain } from '../node.ts';
+import type { YamlValue } from '../node.ts';
 
 interface Header {
   readonly spec?: {
-    readonly inputs?: Readonly<Record<string, { readonly default?: Plain } | null>>;
+    readonly inputs?: Readonly<Record<string, { readonly default?: YamlValue } | null>>;
   };
 }
 
@@ -17,7 +17,7 @@ interface Header {
  * @param given The inputs passed by the including file. They override the defaults in the `spec`
  * header.
  */
-export function withInputs(text: string, given: Readonly<Record<string, Plain>>): string {
+export function withInputs(text: string, given: Readonly<Record<string, YamlValue>>): string {
   if (!text.includes('$[[')) return text;
   // The parser would print its warnings, which quote the file, directly to stderr.
   const [first] = parseAllDocuments(text, { logLevel: 'error' });

@@ -10,22 +10,22 @@ import {
   entriesOf,
   has,
   itemsOf,
-  namedIn,
-  plainOf,
-  taken,
+  readEntries,
+  yamlValueOf,
+  markRead,
   textAt,
   textOf,
   textsOf,
-  type Plain,
+  type YamlValue,
 } from '../node.ts';
-import { nothing, unless, type Hints } from '../notes.ts';
-import type { Reading } from '../reading.ts';
+import { noNote, unless, type Hints } from '../notes.ts';
+import type { ImportContext } from '../reading.ts';
 import { group, indented, word } from '../shell-text.ts';
 import { cachesOf } from './caches.ts';
 import type { GitlabFile } from './file.ts';
-import { outputsOf, takenFrom } from './files.ts';
-import { conditionText, isUnsure, type Job, type Needs } from './needs.ts';
-import type { Ruled } from './rules.ts';
+import { outputsOf, receivedArtifacts } from './files.ts';
+import { conditionText, hasSkippableUpstream, type Job, type Needs } from './needs.ts';
+import type { TranslatedRules } from './rules.ts';
 import { variablesOf } from './variables.ts';
 
 const SECRET_HINT = 'set the credentials as environment variables on the nodes that may use them';
@@ -34,7 +34,7 @@ const INTERRUPTIBLE_HINT =
 
 const hints: Hints = {
   'cache.untracked': unless(/^false$/, 'list the directories under `paths`'),
-  'cache.unprotect': nothing,
+  'cache.unprotect': noNote,
   coverage: 'read the coverage from the log with `skein logs`',
   dast_configuration: 'call the scanner in a command',
   environment: 'Skein does not track environments; select the deployment target in the command',
@@ -44,25 +44,25 @@ const hints: Hints = {
   'inherit.variables': 'every module inherits the environment variables of the pipeline',
   inputs: 'declare the inputs under `params`',
   interruptible: unless(/^false$/, INTERRUPTIBLE_HINT),
-  manual_confirmation: nothing,
+  manual_confirmation: noNote,
   pages: 'copy the files to your web server in a command',
   release: 'create the release in a command',
   run: 'add its steps to the command',
   secrets: SECRET_HINT,
   start_in: 'the module starts immediately; call `sleep` in the command to delay it',
-  'artifacts.access': nothing,
+  'artifacts.access': noNote,
   'artifacts.exclude':
     'list only the files to keep under `outputs`, or delete the others in the command',
   'artifacts.expire_in':
     'each node keeps artifacts for the time set by its --blob-retention option',
-  'artifacts.expose_as': nothing,
-  'artifacts.name': nothing,
-  'artifacts.public': nothing,
+  'artifacts.expose_as': noNote,
+  'artifacts.name': noNote,
+  'artifacts.public': noNote,
   'artifacts.untracked': unless(/^false$/, 'list the files under `outputs`'),
   'image.docker': 'pass the equivalent option to `docker run` in the command',
   'image.entrypoint': 'pass the equivalent option to `docker run` in the command',
   'image.kubernetes': 'pass the equivalent option to `docker run` in the command',
-  'image.pull_policy': nothing,
+  'image.pull_policy': noNote,
   'needs.parallel': 'the module waits for all matrix combinations of the dependency',
   'needs.pipeline': 'run the other pipeline first with `skein run`, and download its artifacts',
   'needs.project': 'run the other pipeline first with `skein run`, and download its artifacts',
@@ -78,18 +78,18 @@ const hints: Hints = {
   'rules.start_in': 'the module starts immediately; call `sleep` in the command to delay it',
   'services.docker': "add the equivalent option to the service's `run`",
   'services.kubernetes': "add the equivalent option to the service's `run`",
-  'services.pull_policy': nothing,
+  'services.pull_policy': noNote,
 };
 
-export interface Surroundings extends Reading {
+export interface GitlabContext extends ImportContext {
   readonly file: GitlabFile;
   readonly needs: Needs;
   readonly byName: ReadonlyMap<string, Job>;
 }
 
 export function readJob(
-  job: Job & { readonly ruled: Ruled | undefined },
-  given: Surroundings,
+  job: Job & { readonly ruled: TranslatedRules | undefined },
+  given: GitlabContext,
 ): Draft {
   const { name, node, outputs, ruled } = job;
   const { file, needs, byName, notes } = given;
@@ -97,7 +97,7 @@ export function readJob(
   const module = new Draft();
   const own = needs.get(name)!;
   module.set('needs', [...own].map(moduleName));
-  module.set('if', conditionText(job, isUnsure(job, needs, byName)));
+  module.set('if', conditionText(job, hasSkippableUpstream(job, needs, byName)));
   if (has(node, 'trigger')) return triggered(node, given, module);
   const { strategy, env: ofMatrix } = parallelOf(node);
   module.set('strategy', strategy);
@@ -133,7 +133,7 @@ export function readJob(
     ...ruledEnv(ruled, variables, file),
     ...ofMatrix,
   });
-  const files = takenFrom(
+  const files = receivedArtifacts(
     node,
     [...own].map((need) => byName.get(need)!),
     moduleName,
@@ -164,14 +164,18 @@ export function readJob(
  * Translates a `trigger` job. A child pipeline in the same repository becomes a reusable pipeline;
  * any other target is reported as unsupported.
  */
-function triggered(node: InputMap, { notes, readPart }: Surroundings, module: Draft): Draft {
+function triggered(
+  node: InputMap,
+  { notes, importReusable: readPart }: GitlabContext,
+  module: Draft,
+): Draft {
   const trigger = at(node, 'trigger')!;
   const [include, ...more] = itemsOf(at(trigger, 'include'));
   const file = textOf(include) ?? textAt(include, 'local');
   const part =
     file === undefined || more.length > 0 ? undefined : readPart(file.replace(/^\/+/, ''));
-  taken(trigger);
-  taken(at(node, 'variables'));
+  markRead(trigger);
+  markRead(at(node, 'variables'));
   for (const { key } of entriesOf(node)) if (key !== 'trigger' && key !== 'when') at(node, key);
   if (part !== undefined) return module.set('uses', `./${part.name}`);
   const name = file ?? textOf(trigger) ?? textAt(trigger, 'project') ?? '';
@@ -199,7 +203,7 @@ function leftOut(name: string): string {
  * matching rule wins.
  */
 function ruledEnv(
-  ruled: Ruled | undefined,
+  ruled: TranslatedRules | undefined,
   variables: ReadonlyMap<string, string>,
   file: GitlabFile,
 ): Record<string, string> {
@@ -218,7 +222,7 @@ function ruledEnv(
 }
 
 /** Whether a predefined GitLab variable has a different value in each job. */
-export function isOfJob(name: string): boolean {
+export function isPerJobVariable(name: string): boolean {
   return /^CI_(?:NODE_(?:INDEX|TOTAL)|PROJECT_DIR|JOB_(?:NAME|STAGE|STATUS))$/.test(name);
 }
 
@@ -244,7 +248,7 @@ const ends: Readonly<Record<string, readonly string[]>> = {
   stuck_or_timeout_failure: ['MODULE_TIMEOUT'],
 };
 
-function retryOf(node: InputMap): Plain | undefined {
+function retryOf(node: InputMap): YamlValue | undefined {
   const count = Number(textAt(node, 'retry') ?? textAt(node, 'retry', 'max') ?? 0);
   const when = textsOf(at(node, 'retry', 'when'));
   const codes = textsOf(at(node, 'retry', 'exit_codes')).map(Number);
@@ -256,7 +260,7 @@ function retryOf(node: InputMap): Plain | undefined {
 }
 
 interface Services {
-  readonly all: Plain;
+  readonly all: YamlValue;
   readonly hasDocker: boolean;
   readonly locks: readonly string[];
 }
@@ -266,7 +270,7 @@ interface Services {
  * 127.0.0.1, but not by host name.
  */
 function servicesOf(node: InputMap, file: GitlabFile): Services {
-  const all: Record<string, Plain> = {};
+  const all: Record<string, YamlValue> = {};
   const locks = new Set<string>();
   let hasDocker = false;
   for (const item of itemsOf(at(node, 'services'))) {
@@ -274,7 +278,7 @@ function servicesOf(node: InputMap, file: GitlabFile): Services {
     hasDocker = true;
     // A Docker-in-Docker service is unnecessary, because the module uses the node's own Docker.
     if (/^(?:.*\/)?docker:.*dind/.test(image)) {
-      taken(item);
+      markRead(item);
       continue;
     }
     const usual = image.replace(/^.*\//, '').replace(/[:@].*$/, '');
@@ -345,7 +349,10 @@ function commandOf(
 const PARALLEL_MAX = 200;
 const COMBINATIONS_MAX = 10_000;
 
-function parallelOf(node: InputMap): { strategy: Plain | undefined; env: Record<string, string> } {
+function parallelOf(node: InputMap): {
+  strategy: YamlValue | undefined;
+  env: Record<string, string>;
+} {
   const parallel = at(node, 'parallel');
   const count = Number(textOf(parallel));
   if (parallel === undefined) return { strategy: undefined, env: {} };
@@ -360,13 +367,16 @@ function parallelOf(node: InputMap): { strategy: Plain | undefined; env: Record<
       env: { CI_NODE_INDEX: '${{ matrix.index }}', CI_NODE_TOTAL: String(count) },
     };
   const maps = itemsOf(at(parallel, 'matrix')).map((each) =>
-    namedIn(each).map(({ key, value }): [string, Plain[]] => [key, itemsOf(value).map(plainOf)]),
+    readEntries(each).map(({ key, value }): [string, YamlValue[]] => [
+      key,
+      itemsOf(value).map(yamlValueOf),
+    ]),
   );
   const names = new Set(
     maps.flatMap((each) => each.map(([key]) => key)).filter((key) => /^[A-Za-z_]\w*$/.test(key)),
   );
   const combinations = maps.flatMap((each) =>
-    each.reduce<Record<string, Plain>[]>(
+    each.reduce<Record<string, YamlValue>[]>(
       (all, [key, values]) => {
         chargeMatrix(all.length * values.length, all.length * values.length * each.length);
         return all

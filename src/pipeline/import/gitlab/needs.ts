@@ -1,6 +1,6 @@
 /** Computes the dependencies and the `if` condition of each GitLab job. */
 import type { InputMap, InputNode } from '../../text/input.ts';
-import { at, has, itemsOf, textAt, textOf, textsOf, type Plain } from '../node.ts';
+import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
 import type { Notes } from '../notes.ts';
 import { both, type Condition } from './rules.ts';
 
@@ -13,7 +13,7 @@ export interface Job {
   readonly outputs: readonly Output[];
   readonly condition: Condition;
   /** `failure()` for `when: on_failure`, `always()` for `when: always`, and otherwise undefined. */
-  readonly standing: string | undefined;
+  readonly statusCondition: string | undefined;
 }
 
 export interface Output {
@@ -84,27 +84,34 @@ function needed(
 /**
  * Whether any upstream job may be skipped. In GitLab, a skipped job does not block downstream jobs.
  */
-export function isUnsure(job: Job, needs: Needs, byName: ReadonlyMap<string, Job>): boolean {
+export function hasSkippableUpstream(
+  job: Job,
+  needs: Needs,
+  byName: ReadonlyMap<string, Job>,
+): boolean {
   const seen = new Set<string>();
   const open = [...needs.get(job.name)!];
   for (let name = open.pop(); name !== undefined; name = open.pop()) {
     if (seen.has(name)) continue;
     seen.add(name);
-    const { condition, standing } = byName.get(name)!;
+    const { condition, statusCondition: standing } = byName.get(name)!;
     if (condition !== true || standing === 'failure()') return true;
     open.push(...(needs.get(name) ?? []));
   }
   return false;
 }
 
-export function conditionText({ condition, standing }: Job, unsure: boolean): Plain | undefined {
+export function conditionText(
+  { condition, statusCondition: standing }: Job,
+  unsure: boolean,
+): YamlValue | undefined {
   const base = standing ?? (unsure ? '!failure() && !cancelled()' : true);
   const all = both(base, condition);
   return all === true ? undefined : all;
 }
 
 /** Whether the job `node` downloads the artifacts of the job called `name`. */
-export function isTaken(node: InputMap, name: string): boolean {
+export function downloadsArtifactsOf(node: InputMap, name: string): boolean {
   const isRefused = itemsOf(at(node, 'needs')).some(
     (item) => textAt(item, 'job') === name && textAt(item, 'artifacts') === 'false',
   );

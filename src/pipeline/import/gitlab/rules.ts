@@ -29,7 +29,7 @@ export function not(a: Condition): Condition {
   return typeof a === 'boolean' ? !a : `!(${a})`;
 }
 
-export interface Ruled {
+export interface TranslatedRules {
   readonly condition: Condition;
   /** Whether the job is allowed to fail. Undefined if no rule sets `allow_failure`. */
   readonly tolerated: boolean | undefined;
@@ -52,7 +52,7 @@ export function readRules(
   notes: Notes,
   lookup: Lookup,
   whenOf: (when: string, node: InputNode) => Condition,
-): Ruled {
+): TranslatedRules {
   const all = itemsOf(rules)
     .flatMap((each) => itemsOf(each))
     .map((node): Rule => {
@@ -88,7 +88,7 @@ function toleratedBy(rules: readonly Rule[], notes: Notes): boolean | undefined 
   return false;
 }
 
-function variablesBy(rules: readonly Rule[]): Ruled['variables'] {
+function variablesBy(rules: readonly Rule[]): TranslatedRules['variables'] {
   const named = rules.map(({ node }) => variablesOf(at(node, 'variables')));
   const names = new Set(named.flatMap((variables) => [...variables.keys()]));
   return new Map(

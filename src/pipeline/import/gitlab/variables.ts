@@ -3,11 +3,11 @@
  * key.
  */
 import type { InputNode } from '../../text/input.ts';
-import { namedIn, textAt, textOf } from '../node.ts';
+import { readEntries, textAt, textOf } from '../node.ts';
 
 export function variablesOf(node: InputNode | undefined): Map<string, string> {
   return new Map(
-    namedIn(node).map(({ key, value }) => [
+    readEntries(node).map(({ key, value }) => [
       key,
       (value.kind === 'map' ? textAt(value, 'value') : textOf(value)) ?? '',
     ]),
