@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '../src/runtime/api.ts';
 import { BenchNode } from './cluster.ts';
 import { spread, type Spread } from './figures.ts';
-import { SlowLink } from './slow-line.ts';
+import { SlowLink } from './slow-link.ts';
 
 export interface SlowLinkFigures {
   readonly lineBytesPerSecond: number;

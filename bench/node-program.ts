@@ -8,7 +8,7 @@ import { flushCompileCache } from 'node:module';
 import { Readable } from 'node:stream';
 import { Session } from 'node:inspector/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { tuneGcForBuffers } from '../src/io/buffer-weight.ts';
+import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
 import { createNode } from '../src/io/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
 import { encodePack } from '../src/protocol/pack-codec.ts';

@@ -10,7 +10,7 @@ import type { ModuleAction, RunSpec } from '../src/core/cell/spec/types.ts';
 import { findChromium } from '../test/sim/html/support/chromium.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
-import { measureGeneral, measureLeaderLoss, type GeneralSizes } from './page-around.ts';
+import { measureGeneral, measureLeaderLoss, type GeneralSizes } from './page-general.ts';
 import {
   generalBudgets,
   HUGE_MODULES,

@@ -7,7 +7,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { chromium, type Page } from 'playwright-core';
 import type { Request } from '../sim/browser/messages.ts';
-import type { Step } from '../sim/browser/works.ts';
+import type { Step } from '../sim/browser/pipelines.ts';
 import { livePage } from '../sim/html/live.ts';
 import { findChromium } from '../test/sim/html/support/chromium.ts';
 

@@ -10,7 +10,7 @@ import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { NodeId } from '../src/core/lib/ids.ts';
-import { tuneGcForBuffers } from '../src/io/buffer-weight.ts';
+import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
 import { realClock } from '../src/io/clock.ts';
 import { formatKey, loadClusterKey } from '../src/io/key/cluster-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from '../src/io/libp2p/transport.ts';

@@ -31,7 +31,7 @@ import { Kernel, Process } from './kernel/kernel.ts';
 import { Ledger } from './ledger.ts';
 import { EXACT_CLOCK, type ClockShape } from './kernel/machine-clock.ts';
 import { cutDamage } from './mutants/damage.ts';
-import { EarlyAcks } from './mutants/early-answers.ts';
+import { EarlyAcks } from './mutants/early-acks.ts';
 import { raiseLevelEarly } from './mutants/early-level.ts';
 import { ForgetfulDisk } from './mutants/ports.ts';
 import { mutatedTiming } from './mutants/timing.ts';

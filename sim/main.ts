@@ -9,7 +9,7 @@ import { EXIT_OK, EXIT_USAGE, exitCodeOf } from './runner/exit-codes.ts';
 import { livePage } from './html/live.ts';
 import { formatTotals, Totals } from './runner/report.ts';
 import { runSeed } from './runner/seed-run.ts';
-import { checkPageFile } from './runner/narrator.ts';
+import { checkPageFile } from './runner/reporter.ts';
 
 function print(text: string): void {
   stdout.write(`${text}\n`);

@@ -1,7 +1,7 @@
 /** Tests node options: precedence, validation of values and combinations, and timing profiles. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { checkLibraryOptions } from '../src/options/given.ts';
+import { checkLibraryOptions } from '../src/options/library-options.ts';
 import * as fc from 'fast-check';
 import { isSkeinError } from '../src/errors.ts';
 import {

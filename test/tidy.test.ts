@@ -258,10 +258,10 @@ const exceptions = new Set([
   // Records what clients of real nodes ask and are told, so it talks as they do; nothing simulated uses it.
   'sim/history/http-client.ts → src/cli/client/client.ts',
   // Small and without anything of Node.js: the page reads files and makes keys as the command line does.
-  'src/web/logs/log-text.ts → src/core/lib/seen-text.ts',
+  'src/web/logs/log-text.ts → src/core/lib/terminal-text.ts',
   'src/web/logs/log-window.ts → src/core/lib/json-text.ts',
-  'src/web/logs/log-window.ts → src/core/lib/seen-text.ts',
-  'src/web/new-run/new-run-model.ts → src/core/lib/shell-word.ts',
+  'src/web/logs/log-window.ts → src/core/lib/terminal-text.ts',
+  'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
 ]);

@@ -1,7 +1,7 @@
 /** Messages between the web UI and the simulation worker. Each request gets one reply, in order. */
 import type { Action, Story } from './story.ts';
 import type { SessionView } from './view.ts';
-import type { SimPipelines } from './works.ts';
+import type { SimPipelines } from './pipelines.ts';
 
 export type Request =
   /** Starts a new session. A story given as a string is a URL fragment. */

@@ -10,13 +10,13 @@ import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { WIRED } from '../ports/network-options.ts';
 import { Performer } from '../own-pipeline/perform.ts';
 import { Submission } from '../own-pipeline/submission.ts';
-import { checkAction, checkMachines, encodeStory } from './address.ts';
+import { checkAction, checkMachines, encodeStory } from './story-link.ts';
 import { form } from './forming.ts';
 import { Observer } from './observer.ts';
-import { InitialRuns } from './standing-runs.ts';
+import { InitialRuns } from './initial-runs.ts';
 import type { Action, TimedAction, Story } from './story.ts';
 import type { SessionView } from './view.ts';
-import { labelsOf, specOf, EXAMPLE_PIPELINES, type SimPipelines } from './works.ts';
+import { labelsOf, specOf, EXAMPLE_PIPELINES, type SimPipelines } from './pipelines.ts';
 
 export class Session {
   readonly #cluster: Cluster;

@@ -91,7 +91,7 @@ export interface SessionView {
   /** Number of actions still to be replayed after a rewind. */
   readonly ahead: number;
   /**
-   * URL fragment that replays this session (address.ts), or '' if the story is too long for a link.
+   * URL fragment that replays this session (story-link.ts), or '' if the story is too long for a link.
    */
   readonly address: string;
   /** A violated invariant, which is a bug in Skein. The simulation stops at the violation. */

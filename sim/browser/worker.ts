@@ -1,8 +1,8 @@
 /** Entry point of the web worker that runs the simulated nodes. */
-import { decodeStory } from './address.ts';
+import { decodeStory } from './story-link.ts';
 import type { Reply, Request } from './messages.ts';
 import { Session } from './session.ts';
-import type { SimPipelines } from './works.ts';
+import type { SimPipelines } from './pipelines.ts';
 
 /** The subset of a worker's global scope that this file uses. */
 interface Scope {

@@ -10,7 +10,7 @@ import type { Channel } from '../../src/ports/transport.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import { decodeBulk, encodeBulk } from '../../src/protocol/bulk-codec.ts';
 import { decodeCommand } from '../../src/protocol/command-codec.ts';
-import { decodeSnapshotValue } from '../../src/protocol/plain-codec.ts';
+import { decodeSnapshotValue } from '../../src/protocol/snapshot-value-codec.ts';
 import { decodeRaft, encodeRaft } from '../../src/protocol/raft-codec.ts';
 import { decodeSpec } from '../../src/protocol/spec-codec.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';

@@ -2,7 +2,7 @@
 import { cellMutants, policyMutants } from '../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../src/runtime/mutants.ts';
-import { ackMutants } from './early-answers.ts';
+import { ackMutants } from './early-acks.ts';
 import { levelMutants } from './early-level.ts';
 import { portMutants } from './ports.ts';
 import { timingMutants } from './timing.ts';

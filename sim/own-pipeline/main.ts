@@ -12,9 +12,9 @@ import {
   EXIT_USAGE,
   exitCodeOf,
 } from '../runner/exit-codes.ts';
-import { SimReporter } from '../runner/narrator.ts';
+import { SimReporter } from '../runner/reporter.ts';
 import { stderr } from '../../src/terminal/standard-streams.ts';
-import { nullBlobStore } from './no-place.ts';
+import { nullBlobStore } from './null-blob-store.ts';
 import { OwnRun, type OwnRunInit } from './own-run.ts';
 import { formatOwnRun } from './report.ts';
 import { parseScript, parseScriptLine, type ScriptLine } from './script.ts';

@@ -4,7 +4,7 @@ import type { PageOutcome } from '../html/recording.ts';
 import { describeOptions, drawOptions, type SimArguments } from './options.ts';
 import { formatFigures } from './report.ts';
 import { Simulation, type SimResult } from './run.ts';
-import { SimReporter } from './narrator.ts';
+import { SimReporter } from './reporter.ts';
 
 export type Print = (text: string) => void;
 

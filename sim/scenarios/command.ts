@@ -2,7 +2,7 @@
 import type { MainArguments } from '../runner/arguments.ts';
 import { EXIT_OK, exitCodeOf } from '../runner/exit-codes.ts';
 import type { PageOutcome } from '../html/recording.ts';
-import { SimReporter } from '../runner/narrator.ts';
+import { SimReporter } from '../runner/reporter.ts';
 import { scenarios } from './list.ts';
 import { playScenario, type Played } from './play.ts';
 import { scenarioTable } from './table.ts';

@@ -11,7 +11,7 @@ import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
 import type { CliIo } from './io.ts';
-import { normaliseEnvironment, expandPath } from '../options/typed.ts';
+import { normaliseEnvironment, expandPath } from '../options/normalise.ts';
 import { addKey } from './commands/key.ts';
 import { addLog } from './commands/log.ts';
 import { addLogs } from './commands/logs.ts';

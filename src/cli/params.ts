@@ -10,7 +10,7 @@ import { SkeinError } from '../errors.ts';
 import type { CliIo } from './io.ts';
 import { PARAMS_FILE_BYTES_MAX } from './limits.ts';
 import { readAll, textOf } from './read-text.ts';
-import { collect } from './verb.ts';
+import { collect } from './command.ts';
 
 export interface ParamFlags {
   readonly param?: readonly string[];

@@ -1,5 +1,5 @@
 /** Connects the command line to this process's streams, signals and exit code. */
-import { tuneGcForBuffers } from '../io/buffer-weight.ts';
+import { tuneGcForBuffers } from '../io/gc-tuning.ts';
 import { processIo } from './io.ts';
 import { main } from './main.ts';
 import { WRAPPED_VARIABLE } from './reexecute.ts';

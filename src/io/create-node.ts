@@ -2,7 +2,7 @@
  * Embeds a node in another program. It is the same node as `node dist/node.js`, and can also run
  * the program's functions as modules.
  */
-import { checkLibraryOptions } from '../options/given.ts';
+import { checkLibraryOptions } from '../options/library-options.ts';
 import { checkTiming, timingProfiles } from '../options/timing.ts';
 import { defaultOptions, type NodeOptions } from '../options.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';

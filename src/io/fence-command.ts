@@ -3,7 +3,7 @@
  * smart plug, a BMC or a hypervisor. Exit code 0 has the same effect as `skein node vouch`.
  */
 import { exec } from 'node:child_process';
-import type { EnsureOff } from '../ports/power.ts';
+import type { EnsureOff } from '../ports/fencing.ts';
 
 const TIMEOUT_MS = 60_000;
 

@@ -80,7 +80,7 @@ export interface ExecutionItem {
   /** The value of the item; null when the item is a file. */
   readonly value: Json;
   /**
-   * The value with numbers in their original spelling, if that differs (`core/lib/written.ts`). Use
+   * The value with numbers in their original spelling, if that differs (`core/lib/spelled-numbers.ts`). Use
    * it when converting the item to text.
    */
   readonly written?: Json;

@@ -413,7 +413,7 @@ const cellSighting = struct({
   level: added(5, count),
 });
 
-/** A node condition (`core/lib/trouble.ts`) and the node that it applies to. */
+/** A node condition (`core/lib/node-condition.ts`) and the node that it applies to. */
 const reportedCondition = struct({ node, code: name, text: longText, forMs: count });
 
 /** The status of a merge as seen by one of its two leaders (`runtime/cluster/merge-reports.ts`). */

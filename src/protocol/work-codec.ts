@@ -6,7 +6,7 @@ import {
   beforeLevel3,
   withoutIdempotencyKeys,
   withoutNeedEnds,
-} from './bare-files.ts';
+} from './downgrade.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
 import { decodeMessage } from './reader.ts';

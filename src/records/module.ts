@@ -202,7 +202,7 @@ const foreachSource = union({
   value: struct({
     module: position,
     output: name,
-    /** Whether numbers in the JSON text keep their original spelling (`core/lib/written.ts`). */
+    /** Whether numbers in the JSON text keep their original spelling (`core/lib/spelled-numbers.ts`). */
     noted: added(1, flag),
     /** Whether the value is a matrix, in which case its combinations are the items. */
     matrix: added(3, flag),
@@ -218,7 +218,7 @@ const foreachSource = union({
   list: struct({
     values: jsonList(limits.FOREACH_ITEMS_MAX),
     /**
-     * The values with numbers in their original spelling, if that differs (`core/lib/written.ts`).
+     * The values with numbers in their original spelling, if that differs (`core/lib/spelled-numbers.ts`).
      */
     written: added(1, jsonList(limits.FOREACH_ITEMS_MAX)),
     /** The requirements of each item. If absent, all items use the module's requirements. */

@@ -6,7 +6,7 @@
 import type { ConditionFields } from '../core/cell/state/conditions.ts';
 import type { PassthroughFields } from '../records/module.ts';
 import type { CellId, Fence, NodeId, RunId } from '../core/lib/ids.ts';
-import type { NodeCondition } from '../core/lib/trouble.ts';
+import type { NodeCondition } from '../core/lib/node-condition.ts';
 import type { Pause } from '../core/cell/state/state.ts';
 import type {
   Capabilities,

@@ -12,7 +12,7 @@ import { MergeReports } from './cluster/merge-reports.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
 import { PacedSender } from './paced-sender.ts';
 import { Routine } from './routine.ts';
-import { NodeConditions } from './troubles.ts';
+import { NodeConditions } from './node-conditions.ts';
 
 /**
  * The range of initial request IDs. It is far larger than any process's request count, and far

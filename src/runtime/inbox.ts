@@ -13,7 +13,7 @@ import type { CellHost } from './cell-host.ts';
 import type { Gateway } from './client/gateway.ts';
 import type { WatchClient, WatchServer } from './client/events/watch.ts';
 import type { Discovery } from './cluster/discovery.ts';
-import type { MergeClient } from './cluster/envoy.ts';
+import type { MergeClient } from './cluster/merge-client.ts';
 import type { Leaver } from './cluster/leaver.ts';
 import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';

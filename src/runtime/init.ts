@@ -23,7 +23,7 @@ import type { EvaluateCondition } from '../ports/conditions.ts';
 import type { Compressor } from '../ports/compressor.ts';
 import type { Disk } from '../ports/disk.ts';
 import type { Executor } from '../ports/executor.ts';
-import type { EnsureOff } from '../ports/power.ts';
+import type { EnsureOff } from '../ports/fencing.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { Random } from '../ports/random.ts';
 import type { ToolFinder } from '../ports/tools.ts';
@@ -33,7 +33,7 @@ import type { RaftEnvelope } from '../protocol/raft-codec.ts';
 import type { Beacon } from '../protocol/messages.ts';
 import type { Proposals } from './member/proposals.ts';
 import type { RuntimeMutant } from './mutants.ts';
-import type { NodeConditions } from './troubles.ts';
+import type { NodeConditions } from './node-conditions.ts';
 
 export interface NodePorts {
   readonly clock: Clock;

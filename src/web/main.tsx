@@ -13,15 +13,15 @@ import { PartitionWarning } from './api/writes.tsx';
 // Lazily loaded chunks share these files. Importing them here loads them up front, instead of after
 // the chunk that needs them.
 import './ui/canvas.ts';
-import './machines/machine-head.tsx';
+import './nodes/node-heading.tsx';
 
 const NewRunPart = lazy(() => import('./new-run/new-run.tsx'));
-const MachinesPart = lazy(() => import('./machines/machines.tsx'));
+const MachinesPart = lazy(() => import('./nodes/nodes.tsx'));
 const ApiPart = lazy(() => import('./api-page.tsx'));
 const OverlayPart = lazy(() => import('./ui/finder.tsx'));
 const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
-const SimulatorPart = lazy(() => import('./simulator/on-node.tsx'));
+const SimulatorPart = lazy(() => import('./simulator/simulator-page.tsx'));
 
 function Page() {
   return (

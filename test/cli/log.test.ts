@@ -10,7 +10,7 @@ import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { memberId, nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import { acquireDataDir } from '../../src/io/data-dir/data-dir.ts';
 import { loadNodeKey } from '../../src/io/key/node-key.ts';
-import { checkLog } from '../../src/io/log-folder/check-log.ts';
+import { checkLog } from '../../src/io/log-directory/check-log.ts';
 import { segmentFile } from '../../src/runtime/storage/names.ts';
 import { decodeSnapshot, snapshotSlices } from '../../src/runtime/storage/snapshot-file.ts';
 import {

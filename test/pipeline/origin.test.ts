@@ -10,7 +10,7 @@ import { loadPipeline } from '../../src/pipeline/load.ts';
 import { withoutOrigin } from '../../src/core/cell/spec/source.ts';
 import { paramsAgain, textOf, withOrigin } from '../../src/pipeline/compile/origin.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
-import { submissionStore } from '../../src/io/submissions/place.ts';
+import { submissionStore } from '../../src/io/submissions/store.ts';
 import type { NodeApi } from '../../src/runtime/api.ts';
 import { testBlobs } from '../support/node-blobs.ts';
 import { failure, folderWith } from './helpers.ts';

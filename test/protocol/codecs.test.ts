@@ -14,7 +14,10 @@ import {
 } from '../../src/protocol/bulk-codec.ts';
 import { decodeCommand, encodeCommand } from '../../src/protocol/command-codec.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
-import { decodeSnapshotValue, encodeSnapshotValue } from '../../src/protocol/plain-codec.ts';
+import {
+  decodeSnapshotValue,
+  encodeSnapshotValue,
+} from '../../src/protocol/snapshot-value-codec.ts';
 import { decodeRaft, encodeRaft } from '../../src/protocol/raft-codec.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';

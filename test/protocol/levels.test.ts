@@ -12,7 +12,7 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { memberId, nodeId } from '../../src/core/lib/ids.ts';
 import { decodeHello } from '../../src/io/libp2p/channels/hello.ts';
-import { commandAtLevel0, commandAtLevel } from '../../src/protocol/bare-files.ts';
+import { commandAtLevel0, commandAtLevel } from '../../src/protocol/downgrade.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import {
   decodeBeacon,

@@ -6,7 +6,7 @@ import { recordCodecOf } from '../../src/core/cell/spec/record-encoding.ts';
 import { readSpec, encodeSpecInSlices } from '../../src/core/cell/spec/spec-encoding.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { summarySpec } from '../../src/core/cell/spec/summary-spec.ts';
-import { EncodedReader, type EncodedValue } from '../../src/core/lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../src/core/lib/encoded-value.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { codecOf } from '../../src/protocol/record-codec.ts';
 import { decodeWire, encodeWire } from '../../src/protocol/reader.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { truncationMarker } from '../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../src/core/lib/truncation-marker.ts';
 import { nodeId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
 import type { LogRef } from '../../src/core/cell/spec/types.ts';
 import type { ModuleRecord } from '../../src/core/cell/state/state.ts';

@@ -16,7 +16,7 @@ import type { Caches } from '../../src/runtime/caches/caches.ts';
 import type { Blobs, FetchDone } from '../../src/runtime/blobs/blobs.ts';
 import type { CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
 import { InputGate } from '../../src/runtime/worker/input-gate.ts';
-import { Backoff } from '../../src/runtime/worker/rest.ts';
+import { Backoff } from '../../src/runtime/worker/backoff.ts';
 import { Worker } from '../../src/runtime/worker/worker.ts';
 import { cellName, failed, module, spec, succeeded } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeId } from '../../src/core/lib/ids.ts';
-import { DirectoryBlobStore } from '../../src/io/blobs/folder-store.ts';
+import { DirectoryBlobStore } from '../../src/io/blobs/directory-store.ts';
 import { NodeBlobs } from '../../src/io/blobs/node-blobs.ts';
 import { realClock } from '../../src/io/clock.ts';
 import { timingProfiles } from '../../src/options/timing.ts';

@@ -8,7 +8,7 @@ import type { EndpointFlags } from './endpoints.ts';
 import { oneLine, painter } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { newRequestKey } from './request-key.ts';
-import { withNode } from '../verb.ts';
+import { withNode } from '../command.ts';
 
 export interface WriteFlags extends EndpointFlags {
   readonly requestKey?: string;

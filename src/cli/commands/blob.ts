@@ -26,7 +26,7 @@ import { outputOption, printList, printOne, type Format } from '../output/output
 import { checkDestination, savingFiles } from '../download/save-file.ts';
 import type { Column } from '../output/table.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
-import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 interface BlobFlags extends EndpointFlags {
   readonly output: Format;

@@ -7,7 +7,7 @@ import { age, size, timeOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, printList, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 interface CacheFlags extends EndpointFlags {
   readonly output: Format;

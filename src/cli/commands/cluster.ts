@@ -3,7 +3,7 @@ import type { StatusJson } from '../../io/http/views/cluster.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
-import { action, clientFor, type AddCommand } from '../verb.ts';
+import { action, clientFor, type AddCommand } from '../command.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 
 interface ClusterFlags extends WriteFlags {

@@ -6,7 +6,7 @@ import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { programName } from '../../io/program-name.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { action, type AddCommand } from '../verb.ts';
+import { action, type AddCommand } from '../command.ts';
 
 interface KeyFlags {
   readonly keyFile?: string;

@@ -4,7 +4,7 @@
  */
 import type { CheckFlags, RecoverFlags } from './log-recovery.ts';
 import { outputOption } from '../output/output.ts';
-import { action, type AddCommand } from '../verb.ts';
+import { action, type AddCommand } from '../command.ts';
 
 const DIR_ARGUMENT =
   "The node's data directory (default: `SKEIN_DATA_DIR`, or the user's only data directory)";

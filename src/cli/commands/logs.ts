@@ -27,7 +27,7 @@ import {
   withNode,
   type AddCommand,
   type CommandContext,
-} from '../verb.ts';
+} from '../command.ts';
 
 interface LogsFlags extends EndpointFlags {
   readonly follow?: boolean;

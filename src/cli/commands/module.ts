@@ -20,7 +20,7 @@ import {
   moduleProgressText,
 } from '../output/render.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 interface ModuleFlags extends EndpointFlags {
   readonly output: Format;

@@ -13,7 +13,7 @@ import { age, oneLine, shortPeer, timeOf, nodeConditionText } from '../output/fo
 import type { CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../command.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 
 interface NodeFlags extends WriteFlags {

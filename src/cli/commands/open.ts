@@ -12,7 +12,7 @@ import type { LoginLinkJson } from '../../io/http/auth/sessions.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 interface OpenFlags extends EndpointFlags {
   readonly print?: boolean;

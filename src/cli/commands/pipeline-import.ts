@@ -7,12 +7,12 @@ import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { ImportedFile } from '../../pipeline/import/foreign.ts';
+import type { ImportedFile } from '../../pipeline/import/import-definition.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { DocumentedCommand } from '../help/documented-command.ts';
 import { line, type CliIo } from '../io.ts';
 import { readAll, textOf } from '../read-text.ts';
-import { action, type CommandContext } from '../verb.ts';
+import { action, type CommandContext } from '../command.ts';
 
 interface ImportFlags {
   readonly scale?: number;
@@ -61,8 +61,8 @@ async function importFile(
 ): Promise<ExitCode> {
   const out = given === '-' ? undefined : given;
   const [{ importWorkflow }, { isRecorded }] = await Promise.all([
-    import('../../pipeline/import/import.ts'),
-    import('../../pipeline/import/foreign.ts'),
+    import('../../pipeline/import/import-recorded.ts'),
+    import('../../pipeline/import/import-definition.ts'),
   ]);
   const shown = file === '-' ? 'standard input' : file;
   const bytes =
@@ -111,7 +111,7 @@ async function importWritten(
   io: CliIo,
   { text, shown, file, out, force }: Written,
 ): Promise<ExitCode> {
-  const { importPipeline } = await import('../../pipeline/import/foreign.ts');
+  const { importPipeline } = await import('../../pipeline/import/import-definition.ts');
   const [first, ...parts] = importPipeline(
     text,
     shown,

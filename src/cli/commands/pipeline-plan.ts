@@ -14,7 +14,7 @@ import { PLAN_SLOTS_MAX, PLAN_WORKERS_MAX } from '../limits.ts';
 import { printData } from '../output/output.ts';
 import type { ParamFlags } from '../params.ts';
 import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
-import { action, clientFor, wholeNumber, withNode, type CommandContext } from '../verb.ts';
+import { action, clientFor, wholeNumber, withNode, type CommandContext } from '../command.ts';
 
 interface PlanFlags extends ParamFlags, EndpointFlags {
   readonly cluster?: boolean;

@@ -10,7 +10,7 @@ import { onlyOption, type ParamFlags } from '../params.ts';
 import { addImport } from './pipeline-import.ts';
 import { addPlan } from './pipeline-plan.ts';
 import { compileFile, PIPELINE_ARGUMENT } from './run.ts';
-import { action, collect, type AddCommand } from '../verb.ts';
+import { action, collect, type AddCommand } from '../command.ts';
 
 interface GraphFlags extends ParamFlags {
   readonly format: 'mermaid' | 'dot' | 'json' | 'text';

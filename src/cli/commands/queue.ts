@@ -1,6 +1,6 @@
 /** `skein queue [stats|pause|resume]`: inspects and pauses the cluster-wide queue. */
 import type { Command } from 'commander';
-import { shellQuote } from '../../core/lib/shell-word.ts';
+import { shellQuote } from '../../core/lib/shell-quote.ts';
 import type { QueueJson, QueuePausedJson } from '../../io/http/views/queue.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { age, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
@@ -8,7 +8,7 @@ import { hasColour, line, type CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
 import { table, type Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../command.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 
 interface QueueFlags extends WriteFlags {

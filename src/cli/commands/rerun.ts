@@ -12,7 +12,7 @@ import type { CliIo } from '../io.ts';
 import { outputOption, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
 import { printDetached } from './run.ts';
-import { action, clientFor, collect, duration, withNode, type CommandContext } from '../verb.ts';
+import { action, clientFor, collect, duration, withNode, type CommandContext } from '../command.ts';
 import { sendWrite } from '../client/write.ts';
 
 interface RerunFlags extends EndpointFlags, ParamFlags {

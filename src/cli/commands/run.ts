@@ -33,7 +33,7 @@ import {
   wholeNumber,
   withNode,
   type AddCommand,
-} from '../verb.ts';
+} from '../command.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
 

@@ -37,7 +37,7 @@ import {
   withNode,
   type AddCommand,
   type CommandContext,
-} from '../verb.ts';
+} from '../command.ts';
 import { sendWrite, withAdvice, withWrite, type WriteFlags } from '../client/write.ts';
 import { waitForRun } from './wait.ts';
 

@@ -15,7 +15,7 @@ import {
 import { hasColour, type CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
-import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 interface StatusFlags extends EndpointFlags {
   readonly output: Format;

@@ -17,8 +17,8 @@ import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
 import type { DocumentedCommand, HelpSection } from '../help/documented-command.ts';
 import { startBlock, startData } from '../output/banner.ts';
-import { logFaultTolerance } from '../output/safety-notice.ts';
-import { action, collect, type CommandContext } from '../verb.ts';
+import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
+import { action, collect, type CommandContext } from '../command.ts';
 
 export interface UpContext extends CommandContext {
   readonly startNode: () => Promise<StartNode>;

@@ -2,7 +2,7 @@
 import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';
-import { action, type AddCommand } from '../verb.ts';
+import { action, type AddCommand } from '../command.ts';
 
 export const addVersion: AddCommand = (program, context) => {
   program

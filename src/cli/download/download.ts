@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { PACKED_BYTES_MAX, unpacked } from '../../io/blobs/pack.ts';
-import { applyFileMetadata } from '../../io/file-marks.ts';
+import { applyFileMetadata } from '../../io/file-metadata.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import {
   safeDirectoryName,
@@ -13,7 +13,7 @@ import {
   selectModules,
   RUN_FILE,
   safePath,
-} from '../../io/run-folders.ts';
+} from '../../io/artifact-paths.ts';
 import type { BlobFilesJson } from '../../io/http/views/blobs.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
 import { waitForBlob } from '../commands/blob.ts';
@@ -24,7 +24,7 @@ import { oneLine, size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { backUpExisting } from './backup-file.ts';
 import { ensureDirectory, savingFiles, type FileSaver, type SavedAttributes } from './save-file.ts';
-import { action, clientFor, withNode, type AddCommand } from '../verb.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 /**
  * The limits for one batch of small files. Several batches are in flight at once, each held in

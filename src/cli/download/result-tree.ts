@@ -4,7 +4,7 @@
  */
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
-import { safePath } from '../../io/run-folders.ts';
+import { safePath } from '../../io/artifact-paths.ts';
 import type { DownloadFile, DownloadTree } from './download.ts';
 import {
   belowPattern,

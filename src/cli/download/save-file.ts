@@ -6,8 +6,8 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { writeStream } from '../../io/disk/holes.ts';
-import { secondsOf } from '../../io/file-marks.ts';
+import { writeStream } from '../../io/disk/sparse-files.ts';
+import { secondsOf } from '../../io/file-metadata.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';
 

@@ -1,6 +1,6 @@
 /** The banner that a node prints once it has started. */
 import { isIPv4 } from 'node:net';
-import { shellQuote } from '../../core/lib/shell-word.ts';
+import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { programName } from '../../io/program-name.ts';
 import type { JoinLine, RunningNode } from '../../io/running-node.ts';
 import type { NodeOptions } from '../../options.ts';

@@ -1,5 +1,5 @@
 /** Formats durations, sizes and names for display. */
-import type { NodeCondition } from '../../core/lib/trouble.ts';
+import type { NodeCondition } from '../../core/lib/node-condition.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 import { sanitize, styled } from '../../terminal/sanitize.ts';
 

@@ -1,6 +1,6 @@
 /** Expands a matrix into its combinations, following the rules of GitHub Actions. */
 import { jsonText } from './json-text.ts';
-import { spelledMap, type SpelledValue } from './written.ts';
+import { spelledMap, type SpelledValue } from './spelled-numbers.ts';
 import type { Json } from '../../records/json.ts';
 
 /** A literal list, or an expression (without `${{ }}`) that evaluates to a list. */

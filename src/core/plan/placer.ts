@@ -13,7 +13,7 @@ import { mutant } from '../lib/mutants.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';
 import type { Estimate } from './estimates.ts';
 import type { FailingNodes } from './failing-nodes.ts';
-import type { PendingResults } from './foresight.ts';
+import type { PendingResults } from './pending-results.ts';
 import {
   ELSEWHERE_WAIT_MS_MAX,
   HOLDER_RECHECK_MS,

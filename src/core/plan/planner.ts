@@ -16,7 +16,7 @@ import { Arrivals } from './arrivals.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
-import { PendingResults } from './foresight.ts';
+import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
 import {
   Choices,

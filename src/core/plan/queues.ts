@@ -11,7 +11,7 @@ import type { ModuleRecord, RunRecord } from '../cell/state/state.ts';
 import type { Limit } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import { IndexedHeap, type Positioned } from '../lib/indexed-heap.ts';
-import { levelOf, OVERDUE } from './levels.ts';
+import { levelOf, OVERDUE } from './aging.ts';
 import type { RunChange } from './unapplied.ts';
 
 export interface Bucket {

@@ -14,7 +14,7 @@ import { Heap } from '../lib/heap.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
 import { knownDurationMs, UNKNOWN_DURATION_MS } from './durations.ts';
-import type { PendingResults } from './foresight.ts';
+import type { PendingResults } from './pending-results.ts';
 import { INPUTS_RECHECK_MS } from './limits.ts';
 import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
 import type { Unapplied } from './unapplied.ts';

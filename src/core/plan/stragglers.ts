@@ -11,7 +11,7 @@ import type { ClaimItem } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import type { Fence, NodeId } from '../lib/ids.ts';
 import { knownDurationMs } from './durations.ts';
-import type { PendingResults } from './foresight.ts';
+import type { PendingResults } from './pending-results.ts';
 import { STRAGGLER_CHECKS_MAX } from './limits.ts';
 import { Choices, type NodeCapacity } from './placement.ts';
 import { Proposals } from './proposals.ts';

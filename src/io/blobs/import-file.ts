@@ -9,9 +9,9 @@ import { isDiskFull } from '../../ports/disk.ts';
 import { encodeManifest, needsManifest } from '../../protocol/blob-manifest.ts';
 import { cidOf, DIGEST_BYTES } from '../../protocol/cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
-import { writeParts } from '../disk/holes.ts';
+import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
-import { sha256, type DirectoryBlobStore, type HashedFile } from './folder-store.ts';
+import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
 import { isSealed, SEAL } from './layout.ts';
 
 export interface Imported {

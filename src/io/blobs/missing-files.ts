@@ -7,8 +7,8 @@ import type { Cid } from '../../core/lib/ids.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { Blobs } from '../../runtime/blobs/blobs.ts';
 import { inParallel } from '../in-parallel.ts';
-import { codeOf } from './folder-files.ts';
-import type { DirectoryBlobStore } from './folder-store.ts';
+import { codeOf } from './file-operations.ts';
+import type { DirectoryBlobStore } from './directory-store.ts';
 
 /** The time between two calls of `check`. */
 export const MISSING_FILES_EVERY_MS = 2000;

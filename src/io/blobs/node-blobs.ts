@@ -24,11 +24,11 @@ import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
 import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/blobs/housekeeper.ts';
-import type { DirectoryBlobStore } from './folder-store.ts';
+import type { DirectoryBlobStore } from './directory-store.ts';
 import { importFile, type Imported } from './import-file.ts';
 import { wholeFile } from './layout.ts';
-import { FileHashCache } from './known-files.ts';
-import { putKnown, type UploadTarget } from './put-known.ts';
+import { FileHashCache } from './file-hash-cache.ts';
+import { putKnown, type UploadTarget } from './incremental-upload.ts';
 import { UploadSessions } from './upload-sessions.ts';
 import { importPack, PACK_BYTES_MAX, PACKED_BYTES_MAX, SmallFiles } from './pack.ts';
 

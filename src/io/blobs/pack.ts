@@ -8,7 +8,7 @@ import { SkeinError } from '../../errors.ts';
 import { isDiskFull } from '../../ports/disk.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/pack-codec.ts';
-import type { DirectoryBlobStore } from './folder-store.ts';
+import type { DirectoryBlobStore } from './directory-store.ts';
 import type { Imported } from './import-file.ts';
 
 /** The largest file that a pack may contain. Larger files are sent separately. */

@@ -8,7 +8,7 @@
  */
 import type { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { DirectoryBlobStore } from './folder-store.ts';
+import type { DirectoryBlobStore } from './directory-store.ts';
 import { IncomingFile, type Imported } from './import-file.ts';
 import { UPLOAD_KEPT_MS, UPLOADS_MAX } from './limits.ts';
 

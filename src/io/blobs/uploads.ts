@@ -15,10 +15,10 @@ import { encodePack, packedBytes } from '../../protocol/pack-codec.ts';
 import { encodeTree } from '../../protocol/tree-codec.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
-import { sha256 } from './folder-store.ts';
+import { sha256 } from './directory-store.ts';
 import { hashBytes, hashFile } from './import-file.ts';
-import { FileHashCache } from './known-files.ts';
-import { putKnown, type UploadTarget } from './put-known.ts';
+import { FileHashCache } from './file-hash-cache.ts';
+import { putKnown, type UploadTarget } from './incremental-upload.ts';
 import { SourceFile } from './source-file.ts';
 import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 

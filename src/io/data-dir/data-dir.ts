@@ -26,7 +26,7 @@ import {
   SOCKET_NAME,
   socketPathOf,
 } from '../paths.ts';
-import { LockDirectory, type BoundLock } from './lock-folder.ts';
+import { LockDirectory, type BoundLock } from './lock-directory.ts';
 import { isOnSharedFileSystem, thisHost, type LockHost } from './lock-host.ts';
 import { makePrivateDirectory, dataDirPermissionWarnings } from './ownership.ts';
 

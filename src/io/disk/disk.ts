@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../ports/disk.ts';
-import { diskSpaceFromStatfs } from './disk-room.ts';
+import { diskSpaceFromStatfs } from './disk-space.ts';
 import { FileHandles } from './file-handles.ts';
 
 export class DirectoryDisk implements Disk {

@@ -11,7 +11,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { shellQuoteFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 
 /**
  * Writes a temporary file and hard-links it to `path`. `link` fails if the name exists, so exactly

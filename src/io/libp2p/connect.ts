@@ -2,8 +2,8 @@
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { DIAL_TIMEOUT_MS } from './limits.ts';
-import type { TransportLog } from './notes.ts';
-import { dialFailure, type DialFailure } from './outcome.ts';
+import type { TransportLog } from './transport-log.ts';
+import { dialFailure, type DialFailure } from './dial-failure.ts';
 
 export type DialResult = { readonly connection: Connection } | { readonly failure: DialFailure };
 

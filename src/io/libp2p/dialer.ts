@@ -9,7 +9,7 @@ import {
   REFUSED_BACKOFF_MS,
   SEEN_FORGET_MS,
 } from './limits.ts';
-import type { DialFailure } from './outcome.ts';
+import type { DialFailure } from './dial-failure.ts';
 
 export interface DialerInit {
   readonly self: NodeId;

@@ -8,7 +8,7 @@ import {
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
-import type { TransportLog } from './notes.ts';
+import type { TransportLog } from './transport-log.ts';
 import { GOSSIP_FLOOD_PEERS_MAX, WIRE_VERSION } from './limits.ts';
 
 /** The size limit of one RPC, in beacons, including gossipsub's control data. */

@@ -40,7 +40,7 @@ import { libp2pLogger } from './logger.ts';
 import { noiseCipher } from './noise-cipher.ts';
 import { privateNetwork } from './protector.ts';
 import { withFastPath } from './channels/fast-path.ts';
-import { linkLocalTcp } from './tcp-by-card.ts';
+import { linkLocalTcp } from './link-local-tcp.ts';
 import { avoidDecoderExceptions } from './tuning.ts';
 
 export type SkeinLibp2p = Libp2p<{

@@ -18,7 +18,7 @@ import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.
 import { readChannel } from './channels/in-channel.ts';
 import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
 import { Link } from './channels/link.ts';
-import type { TransportLog } from './notes.ts';
+import type { TransportLog } from './transport-log.ts';
 import { batchWindowUpdates } from './tuning.ts';
 
 export interface PeerTableInit {

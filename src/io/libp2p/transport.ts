@@ -44,9 +44,9 @@ import { versionAdvice } from './channels/hello.ts';
 import { channels, protocolOf, versionsFromIdentify } from './channels/link.ts';
 import { startLibp2p, type ListenOptions, type SkeinLibp2p } from './node.ts';
 import type { Family } from './discovery/multicast.ts';
-import { TransportLog } from './notes.ts';
+import { TransportLog } from './transport-log.ts';
 import { PeerTable } from './peer-table.ts';
-import { listensAt } from './listens.ts';
+import { listensAt } from './port-probe.ts';
 import { redial } from './redial.ts';
 
 export interface Libp2pTransportInit {

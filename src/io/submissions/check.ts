@@ -24,7 +24,7 @@ import { pipelineBodySchema } from '../http/server/schemas.ts';
 import { checkSize } from './check-size.ts';
 import { loadText, type SubmissionStore } from './compile-text.ts';
 import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLANNED_MAX } from './limits.ts';
-import { planOnCluster } from './played.ts';
+import { planOnCluster } from './cluster-plan.ts';
 import { parseSubmission } from './read.ts';
 
 const unread: PipelineCheckJson = {

@@ -3,7 +3,7 @@
  */
 import { parse } from 'secure-json-parse';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
-import { parseAsWritten } from '../../core/lib/written.ts';
+import { parseAsWritten } from '../../core/lib/spelled-numbers.ts';
 import { SkeinError } from '../../errors.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';

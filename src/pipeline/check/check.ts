@@ -1,5 +1,5 @@
 /** From what was written to a checked pipeline: reads every key, then what only the whole can tell (names, cycles). */
-import { shellQuoteFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import { checkEnvCircles } from '../fields/module/env.ts';

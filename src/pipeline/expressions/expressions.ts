@@ -7,7 +7,7 @@ import { Binary } from '@actions/expressions/ast';
 import { FilteredArray } from '@actions/expressions/filtered_array';
 import { truthy } from '@actions/expressions/result';
 import type { Json } from '../../core/cell/spec/types.ts';
-import type { SpelledValue } from '../../core/lib/written.ts';
+import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { SkeinError } from '../../errors.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { meteredFunctions, type Functions } from './functions.ts';

@@ -2,7 +2,7 @@
 import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
-import { parseSpelled, type SpelledValue } from '../../core/lib/written.ts';
+import { parseSpelled, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import type { Meter } from './meter.ts';
 import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
 import { FROM_JSON_DEPTH_MAX } from '../limits.ts';

@@ -4,7 +4,12 @@
  */
 import { data } from '@actions/expressions';
 import type { Json } from '../../core/cell/spec/types.ts';
-import { spelledList, spelledMap, rawNumber, type SpelledValue } from '../../core/lib/written.ts';
+import {
+  spelledList,
+  spelledMap,
+  rawNumber,
+  type SpelledValue,
+} from '../../core/lib/spelled-numbers.ts';
 import type { Meter } from './meter.ts';
 
 export type Value = data.ExpressionData;

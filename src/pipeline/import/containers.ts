@@ -1,5 +1,5 @@
 /** Translates a job's service containers into a module's `services`. */
-import type { YamlValue } from './node.ts';
+import type { YamlValue } from './yaml-access.ts';
 
 export interface Container {
   readonly name: string;

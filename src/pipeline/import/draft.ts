@@ -1,7 +1,7 @@
 /** Builds the YAML of an imported pipeline: ordered keys with comments between them. */
 import { stringify } from 'yaml';
 import { escapeControls, hasControls } from '../../terminal/sanitize.ts';
-import type { YamlValue } from './node.ts';
+import type { YamlValue } from './yaml-access.ts';
 
 /** Lists and maps of up to this many characters are written on one line, in flow style. */
 const FLOW_LENGTH_MAX = 100;

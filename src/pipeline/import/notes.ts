@@ -4,7 +4,7 @@
  */
 import type { InputNode } from '../text/input.ts';
 import { quote, type Span } from '../text/problems.ts';
-import { textOf, unread, type Unread } from './node.ts';
+import { textOf, unread, type Unread } from './yaml-access.ts';
 import type { Sources } from './sources.ts';
 
 export interface ImportNote {

@@ -8,7 +8,7 @@ import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
 import { Problems, quote, type Span } from '../text/problems.ts';
 import { chargePipeline } from '../work-limit.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
-import { documentsOf, withIndentedQuotes, withoutReferences } from './yaml-of-others.ts';
+import { documentsOf, withIndentedQuotes, withoutReferences } from './lenient-yaml.ts';
 
 /**
  * Returns the text of a file, given its path in the repository, or undefined if it does not exist.

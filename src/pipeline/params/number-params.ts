@@ -3,7 +3,7 @@
  * of them is numbers, so expressions that name such a one get its text in place of the name.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
-import { isAsWritten } from '../../core/lib/written.ts';
+import { isAsWritten } from '../../core/lib/spelled-numbers.ts';
 import {
   hasExpression,
   parseCacheKey,

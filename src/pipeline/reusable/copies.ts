@@ -5,7 +5,7 @@
 import type { Json } from '../../core/cell/spec/types.ts';
 import { valueName } from '../../core/cell/state/item-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
-import { rawNumber, type SpelledValue } from '../../core/lib/written.ts';
+import { rawNumber, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { isSkeinError } from '../../errors.ts';
 import { evaluateEnv } from '../expressions/expressions.ts';
 import {

@@ -12,7 +12,7 @@ import { CopyRequests } from './copy-requests.ts';
 import { Fetch } from './transfer/fetch.ts';
 import { InventoryRequests } from './inventory-requests.ts';
 import { Inventory } from './inventory.ts';
-import { CopyReceiver } from './keeper.ts';
+import { CopyReceiver } from './copy-receiver.ts';
 import { VERIFY_ATTEMPTS_MAX, REPAIR_BYTES_PER_SECOND } from './limits.ts';
 import type { BlobProgress, FetchOptions, LocalBlobs } from './local-blobs.ts';
 import { Packs } from './transfer/packs.ts';
@@ -20,7 +20,7 @@ import { recentMsOf, type BlobSpace } from './quota.ts';
 import { RateLimit } from './transfer/rate-limit.ts';
 import { BlobServer } from './transfer/server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
-import { FetchQueue, type FetchDone, type Memory, type Urgency } from './transfer/wanted-blobs.ts';
+import { FetchQueue, type FetchDone, type Memory, type Urgency } from './transfer/fetch-queue.ts';
 
 export type { FetchDone, Urgency };
 

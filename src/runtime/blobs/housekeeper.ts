@@ -20,7 +20,7 @@ import {
   SWEEP_EVERY_MS,
 } from './limits.ts';
 import { recentMsOf, type BlobQuota } from './quota.ts';
-import { blobUsages, type BlobUsageInit } from './standings.ts';
+import { blobUsages, type BlobUsageInit } from './blob-usage.ts';
 import {
   expiresAt,
   isPinned,
@@ -28,7 +28,7 @@ import {
   type BlobUsage,
   type RetentionTimes,
   type Eviction,
-} from './victims.ts';
+} from './eviction.ts';
 
 export interface HousekeeperInit extends BlobUsageInit {
   readonly store: BlobStore;

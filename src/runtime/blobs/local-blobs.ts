@@ -3,7 +3,7 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
 import type { BlobSpace } from './quota.ts';
 import type { RateLimit } from './transfer/rate-limit.ts';
-import type { FetchDone, Urgency } from './transfer/wanted-blobs.ts';
+import type { FetchDone, Urgency } from './transfer/fetch-queue.ts';
 import type { VerifyDone } from './verifier.ts';
 
 export interface FetchOptions {

@@ -22,7 +22,7 @@ import { inTurns } from '../turns.ts';
 import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
-import { levelOf, RequestHandler, tooOld, type RequestHandlerHooks } from './request-desk.ts';
+import { levelOf, RequestHandler, tooOld, type RequestHandlerHooks } from './request-handler.ts';
 import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
 

@@ -11,7 +11,7 @@ import { inTurns } from '../turns.ts';
 import type { Gateway, GatewayDone } from './gateway.ts';
 import { answerInSlices, type QueryContext } from './queries.ts';
 import type { ReadFloor } from './read-floor.ts';
-import type { ReadAnswer } from './request-desk.ts';
+import type { ReadAnswer } from './request-handler.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 

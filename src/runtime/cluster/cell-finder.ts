@@ -15,8 +15,8 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { Discovery } from './discovery.ts';
 import { KnownCell } from './known-cell.ts';
-import { MERGE_LEVEL, type MergeSource } from './mover.ts';
-import { LogTransition } from './transit.ts';
+import { MERGE_LEVEL, type MergeSource } from './merge-source.ts';
+import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
 
 /**

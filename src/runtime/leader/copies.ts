@@ -47,7 +47,7 @@ import {
   LOSS_GRACE_MAX_MS,
   LOSS_GRACE_MIN_MS,
 } from '../blobs/limits.ts';
-import { UntrackedCopies } from './loose-copies.ts';
+import { UntrackedCopies } from './untracked-copies.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 /** A module whose artifacts are under-replicated. */

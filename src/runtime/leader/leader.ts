@@ -29,9 +29,9 @@ import { Repair, type RepairInit } from './repair/repair.ts';
 import { ResultIntake } from './result-intake.ts';
 import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
-import { DivergedCells } from './rivals.ts';
+import { DivergedCells } from './diverged-cells.ts';
 import { SessionOpenings } from './session-openings.ts';
-import { KeepaliveInfo } from './survey.ts';
+import { KeepaliveInfo } from './keepalive-info.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');

@@ -17,7 +17,7 @@ import type { ProposalDone } from '../member/proposals.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Assigner } from './assigner.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
-import { RestartDelay } from './look-around.ts';
+import { RestartDelay } from './restart-delay.ts';
 import { plannable } from './plannable.ts';
 
 /**

@@ -8,13 +8,13 @@
  *                     → ended: read the blob or tail → query again
  *                     → none: end the stream, or wait and query again
  */
-import { truncationMarker } from '../../core/lib/log-mark.ts';
+import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LogEvent, LogPosition } from '../api.ts';
 import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
-import type { LogResponse, LogRequests } from './asks.ts';
+import type { LogResponse, LogRequests } from './requests.ts';
 import { lastLines, type ReadLogBlob } from './last-lines.ts';
 import { LOG_RETRY_MAX_MS, LOG_RETRY_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from './stored.ts';

@@ -5,7 +5,7 @@
  */
 import type { LogPosition } from '../api.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
-import type { LogResponse, LogRequests } from './asks.ts';
+import type { LogResponse, LogRequests } from './requests.ts';
 import { LOG_LAST_BYTES_MAX, LOG_PIECE_BYTES } from './limits.ts';
 import { retainedRangeOf, partOfTail, placeInBlob, type RetainedRange } from './stored.ts';
 import type { ExecutionLog } from './view.ts';

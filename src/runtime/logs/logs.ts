@@ -9,7 +9,7 @@ import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { LogOptions } from '../api.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
-import { LogRequests } from './asks.ts';
+import { LogRequests } from './requests.ts';
 import { LogFollower, type FollowerInit } from './follower.ts';
 import { LogServer } from './server.ts';
 import type { ModuleLogs } from './view.ts';

@@ -5,7 +5,7 @@
  */
 import type { LogRef } from '../../core/cell/spec/types.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
-import { truncationMarker } from '../../core/lib/log-mark.ts';
+import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 import type { ExecutionLog } from './view.ts';
 
 export interface LogPart {

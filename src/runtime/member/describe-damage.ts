@@ -1,6 +1,6 @@
 /** Builds the one-line message that describes a corrupt log and what the operator should do. */
 import type { CellId } from '../../core/lib/ids.ts';
-import { shellQuoteFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import type { NodeContext } from '../context.ts';
 import { salvageLog } from './salvage.ts';
 import type { Damage } from '../storage/recover.ts';

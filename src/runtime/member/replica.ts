@@ -22,7 +22,7 @@ import type {
 } from '../../core/raft/types.ts';
 import type { Timer } from '../../ports/clock.ts';
 import { SkeinError } from '../../errors.ts';
-import { commandAtLevel } from '../../protocol/bare-files.ts';
+import { commandAtLevel } from '../../protocol/downgrade.ts';
 import { commandType, decodeCommand, encodeCommand } from '../../protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 import { AckGate } from './ack-gate.ts';

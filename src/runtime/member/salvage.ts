@@ -7,11 +7,11 @@ import { apply, skip } from '../../core/cell/cell.ts';
 import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
-import type { EncodedValue } from '../../core/lib/plain.ts';
+import type { EncodedValue } from '../../core/lib/encoded-value.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';
 import { isSkeinError } from '../../errors.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
-import { decodeSnapshotValue } from '../../protocol/plain-codec.ts';
+import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { cellHooks, restoreImage } from './snapshot-image.ts';
 import {
   decodePayload,

@@ -5,14 +5,17 @@
 import type { CellMutant } from '../../core/cell/spec/mutants.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import type { EncodedValue } from '../../core/lib/plain.ts';
+import type { EncodedValue } from '../../core/lib/encoded-value.ts';
 import { headerOf } from '../../core/cell/snapshot/restore.ts';
 import { fromSections, toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { decodeSnapshotValue, encodeSnapshotValueInSlices } from '../../protocol/plain-codec.ts';
+import {
+  decodeSnapshotValue,
+  encodeSnapshotValueInSlices,
+} from '../../protocol/snapshot-value-codec.ts';
 import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
 
 export const cellHooks: CellHooks = {

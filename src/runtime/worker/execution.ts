@@ -12,11 +12,11 @@ import type {
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
-import type { SpelledValue } from '../../core/lib/written.ts';
+import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
-import type { ClaimFiles } from './given-files.ts';
+import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {

@@ -15,9 +15,9 @@ import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
 import type { InputGate } from './input-gate.ts';
-import type { WorkerLease } from './leader-word.ts';
-import { CarriedExecutions } from './luggage.ts';
-import { Backoff, type BackoffReason } from './rest.ts';
+import type { WorkerLease } from './lease.ts';
+import { CarriedExecutions } from './carried-executions.ts';
+import { Backoff, type BackoffReason } from './backoff.ts';
 import { SpecCache } from './spec-cache.ts';
 
 /**

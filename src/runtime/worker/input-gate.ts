@@ -26,7 +26,7 @@ import {
   EMPTY_TREE,
   refsOf,
   type ClaimFiles,
-} from './given-files.ts';
+} from './claim-files.ts';
 import { namingItem } from './named-item.ts';
 
 export interface ExecutionCallbacks {

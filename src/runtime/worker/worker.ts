@@ -13,7 +13,7 @@ import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type ExecutionsHooks } from './executions.ts';
-import { WorkerLease } from './leader-word.ts';
+import { WorkerLease } from './lease.ts';
 import { ToolWatch } from './tool-watch.ts';
 
 /** The maximum number of its own addresses that a node reports to the leader. */

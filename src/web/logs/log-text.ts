@@ -3,7 +3,7 @@
  * file has no side effects.
  */
 import Anser, { type AnserJsonEntry } from 'anser';
-import { collapseOverwrites } from '../../core/lib/seen-text.ts';
+import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
 
 export interface Span {
   readonly text: string;

@@ -4,7 +4,7 @@
  */
 import type { LogEventJson } from '../../io/http/views/events.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
-import { collapseOverwrites } from '../../core/lib/seen-text.ts';
+import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
 
 export interface LogLine {
   /** The byte offset of the line in the execution's output. */

@@ -8,10 +8,10 @@ import type {
   PipelineProblemJson,
 } from '../../io/http/views/pipelines.ts';
 import type { RunPipelineJson } from '../../io/http/views/specs.ts';
-import { shellQuoteFile } from '../../core/lib/shell-word.ts';
+import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { get, ApiError, apiPost } from '../api/api.ts';
-import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './sent-files.ts';
+import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './file-upload.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
 
 /** Debounce delay between the last keystroke and the validation request. */

@@ -2,7 +2,7 @@
 import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
 import { chooseFiles, paramErrors, setValue, values } from './new-run-model.ts';
 import { InlineCodeText } from '../ui/components.tsx';
-import type { FileUpload } from './sent-files.ts';
+import type { FileUpload } from './file-upload.ts';
 import { amount, bytes } from '../ui/format.ts';
 
 export function ParamField({ param }: { param: PipelineParamJson }) {

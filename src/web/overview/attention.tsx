@@ -7,7 +7,7 @@ import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { useQuery } from '../api/use-query.ts';
 import { nodes, now, runs, status } from '../api/cluster.ts';
-import { isOnline } from '../machines/machine-head.tsx';
+import { isOnline } from '../nodes/node-heading.tsx';
 import { Link } from '../ui/components.tsx';
 import { go } from '../route.ts';
 import { amount, bytes, duration, grouped } from '../ui/format.ts';

@@ -87,7 +87,7 @@ function membersOf(model: RunModel, key: string): readonly number[] {
   return module === undefined ? [] : list[stepOf[module]!]!.members;
 }
 
-const Pictures = lazy(() => import('./pictures.tsx'));
+const Pictures = lazy(() => import('./charts.tsx'));
 const ModulePart = lazy(() => import('./module-panel.tsx'));
 
 const views = { list: 'List', steps: 'Dependencies', time: 'Timeline', all: 'Grid' } as const;

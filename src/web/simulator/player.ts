@@ -5,9 +5,9 @@
 import { signal } from '@preact/signals';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SimEventView, SessionView } from '../../../sim/browser/view.ts';
-import type { SimPipelines } from '../../../sim/browser/works.ts';
+import type { SimPipelines } from '../../../sim/browser/pipelines.ts';
 import type { Simulator } from './engine.ts';
-import { Recording } from './film.ts';
+import { Recording } from './recording.ts';
 
 /** Playback speeds, as multiples of real time. */
 export const speeds = [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20] as const;

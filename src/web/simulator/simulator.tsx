@@ -8,17 +8,17 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
 import type { Simulator } from './engine.ts';
-import { ClusterDiagram } from './field.tsx';
-import { NodeActions } from './hands.tsx';
-import { EventList } from './happened.tsx';
-import { addressFor, openAddress } from './opening.ts';
-import { PartitionForm } from './parting.tsx';
+import { ClusterDiagram } from './cluster-diagram.tsx';
+import { NodeActions } from './node-actions.tsx';
+import { EventList } from './event-list.tsx';
+import { addressFor, openAddress } from './open-scenario.ts';
+import { PartitionForm } from './partition-form.tsx';
 import { Player } from './player.ts';
 import { Share } from './share.tsx';
-import { addressOf, scenarios } from './tales.ts';
-import { suggestionsFor, statusSummaryOf } from './telling.ts';
+import { addressOf, scenarios } from './scenarios.ts';
+import { suggestionsFor, statusSummaryOf } from './status-summary.ts';
 import { TimeBar } from './time-bar.tsx';
-import { SimulatedRuns } from './work.tsx';
+import { SimulatedRuns } from './simulated-runs.tsx';
 
 /** Limits drawing to about 30 frames per second, which is smooth enough and saves CPU. */
 const FRAME_MS_MIN = 25;

@@ -9,7 +9,7 @@ import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { FilesRef, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import type { EncodedValue } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { agesAt, hooks, module, succeeded, TestCell } from './cells.ts';

@@ -12,8 +12,8 @@ import { fromSections, stateHash, toSections } from '../../../src/core/cell/snap
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
 import { cellId, nodeId, type CellId } from '../../../src/core/lib/ids.ts';
-import type { EncodedValue } from '../../../src/core/lib/plain.ts';
-import { encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
+import type { EncodedValue } from '../../../src/core/lib/encoded-value.ts';
+import { encodeSnapshotValue } from '../../../src/protocol/snapshot-value-codec.ts';
 import { hooks, TestCell } from './cells.ts';
 
 export const successor = cellId('ffeeddccbbaa99887766554433221100');

@@ -9,7 +9,7 @@ import {
   PARTS_PER_MERGE_CHUNK_MAX,
 } from '../../../src/core/cell/spec/limits.ts';
 import { sectionOf } from '../../../src/core/cell/snapshot/snapshot.ts';
-import { encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
+import { encodeSnapshotValue } from '../../../src/protocol/snapshot-value-codec.ts';
 import { cellName, module, TestCell } from './cells.ts';
 import { goOn, isWhole, successor } from './halves.ts';
 

@@ -6,7 +6,7 @@ import { placeClaims } from '../../../src/core/cell/rules/carried-claims.ts';
 import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
-import { encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
+import { encodeSnapshotValue } from '../../../src/protocol/snapshot-value-codec.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, household, isWhole, successor } from './halves.ts';
 

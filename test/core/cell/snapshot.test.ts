@@ -11,7 +11,7 @@ import {
 } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { createCell, type CellState } from '../../../src/core/cell/state/state.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
-import type { EncodedValue } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { TestCell, cellName, failed, hooks, module, start, succeeded } from './cells.ts';

@@ -9,7 +9,7 @@ import { putRow } from '../../../src/core/cell/rules/table-rows.ts';
 import { readTable, encodeTable } from '../../../src/core/cell/tables/snapshot.ts';
 import { deleteRows, emptyTable, type Table } from '../../../src/core/cell/tables/table.ts';
 import { cellId, nodeId } from '../../../src/core/lib/ids.ts';
-import type { EncodedValue } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import { tables } from '../../../src/records/tables.ts';
 import { module, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole } from './halves.ts';

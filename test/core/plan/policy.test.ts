@@ -4,7 +4,7 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import type { ClaimItem, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
-import { AGING_STEP_MS } from '../../../src/core/plan/levels.ts';
+import { AGING_STEP_MS } from '../../../src/core/plan/aging.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
 import { module, succeeded } from '../cell/cells.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';

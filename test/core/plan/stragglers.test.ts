@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
-import { PendingResults } from '../../../src/core/plan/foresight.ts';
+import { PendingResults } from '../../../src/core/plan/pending-results.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
 import { Stragglers } from '../../../src/core/plan/stragglers.ts';
 import { Unapplied } from '../../../src/core/plan/unapplied.ts';

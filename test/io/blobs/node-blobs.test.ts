@@ -26,7 +26,7 @@ import test, { type TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
-import type { DirectoryBlobStore } from '../../../src/io/blobs/folder-store.ts';
+import type { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { manifestFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { MissingFiles } from '../../../src/io/blobs/missing-files.ts';

@@ -7,7 +7,7 @@ import fs, { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { DirectoryBlobStore } from '../../../src/io/blobs/folder-store.ts';
+import { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
 import { hashBytes } from '../../../src/io/blobs/import-file.ts';
 import { SyncAhead } from '../../../src/io/blobs/sync-ahead.ts';
 import type { BlobDone } from '../../../src/ports/blobs.ts';

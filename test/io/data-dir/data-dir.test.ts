@@ -9,7 +9,7 @@ import test, { type TestContext } from 'node:test';
 import { isSkeinError } from '../../../src/errors.ts';
 import { acquireDataDir, type DataDirOptions } from '../../../src/io/data-dir/data-dir.ts';
 import { localSocketOf } from '../../../src/io/data-dir/local-socket.ts';
-import { LockDirectory } from '../../../src/io/data-dir/lock-folder.ts';
+import { LockDirectory } from '../../../src/io/data-dir/lock-directory.ts';
 import type { LockHost } from '../../../src/io/data-dir/lock-host.ts';
 import { DEFAULT_DATA_DIRS_MAX, SOCKET_NAME } from '../../../src/io/paths.ts';
 import type { Answer, Request } from './starter.ts';

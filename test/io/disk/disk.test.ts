@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
 import { DirectoryDisk } from '../../../src/io/disk/disk.ts';
-import { diskSpaceFromStatfs } from '../../../src/io/disk/disk-room.ts';
+import { diskSpaceFromStatfs } from '../../../src/io/disk/disk-space.ts';
 import { OPEN_FILES_MAX } from '../../../src/io/disk/file-handles.ts';
 import { isDiskLow } from '../../../src/ports/disk.ts';
 import { bytes, diskConformance, type DiskHarness } from '../../conformance/disk.ts';

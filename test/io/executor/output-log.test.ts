@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import * as fc from 'fast-check';
-import { truncationMarker } from '../../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../../src/core/lib/truncation-marker.ts';
 import { wholeCharacters } from '../../../src/runtime/logs/stored.ts';
 import {
   OutputLog,

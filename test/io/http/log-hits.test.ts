@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { truncationMarker } from '../../../src/core/lib/log-mark.ts';
+import { truncationMarker } from '../../../src/core/lib/truncation-marker.ts';
 import { LOG_HITS_MAX } from '../../../src/io/http/limits.ts';
 import { findInLog } from '../../../src/io/http/routes/log-search.ts';
 import type { LogEvent } from '../../../src/runtime/api.ts';

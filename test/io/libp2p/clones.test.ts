@@ -8,7 +8,7 @@ import test, { type TestContext } from 'node:test';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { Libp2pTransportInit } from '../../../src/io/libp2p/transport.ts';
 import type { Note } from '../../../src/ports/observer.ts';
-import { inOwnNetwork, noOwnNetwork } from './own-network.ts';
+import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
 
 const privateKey = await generateKeyPair('Ed25519');

@@ -1,7 +1,7 @@
 /** Nodes that have only link-local addresses can connect to each other. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { inOwnNetwork, noOwnNetwork } from './own-network.ts';
+import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
 
 test(
   'they are told by such an address, and reached with and without the name of the network card',

@@ -34,8 +34,8 @@ import {
   WIRE_VERSION,
 } from '../../../src/io/libp2p/limits.ts';
 import { versionsFromIdentify } from '../../../src/io/libp2p/channels/link.ts';
-import { TransportLog } from '../../../src/io/libp2p/notes.ts';
-import { dialFailure } from '../../../src/io/libp2p/outcome.ts';
+import { TransportLog } from '../../../src/io/libp2p/transport-log.ts';
+import { dialFailure } from '../../../src/io/libp2p/dial-failure.ts';
 import { SendQueue } from '../../../src/io/libp2p/channels/send-queue.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 

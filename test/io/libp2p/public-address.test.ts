@@ -1,7 +1,7 @@
 /** A node advertises the public address of a local interface. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { inOwnNetwork, noOwnNetwork } from './own-network.ts';
+import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
 
 /** These addresses are neither private nor reserved for documentation. */
 const PUBLIC = ['192.0.1.7', '2a00:1450::7'] as const;

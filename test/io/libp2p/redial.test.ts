@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { REDIAL_TIMEOUT_MS } from '../../../src/io/libp2p/limits.ts';
-import type { DialFailure } from '../../../src/io/libp2p/outcome.ts';
+import type { DialFailure } from '../../../src/io/libp2p/dial-failure.ts';
 import { redial } from '../../../src/io/libp2p/redial.ts';
 import type { RedialOutcome } from '../../../src/ports/transport.ts';
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
-import { importWorkflow } from '../../../src/pipeline/import/import.ts';
+import { importWorkflow } from '../../../src/pipeline/import/import-recorded.ts';
 import { pathText, placeOf } from '../../../src/pipeline/import/json-place.ts';
 import { syntaxFault } from '../../../src/pipeline/import/json-syntax.ts';
 import type { Problem } from '../../../src/pipeline/text/problems.ts';

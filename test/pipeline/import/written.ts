@@ -7,7 +7,7 @@ import type { TestContext } from 'node:test';
 import type { Json } from '../../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
-import { importPipeline } from '../../../src/pipeline/import/foreign.ts';
+import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { folderWith } from '../helpers.ts';
 

@@ -7,9 +7,12 @@ import test from 'node:test';
 import { imageReader } from '../../../sim/ports/disk.ts';
 import { SNAPSHOT_FORMAT } from '../../../src/core/cell/spec/limits.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import type { EncodedValue } from '../../../src/core/lib/plain.ts';
+import type { EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { decodeSnapshotValue, encodeSnapshotValue } from '../../../src/protocol/plain-codec.ts';
+import {
+  decodeSnapshotValue,
+  encodeSnapshotValue,
+} from '../../../src/protocol/snapshot-value-codec.ts';
 import { inspectStorage } from '../../../src/runtime/storage/inspect.ts';
 import { LogStore } from '../../../src/runtime/storage/log-store.ts';
 import { recoverLog } from '../../../src/runtime/storage/recover.ts';

@@ -1,7 +1,7 @@
 /** Goal: somebody who has never heard of a lease can read what happened, and each line is worth reading. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { decodeStory } from '../../../sim/browser/address.ts';
+import { decodeStory } from '../../../sim/browser/story-link.ts';
 import { Session } from '../../../sim/browser/session.ts';
 
 const machines = 'anser:4,branta:4,chen:4,dafila:4,eider:4';

@@ -1,7 +1,7 @@
 /** Goal: a cluster that is driven by hand has one history for one story, however it is looked at. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { decodeStory, encodeStory } from '../../../sim/browser/address.ts';
+import { decodeStory, encodeStory } from '../../../sim/browser/story-link.ts';
 import { Session } from '../../../sim/browser/session.ts';
 import type { Action, Story } from '../../../sim/browser/story.ts';
 

@@ -1,11 +1,11 @@
 /** Tests that playback can rewind to any time and branch from there. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { decodeStory } from '../../../sim/browser/address.ts';
+import { decodeStory } from '../../../sim/browser/story-link.ts';
 import { Session } from '../../../sim/browser/session.ts';
 import type { Simulator } from '../../../src/web/simulator/engine.ts';
 import { Player } from '../../../src/web/simulator/player.ts';
-import { addressOf } from '../../../src/web/simulator/tales.ts';
+import { addressOf } from '../../../src/web/simulator/scenarios.ts';
 
 const FRAME_MS = 16;
 

@@ -7,7 +7,7 @@ import { isSkeinError } from '../../../errors.ts';
 import type { CellId, NodeId, RunNumber } from '../../lib/ids.ts';
 import { runOfEntry } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { specOf } from '../state/accessors.ts';
 import { shiftTimes } from './clock-offset.ts';
 import {

@@ -4,7 +4,7 @@
  * depends on it, so losing one only costs time.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { EncodedReader, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { liveFences, specOf } from '../state/accessors.ts';
 import { encodeFilesRef, isSound, decodeFilesRef } from '../spec/files.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';

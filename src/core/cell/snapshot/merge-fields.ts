@@ -1,6 +1,6 @@
 /** The encoded form of the fields of a live run that exist for merges and upgrades. */
 import type { NodeId, RunId } from '../../lib/ids.ts';
-import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import { encodeOutcome, readOutcome } from '../spec/outcome-encoding.ts';
 import { textsOf } from '../spec/record-encoding.ts';

@@ -18,7 +18,7 @@ import {
   type SessionId,
 } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/hedges.ts';
 import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage.ts';

@@ -7,7 +7,7 @@ import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { hashEncodedValue, type EncodedValue } from '../../lib/plain.ts';
+import { hashEncodedValue, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { encodeCheckpoint } from '../rules/checkpoints.ts';
 import { encodeLogRef } from '../spec/files.ts';

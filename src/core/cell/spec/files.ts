@@ -2,7 +2,7 @@
  * The input and output files of modules as the log records them: names and digests, never contents.
  */
 import { Hasher } from '../../lib/hash.ts';
-import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import type { Cid } from '../../lib/ids.ts';
 import { own } from '../../lib/own.ts';
 import {

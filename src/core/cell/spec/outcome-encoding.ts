@@ -1,6 +1,6 @@
 /** The encoded form of an outcome in a snapshot. */
 import { jsonText } from '../../lib/json-text.ts';
-import { damaged, EncodedReader, type EncodedValue } from '../../lib/plain.ts';
+import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import {
   encodeDigests,
   encodeLogRef,

@@ -3,7 +3,7 @@
  * are stored as strings, and maps with user-chosen keys as JSON text.
  */
 import { jsonText } from '../../lib/json-text.ts';
-import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { positional, type Form, type Item, type Positional } from '../../../records/positional.ts';
 import type { FieldsShape, Infer } from '../../../records/shape.ts';
 

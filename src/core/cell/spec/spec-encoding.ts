@@ -2,7 +2,7 @@
  * Encodes run specs. The encoding is positional, so hashes and bytes do not depend on the order of
  * keys.
  */
-import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { moduleSummary, moduleTemplate } from '../../../records/module.ts';
 import { runRest } from '../../../records/run.ts';

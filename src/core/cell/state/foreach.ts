@@ -10,7 +10,7 @@ import { jsonProblem, jsonText } from '../../lib/json-text.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { combinationsOfValue, MatrixProblem } from '../../lib/matrix.ts';
 import { own } from '../../lib/own.ts';
-import { spelledList, parseSpelled, type SpelledValue } from '../../lib/written.ts';
+import { spelledList, parseSpelled, type SpelledValue } from '../../lib/spelled-numbers.ts';
 import { specOf } from './accessors.ts';
 import { namesIn } from '../spec/file-names.ts';
 import { contentText, filesOfParam } from '../spec/files.ts';

@@ -6,7 +6,7 @@
 import type { CellId, Fence, LogIndex, NodeId, RunId, RunNumber } from '../../lib/ids.ts';
 import { fenceOf } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { EncodedReader, damaged, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import type { CellState } from './state.ts';
 import type { Origin, DivergedCell } from './lineage-state.ts';

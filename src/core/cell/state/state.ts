@@ -16,7 +16,7 @@ import type {
   SessionId,
 } from '../../lib/ids.ts';
 import type { Mutants } from '../../lib/mutants.ts';
-import type { EncodedValue } from '../../lib/plain.ts';
+import type { EncodedValue } from '../../lib/encoded-value.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';

@@ -7,7 +7,7 @@
  * hash. They are only returned and never interpreted.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { EncodedReader, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { WRITES_MAX } from '../spec/limits.ts';
 import { recordCodecOf } from '../spec/record-encoding.ts';

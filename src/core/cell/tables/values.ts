@@ -2,7 +2,7 @@
 import { isSkeinError } from '../../../errors.ts';
 import type { Infer } from '../../../records/shape.ts';
 import { tableNames, tables, type TableName } from '../../../records/tables.ts';
-import { EncodedReader, type EncodedValue } from '../../lib/plain.ts';
+import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { recordCodecOf, type SnapshotCodec } from '../spec/record-encoding.ts';
 

@@ -23,7 +23,7 @@ import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { memoryText } from '../../lib/memory-text.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import type { Slice } from '../../lib/slice.ts';
-import { Competition, priorityOf } from './ahead.ts';
+import { Competition, priorityOf } from './competition.ts';
 import { isStopping, overdueText, stoppingText } from './grace.ts';
 import { inputLocations, missingBytes, type InputLocations } from '../locality.ts';
 import {

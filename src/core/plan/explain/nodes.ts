@@ -7,7 +7,7 @@ import type { RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './reason-code.ts';
-import type { Competition } from './ahead.ts';
+import type { Competition } from './competition.ts';
 import { formatCount, formatList, formatSpan } from './format.ts';
 
 /** Session state that only the leader has, because it is not in the log. */

@@ -29,7 +29,7 @@ import {
 import type { Limit } from '../../cell/spec/types.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { awaitsCondition } from '../../cell/state/waves.ts';
-import { shellQuote } from '../../lib/shell-word.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { absentSources } from '../absent-inputs.ts';
 import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';

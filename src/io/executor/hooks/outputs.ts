@@ -5,8 +5,8 @@
 import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
-import { copyWithHoles } from '../../disk/holes.ts';
-import { readFileMetadata } from '../../file-marks.ts';
+import { copyWithHoles } from '../../disk/sparse-files.ts';
+import { readFileMetadata } from '../../file-metadata.ts';
 import { inParallel } from '../../in-parallel.ts';
 import {
   NothingFound,

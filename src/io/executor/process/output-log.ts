@@ -11,7 +11,7 @@
  * tail is still kept.
  */
 import { open, rm, type FileHandle } from 'node:fs/promises';
-import { truncationMarker } from '../../../core/lib/log-mark.ts';
+import { truncationMarker } from '../../../core/lib/truncation-marker.ts';
 import {
   LOG_END_BYTES,
   LOG_FLUSH_MS,

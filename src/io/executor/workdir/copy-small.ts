@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import { isSealed, isUnsynced } from '../../blobs/layout.ts';
-import { secondsOf } from '../../file-marks.ts';
+import { secondsOf } from '../../file-metadata.ts';
 import type { PlacedFile } from '../shared/messages.ts';
 import { placeOf } from './place-files.ts';
 

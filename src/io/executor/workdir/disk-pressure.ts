@@ -6,7 +6,7 @@ import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { isDiskLow, shortageText } from '../../../ports/disk.ts';
-import { diskSpaceFromStatfs } from '../../disk/disk-room.ts';
+import { diskSpaceFromStatfs } from '../../disk/disk-space.ts';
 
 export class DiskPressure {
   readonly #folders: readonly string[];

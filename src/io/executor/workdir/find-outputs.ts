@@ -10,7 +10,7 @@ import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import { isWithin, linkTarget } from '../../../pipeline/files/links.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
-import { readFileMetadata } from '../../file-marks.ts';
+import { readFileMetadata } from '../../file-metadata.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}

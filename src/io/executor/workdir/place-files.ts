@@ -7,8 +7,8 @@ import path from 'node:path';
 import { SkeinError } from '../../../errors.ts';
 import { sameOnWindows, windowsProblem } from '../../../protocol/tree-codec.ts';
 import { isSealed, isUnsynced } from '../../blobs/layout.ts';
-import { copyWithHoles } from '../../disk/holes.ts';
-import { applyFileMetadata } from '../../file-marks.ts';
+import { copyWithHoles } from '../../disk/sparse-files.ts';
+import { applyFileMetadata } from '../../file-metadata.ts';
 import { inParallel } from '../../in-parallel.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 

@@ -11,7 +11,7 @@ import type { BlobProgress, NodeBlobs } from '../../blobs/node-blobs.ts';
 import type { Imported } from '../../blobs/import-file.ts';
 import type { UploadState } from '../../blobs/upload-sessions.ts';
 import { PACK_BYTES_MAX } from '../../blobs/pack.ts';
-import { safeDirectoryName } from '../../run-folders.ts';
+import { safeDirectoryName } from '../../artifact-paths.ts';
 import { archiveEntries, sendArchive } from '../server/archive.ts';
 import { attachment } from '../server/attachment.ts';
 import { matchesIfNoneMatch, parseRangeHeader } from '../server/conditional-requests.ts';

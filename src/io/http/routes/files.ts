@@ -7,7 +7,7 @@ import {
   moduleDirectories,
   selectModules,
   RUN_FILE,
-} from '../../run-folders.ts';
+} from '../../artifact-paths.ts';
 import { archiveEntries, generatedEntry, sendArchive } from '../server/archive.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { route } from '../server/route.ts';

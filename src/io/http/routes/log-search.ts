@@ -3,7 +3,7 @@
  * match, and overwritten text is not found. The log is searched as Latin-1 in large blocks, which
  * is ten times faster.
  */
-import { collapseOverwrites, withoutColours } from '../../../core/lib/seen-text.ts';
+import { collapseOverwrites, withoutColours } from '../../../core/lib/terminal-text.ts';
 import type { LogEvent, LogPosition } from '../../../runtime/api.ts';
 import { LOG_HITS_MAX } from '../limits.ts';
 

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import type { FilesRef, FileTree } from '../../../core/cell/spec/types.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
-import { safePath } from '../../run-folders.ts';
+import { safePath } from '../../artifact-paths.ts';
 import { abortOf } from './abort-signal.ts';
 import { attachment } from './attachment.ts';
 import { zip, zipLength, type ZipEntry } from '../../zip.ts';

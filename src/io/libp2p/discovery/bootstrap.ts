@@ -9,8 +9,8 @@ import type { Clock, Timer } from '../../../ports/clock.ts';
 import { bareAddress, hostPort, peerOf } from '../addresses.ts';
 import { backoffMs } from '../backoff.ts';
 import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from '../limits.ts';
-import type { TransportLog } from '../notes.ts';
-import type { DialFailure } from '../outcome.ts';
+import type { TransportLog } from '../transport-log.ts';
+import type { DialFailure } from '../dial-failure.ts';
 
 export interface BootstrapInit {
   /** The bootstrap addresses, as multiaddrs. */

@@ -17,7 +17,7 @@ import {
   serviceTag,
 } from './mdns-packets.ts';
 import { Multicast, type Family } from './multicast.ts';
-import type { TransportLog } from '../notes.ts';
+import type { TransportLog } from '../transport-log.ts';
 
 export interface DiscoveryInit {
   readonly self: NodeId;

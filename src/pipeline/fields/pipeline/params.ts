@@ -1,5 +1,5 @@
 /** Reads `params`: the typed inputs of a pipeline, checked before any value is given. */
-import { isAsWritten, rawNumber } from '../../../core/lib/written.ts';
+import { isAsWritten, rawNumber } from '../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../records/json.ts';
 import { KEY_LENGTH_MAX, PARAMS_MAX } from '../../limits.ts';
 import { isFileType, readGivenFiles } from '../../params/given-files.ts';

@@ -4,13 +4,22 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
-import { at, entriesOf, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
+import {
+  at,
+  entriesOf,
+  has,
+  itemsOf,
+  textAt,
+  textOf,
+  textsOf,
+  type YamlValue,
+} from '../yaml-access.ts';
 import { noNote, type Hints, type Notes } from '../notes.ts';
-import type { ImportContext } from '../reading.ts';
+import type { ImportContext } from '../import-context.ts';
 import { hooksOf } from './hooks.ts';
 import { Templates } from './templates.ts';
 import { paramOf } from './text.ts';
-import type { TemplateUse } from './use.ts';
+import type { TemplateUse } from './template-use.ts';
 
 export function isArgo(root: InputNode): boolean {
   const version = entriesOf(root).find(({ key }) => key === 'apiVersion')?.value;

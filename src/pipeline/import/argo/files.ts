@@ -3,12 +3,12 @@
  * directory, because modules on the same node share directories such as /tmp.
  */
 import type { InputNode } from '../../text/input.ts';
-import { at, itemsOf, markRead, textAt, type YamlValue } from '../node.ts';
+import { at, itemsOf, markRead, textAt, type YamlValue } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { word } from '../shell-text.ts';
 import { needOf } from './conditions.ts';
 import { shellWord } from './text.ts';
-import type { TaskArtifact } from './use.ts';
+import type { TaskArtifact } from './template-use.ts';
 
 export interface NamedFile {
   readonly name: string;

@@ -2,11 +2,11 @@
  * Translates Argo's `onExit` and `hooks` into modules that run after other modules have finished.
  */
 import type { InputNode } from '../../text/input.ts';
-import { at, itemsOf, readEntries, markRead, textAt } from '../node.ts';
+import { at, itemsOf, readEntries, markRead, textAt } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { needOf } from './conditions.ts';
 import { textIn } from './text.ts';
-import type { Task, TemplateUse } from './use.ts';
+import type { Task, TemplateUse } from './template-use.ts';
 
 export interface Hook {
   readonly template: string;

@@ -1,7 +1,7 @@
 /** Translates Argo's `withItems`, `withParam` and `withSequence` into `foreach` lists. */
 import { hasExpression } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
-import { at, yamlValueOf, textAt, subtreeText, type YamlValue } from '../node.ts';
+import { at, yamlValueOf, textAt, subtreeText, type YamlValue } from '../yaml-access.ts';
 
 const SEQUENCE_MAX = 10_000;
 

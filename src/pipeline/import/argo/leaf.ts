@@ -3,7 +3,7 @@ import { outOfSingleQuotes, group, hereScript, word } from '../shell-text.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, itemsOf, textAt, textsOf, type YamlValue } from '../node.ts';
+import { at, itemsOf, textAt, textsOf, type YamlValue } from '../yaml-access.ts';
 import { noNote, unless, type Hints, type Notes } from '../notes.ts';
 import {
   filesAt,
@@ -15,7 +15,7 @@ import {
   type NamedFile,
 } from './files.ts';
 import { shellWord, textIn, withinTemplate } from './text.ts';
-import type { TemplateUse } from './use.ts';
+import type { TemplateUse } from './template-use.ts';
 
 /**
  * The command of a task that could not be imported. It fails, so that the missing work is not

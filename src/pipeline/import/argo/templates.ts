@@ -16,16 +16,16 @@ import {
   subtreeText,
   textsOf,
   type YamlValue,
-} from '../node.ts';
+} from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { readDepends, readWhen } from './conditions.ts';
 import { outputName } from './files.ts';
 import { hooksOf } from './hooks.ts';
 import { itemsIn } from './items.ts';
 import { leafOf, noteUnreadKeys, FAILING_PLACEHOLDER, outputsOf } from './leaf.ts';
-import { otherKind } from './other-kinds.ts';
+import { otherKind } from './non-container-templates.ts';
 import { textIn } from './text.ts';
-import { combineTasks, type TaskArtifact, type Task, type TemplateUse } from './use.ts';
+import { combineTasks, type TaskArtifact, type Task, type TemplateUse } from './template-use.ts';
 
 /** The work-limit steps charged for each dependency of an expanded task. */
 const STEPS_PER_NEED = 50;

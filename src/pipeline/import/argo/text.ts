@@ -6,11 +6,11 @@ import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import { literal } from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
-import type { YamlValue } from '../node.ts';
+import type { YamlValue } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { escapeInDoubleQuotes, word } from '../shell-text.ts';
 import { needOf } from './conditions.ts';
-import type { Task, TemplateUse } from './use.ts';
+import type { Task, TemplateUse } from './template-use.ts';
 
 export function textIn(written: string, use: TemplateUse, notes: Notes, item?: YamlValue): string {
   return written

@@ -1,6 +1,6 @@
 /** Types for translating a GitHub Actions step that has `uses`. */
 import type { InputNode } from '../../text/input.ts';
-import type { YamlValue } from '../node.ts';
+import type { YamlValue } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 
 /**

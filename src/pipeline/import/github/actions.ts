@@ -1,6 +1,6 @@
 /** Translates the well-known GitHub actions that have an equivalent in a pipeline. */
 import { quote } from '../../text/problems.ts';
-import { at, markRead, textAt, textOf } from '../node.ts';
+import { at, markRead, textAt, textOf } from '../yaml-access.ts';
 import { commandWording, noNote, oneLine, unless, type Hints } from '../notes.ts';
 import { word } from '../shell-text.ts';
 import { comments, type ActionStep, type JobSettings } from './action-step.ts';

@@ -2,7 +2,7 @@
 import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, markRead, textAt, textOf } from '../node.ts';
+import { at, markRead, textAt, textOf } from '../yaml-access.ts';
 import { word } from '../shell-text.ts';
 import { comments, type ActionStep, type Artifact, type JobSettings } from './action-step.ts';
 

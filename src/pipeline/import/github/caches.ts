@@ -6,7 +6,7 @@ import type { InputNode } from '../../text/input.ts';
 import { homeCache } from '../../fields/module/home-caches.ts';
 import { quote } from '../../text/problems.ts';
 import { literal } from '../../expressions/renaming.ts';
-import { at, has, readEntries, textAt, textOf } from '../node.ts';
+import { at, has, readEntries, textAt, textOf } from '../yaml-access.ts';
 import { comments, type ActionStep, type JobSettings } from './action-step.ts';
 import { UntranslatableError } from './expressions.ts';
 

@@ -15,7 +15,7 @@ import {
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { asExpression, enclosed, renamed } from '../../expressions/renaming.ts';
-import { subtreeText } from '../node.ts';
+import { subtreeText } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { QuoteScan, escapeInDoubleQuotes, word } from '../shell-text.ts';
 

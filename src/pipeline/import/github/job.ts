@@ -3,9 +3,9 @@ import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
+import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../yaml-access.ts';
 import { noNote, type Hints } from '../notes.ts';
-import type { ImportContext } from '../reading.ts';
+import type { ImportContext } from '../import-context.ts';
 import type { Artifacts, JobSettings } from './action-step.ts';
 import {
   bare,
@@ -14,7 +14,7 @@ import {
   UntranslatableError,
   type ImportedParams,
 } from './expressions.ts';
-import { readWorkflowCall } from './part.ts';
+import { readWorkflowCall } from './workflow-call.ts';
 import { readRunsOn } from './runs-on.ts';
 import { readServices } from './services.ts';
 import { readSteps, type StepsOfJob } from './steps.ts';

@@ -1,6 +1,6 @@
 /** Translates a job's `runs-on` into node requirements. */
 import { hasExpression } from '../../expressions/syntax.ts';
-import { at, itemsOf, textOf, textsOf, type YamlValue } from '../node.ts';
+import { at, itemsOf, textOf, textsOf, type YamlValue } from '../yaml-access.ts';
 import type { InputNode } from '../../text/input.ts';
 import type { Notes } from '../notes.ts';
 

@@ -4,7 +4,7 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { serviceName, serviceOf } from '../containers.ts';
-import { at, readEntries, textAt, textOf, textsOf } from '../node.ts';
+import { at, readEntries, textAt, textOf, textsOf } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import type { JobSettings } from './action-step.ts';
 import { UntranslatableError, type Expressions } from './expressions.ts';

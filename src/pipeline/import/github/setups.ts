@@ -5,7 +5,7 @@
 import { isVersionRange } from '../../../core/lib/version-range.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, itemsOf, markRead, textOf } from '../node.ts';
+import { at, itemsOf, markRead, textOf } from '../yaml-access.ts';
 import { commandWording, noNote, type Hints } from '../notes.ts';
 import { readSetupCache } from './caches.ts';
 import { comments, type ActionStep, type JobSettings } from './action-step.ts';

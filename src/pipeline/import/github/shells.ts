@@ -1,6 +1,6 @@
 /** Resolves the `shell` of a step, which may be given through a constant environment variable. */
 import type { InputNode } from '../../text/input.ts';
-import { textAt } from '../node.ts';
+import { textAt } from '../yaml-access.ts';
 
 /**
  * If the text is exactly `${{ env.NAME }}`, returns that variable's value from the first scope in

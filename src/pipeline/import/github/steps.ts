@@ -2,14 +2,14 @@
 import type { InputNode } from '../../text/input.ts';
 import { hasExpression } from '../../expressions/syntax.ts';
 import { quote } from '../../text/problems.ts';
-import { at, has, itemsOf, readEntries, markRead, textAt, textOf } from '../node.ts';
+import { at, has, itemsOf, readEntries, markRead, textAt, textOf } from '../yaml-access.ts';
 import { oneLine, type Notes } from '../notes.ts';
 import { group, hereScript, indented, needsSubshell } from '../shell-text.ts';
 import type { Artifacts, JobSettings } from './action-step.ts';
 import { isWork, readAction } from './actions.ts';
 import { outcomeVariable, UntranslatableError, type Expressions } from './expressions.ts';
 import { shellOf } from './shells.ts';
-import { preambleOf } from './steps-head.ts';
+import { preambleOf } from './preamble.ts';
 import { exported } from './variables.ts';
 
 export interface StepsOfJob {

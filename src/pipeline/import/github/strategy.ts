@@ -4,7 +4,7 @@ import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { namesIn } from '../../expressions/renaming.ts';
 import type { Draft } from '../draft.ts';
-import { at, readEntries, yamlValueOf, textAt, textOf, type YamlValue } from '../node.ts';
+import { at, readEntries, yamlValueOf, textAt, textOf, type YamlValue } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { UntranslatableError, type Expressions } from './expressions.ts';
 

@@ -4,7 +4,7 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { readEntries, textOf } from '../node.ts';
+import { readEntries, textOf } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import {
   Expressions,

@@ -16,15 +16,15 @@ import {
   textOf,
   textsOf,
   type YamlValue,
-} from '../node.ts';
+} from '../yaml-access.ts';
 import { noNote, type Hints, type Notes } from '../notes.ts';
-import type { ImportContext } from '../reading.ts';
+import type { ImportContext } from '../import-context.ts';
 import type { Artifact } from './action-step.ts';
 import { artifactsOf } from './artifacts.ts';
 import { Expressions, ImportedParams, UntranslatableError } from './expressions.ts';
 import { readJob } from './job.ts';
 import { shellOf } from './shells.ts';
-import { inlineLocalActions } from './own-actions.ts';
+import { inlineLocalActions } from './local-actions.ts';
 import { readVariables, type Variables } from './variables.ts';
 
 export function isGithubWorkflow(root: InputNode): boolean {

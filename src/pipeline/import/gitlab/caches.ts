@@ -4,7 +4,7 @@
  */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
+import { at, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../yaml-access.ts';
 import type { GitlabFile } from './file.ts';
 
 export function cachesOf(job: InputNode, file: GitlabFile): YamlValue[] {

@@ -15,9 +15,9 @@ import {
   textOf,
   textsOf,
   type YamlValue,
-} from '../node.ts';
+} from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
-import type { ImportContext } from '../reading.ts';
+import type { ImportContext } from '../import-context.ts';
 import { withInputs } from './inputs.ts';
 
 /** The job keys that can be inherited from `default` or from the top level of the file. */

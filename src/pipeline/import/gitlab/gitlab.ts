@@ -5,11 +5,11 @@ import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, entriesOf, has, textAt, textsOf } from '../node.ts';
+import { at, entriesOf, has, textAt, textsOf } from '../yaml-access.ts';
 import type { Hints } from '../notes.ts';
-import type { ImportContext } from '../reading.ts';
+import type { ImportContext } from '../import-context.ts';
 import { GitlabFile, isJob } from './file.ts';
-import { filesOf } from './files.ts';
+import { filesOf } from './artifacts.ts';
 import { isPerJobVariable, readJob } from './job.ts';
 import { needsOf, type Job } from './needs.ts';
 import {

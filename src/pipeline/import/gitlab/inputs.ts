@@ -4,7 +4,7 @@
 import { parseAllDocuments } from 'yaml';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
-import type { YamlValue } from '../node.ts';
+import type { YamlValue } from '../yaml-access.ts';
 
 interface Header {
   readonly spec?: {

@@ -17,13 +17,13 @@ import {
   textOf,
   textsOf,
   type YamlValue,
-} from '../node.ts';
+} from '../yaml-access.ts';
 import { noNote, unless, type Hints } from '../notes.ts';
-import type { ImportContext } from '../reading.ts';
+import type { ImportContext } from '../import-context.ts';
 import { group, indented, word } from '../shell-text.ts';
 import { cachesOf } from './caches.ts';
 import type { GitlabFile } from './file.ts';
-import { outputsOf, receivedArtifacts } from './files.ts';
+import { outputsOf, receivedArtifacts } from './artifacts.ts';
 import { conditionText, hasSkippableUpstream, type Job, type Needs } from './needs.ts';
 import type { TranslatedRules } from './rules.ts';
 import { variablesOf } from './variables.ts';

@@ -1,6 +1,6 @@
 /** Computes the dependencies and the `if` condition of each GitLab job. */
 import type { InputMap, InputNode } from '../../text/input.ts';
-import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../node.ts';
+import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { both, type Condition } from './rules.ts';
 

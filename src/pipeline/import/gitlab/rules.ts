@@ -3,7 +3,7 @@ import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { literal } from '../../expressions/renaming.ts';
 import { allOf } from '../all-of.ts';
-import { at, itemsOf, textAt, textOf, textsOf } from '../node.ts';
+import { at, itemsOf, textAt, textOf, textsOf } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { variablesOf } from './variables.ts';
 

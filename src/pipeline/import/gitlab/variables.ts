@@ -3,7 +3,7 @@
  * key.
  */
 import type { InputNode } from '../../text/input.ts';
-import { readEntries, textAt, textOf } from '../node.ts';
+import { readEntries, textAt, textOf } from '../yaml-access.ts';
 
 export function variablesOf(node: InputNode | undefined): Map<string, string> {
   return new Map(

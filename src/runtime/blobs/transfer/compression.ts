@@ -10,7 +10,7 @@
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { Compressor } from '../../../ports/compressor.ts';
 import type { NodeContext } from '../../context.ts';
-import { LinkRate } from './line-rate.ts';
+import { LinkRate } from './link-rate.ts';
 import {
   COMPRESS_AGAIN_BYTES,
   COMPRESS_AGAIN_BYTES_MAX,

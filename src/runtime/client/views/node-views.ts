@@ -3,12 +3,12 @@
  * included.
  */
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
-import type { NodeCondition } from '../../../core/lib/trouble.ts';
+import type { NodeCondition } from '../../../core/lib/node-condition.ts';
 import { nodeOfMember } from '../../../core/lib/ids.ts';
 import type { NodeState, NodeView, VoteRole } from '../../api.ts';
 import type { ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
-import { reportedConditions } from '../../cluster/told-troubles.ts';
+import { reportedConditions } from '../../cluster/reported-conditions.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;

@@ -2,7 +2,7 @@
  * Builds the queue summary on demand: what is paused, what is waiting, and which modules hold which
  * limits.
  */
-import { hasOwnPriorities, priorityOf } from '../../../core/plan/explain/ahead.ts';
+import { hasOwnPriorities, priorityOf } from '../../../core/plan/explain/competition.ts';
 import { groupReason, holderText } from '../../../core/plan/explain/reasons.ts';
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';

@@ -19,7 +19,7 @@ import {
 import type { ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
 import { shownError, shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
 import { passthroughFieldsOf } from '../../../records/module.ts';
-import { priorityOf } from '../../../core/plan/explain/ahead.ts';
+import { priorityOf } from '../../../core/plan/explain/competition.ts';
 import { groupReason } from '../../../core/plan/explain/reasons.ts';
 import type {
   ModulePhaseShown,

@@ -7,7 +7,7 @@ import {
   spelledMap,
   spelledNumber,
   type SpelledValue,
-} from '../../../../core/lib/written.ts';
+} from '../../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../../records/json.ts';
 import type { Rename } from '../../../expressions/renaming.ts';
 import {

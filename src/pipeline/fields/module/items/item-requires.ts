@@ -1,6 +1,6 @@
 /** `requires` that differs between the items of a `foreach` or a matrix: `os: ${{ matrix.os }}`. */
 import type { Json, Requires } from '../../../../core/cell/spec/types.ts';
-import type { SpelledValue } from '../../../../core/lib/written.ts';
+import type { SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
 import {
   asExpression,

@@ -4,7 +4,7 @@ import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../../core/lib/assert.ts';
 import type { Matrix, MatrixList } from '../../../../core/lib/matrix.ts';
-import { rawNumber } from '../../../../core/lib/written.ts';
+import { rawNumber } from '../../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../../records/json.ts';
 import { literal } from '../../../expressions/renaming.ts';
 import type { InputNode } from '../../../text/input.ts';

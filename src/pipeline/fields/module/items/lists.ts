@@ -8,7 +8,7 @@ import {
   MatrixProblem,
   type Matrix,
 } from '../../../../core/lib/matrix.ts';
-import { spelledList, type SpelledValue } from '../../../../core/lib/written.ts';
+import { spelledList, type SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
 import { SkeinError } from '../../../../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';

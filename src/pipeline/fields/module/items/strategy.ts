@@ -6,7 +6,7 @@ import {
   type Matrix,
   type MatrixList,
 } from '../../../../core/lib/matrix.ts';
-import { spelledList, type SpelledValue } from '../../../../core/lib/written.ts';
+import { spelledList, type SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
 import { ExpressionProblem, onlyExpression } from '../../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../../text/input.ts';
 import { describe, Fields, isReserved } from '../../../text/map-reader.ts';

@@ -1,0 +1,121 @@
+/**
+ * Example pipelines for the browser simulator, small but long enough to show the effect of a node
+ * failure.
+ */
+import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
+import { commandOf } from '../workload/behaviour.ts';
+
+const MINUTE_MS = 60_000;
+
+/** A simulated module. Nothing is executed; the module only takes time. */
+export interface Step {
+  readonly name: string;
+  /** Indexes of the steps that this step depends on. */
+  readonly needs?: readonly number[];
+  readonly durationMs: number;
+  readonly effectful?: boolean;
+  /**
+   * Number of CPU slots that the step occupies.
+   * @default 1
+   */
+  readonly cpu?: number;
+  /**
+   * Indexes of the nodes that meet the step's requirements.
+   * @default all nodes
+   */
+  readonly only?: readonly number[];
+  /** Set if the step is already running when the story begins (see initial-runs.ts). */
+  readonly running?: {
+    /** Index of the node that runs the step. */
+    readonly on: number;
+    /** How long the step has been running, in ms. */
+    readonly ranMs: number;
+  };
+}
+
+export type SimPipelines = Readonly<Record<string, readonly Step[]>>;
+
+/**
+ * @param beginMs Virtual time at which the story begins, used for steps that are already running.
+ */
+export function specOf(name: string, steps: readonly Step[], beginMs = 0): RunSpec {
+  const modules = steps.map((step) => moduleOf(step, beginMs));
+  return { name, params: {}, env: {}, bundles: {}, modules };
+}
+
+/** Returns the labels that a node needs to run the steps that are restricted to it. */
+export function labelsOf(machine: number, works: SimPipelines): Record<string, string> {
+  const all = Object.values(works).flatMap((steps) =>
+    steps.flatMap(({ only }) => (only?.includes(machine) === true ? [labelOf(only)] : [])),
+  );
+  return Object.fromEntries(all.map((label) => [label, '']));
+}
+
+function labelOf(only: readonly number[]): string {
+  return `only-${only.join('-')}`;
+}
+
+function moduleOf(
+  { name, needs = [], durationMs, effectful = false, cpu = 1, only, running }: Step,
+  beginMs: number,
+): ModuleSpec {
+  // A running step must still be running when the story begins, even if it is overdue.
+  const since =
+    running === undefined
+      ? {}
+      : { sinceMs: beginMs - Math.min(running.ranMs, Math.max(0, durationMs - 1)) };
+  return {
+    name,
+    needs,
+    action: { type: 'run', command: commandOf({ kind: 'ok', durationMs, ...since }) },
+    env: {},
+    requires: {
+      cpu,
+      memory: 0,
+      labels: only === undefined ? [] : [labelOf(only)],
+      tools: {},
+      os: [],
+      arch: [],
+    },
+    timeoutMs: 10 * MINUTE_MS,
+    retry: { attempts: 3, backoffMs: 200, factor: 2, jitter: true, capMs: 5000 },
+    effectful,
+    durationMs: 0,
+  };
+}
+
+/**
+ * Builds a fan-out pipeline: `first`, then `pieces` parallel copies of `piece`, then the steps in
+ * `last`.
+ */
+function fanned(first: Step, piece: Step, pieces: number, last: readonly Step[]): Step[] {
+  const middle = Array.from({ length: pieces }, (_, at) => ({
+    ...piece,
+    name: `${piece.name}-${at + 1}`,
+    needs: [0],
+  }));
+  const all = middle.map((_, at) => at + 1);
+  return [
+    first,
+    ...middle,
+    ...last.map((step, at) => ({ ...step, needs: at === 0 ? all : [pieces + at] })),
+  ];
+}
+
+export const EXAMPLE_PIPELINES: SimPipelines = {
+  thumbnails: fanned(
+    { name: 'fetch', durationMs: 1000 },
+    { name: 'shrink', durationMs: 3000 },
+    12,
+    [{ name: 'report', durationMs: 1000 }],
+  ),
+  film: fanned({ name: 'cut', durationMs: 2000 }, { name: 'encode', durationMs: 8000 }, 24, [
+    { name: 'join', durationMs: 3000 },
+  ]),
+  letters: fanned(
+    { name: 'write', durationMs: 1000 },
+    { name: 'send', durationMs: 2000, effectful: true },
+    8,
+    [{ name: 'tick-off', durationMs: 500 }],
+  ),
+};

@@ -1,0 +1,553 @@
+/**
+ * Implements the `BlobStore` port on a directory: `whole/<cid>`, `manifests/<cid>`, `parts/<cid>`,
+ * and `new/` for temporary files.
+ */
+import { createHash, hash, webcrypto } from 'node:crypto';
+import fs from 'node:fs';
+import {
+  open,
+  readdir,
+  rename,
+  rm,
+  stat,
+  utimes,
+  writeFile,
+  type FileHandle,
+} from 'node:fs/promises';
+import path from 'node:path';
+import type { Cid } from '../../core/lib/ids.ts';
+import type {
+  BlobDone,
+  BlobHasher,
+  BlobStore,
+  SealState,
+  StoredBlob,
+  StoredPart,
+} from '../../ports/blobs.ts';
+import type { DiskSpace } from '../../ports/disk.ts';
+import { needsManifest } from '../../protocol/blob-manifest.ts';
+import { readCid } from '../../protocol/cid.ts';
+import { inParallel } from '../in-parallel.ts';
+import { diskSpaceFromStatfs } from '../disk/disk-space.ts';
+import { FileHandles } from '../disk/file-handles.ts';
+import { writeWithHoles } from '../disk/sparse-files.ts';
+import { codeOf, moveTo, readAt, syncDirectory } from './file-operations.ts';
+import { syncFileSystem } from './sync-file-system.ts';
+import { SyncAhead } from './sync-ahead.ts';
+import { SmallBatches } from './small-batches.ts';
+import { UnsyncedBlobs } from './unsynced.ts';
+import {
+  isSealed,
+  isUnsealed,
+  isUnsynced,
+  MANIFESTS,
+  manifestFile,
+  NEW,
+  PARTS,
+  pinFile,
+  PINS,
+  SEAL,
+  UNSEALED,
+  UNSYNCED,
+  WHOLE,
+  wholeFile,
+} from './layout.ts';
+
+/**
+ * Up to this size, hashing on the main thread is faster than handing the data to another thread.
+ */
+const HASHED_HERE_BYTES_MAX = 32 * 1024;
+
+const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
+
+/** A hashed file that is ready to be moved into the store. */
+export interface HashedFile {
+  readonly file: string;
+  readonly cid: Cid;
+  /** Undefined for a single-chunk blob. */
+  readonly manifest: Uint8Array | undefined;
+  /**
+   * Set if the file was sealed before it was hashed. It is not sealed again, so a write in between
+   * stays detectable.
+   */
+  readonly sealed?: true;
+}
+
+export class DirectoryBlobStore implements BlobStore {
+  readonly path: string;
+  readonly #parts: FileHandles;
+  readonly #whole: FileHandles;
+  readonly #ahead = new SyncAhead((name, done) =>
+    this.#parts.use(name, false, done, (fd, end) => fs.fdatasync(fd, end)),
+  );
+  /**
+   * Removals in progress. A write of the same blob waits for them, so that they do not delete the
+   * new file.
+   */
+  readonly #removals = new Map<Cid, Promise<void>>();
+  /** Writes in progress. A removal of the same blob waits for them. */
+  readonly #arrivals = new Map<Cid, Promise<unknown>>();
+  readonly #small: SmallBatches;
+  readonly #unsynced = new UnsyncedBlobs(
+    (name) => this.fileOf(name),
+    () => syncDirectory(path.join(this.path, WHOLE)),
+    () => syncFileSystem(this.path),
+  );
+  #temporary = 0;
+  /** Files waiting for the current batch to be moved into the store. */
+  readonly #waiting: {
+    readonly file: HashedFile;
+    readonly resolve: () => void;
+    readonly reject: (error: Error) => void;
+  }[] = [];
+  #placing = false;
+  /**
+   * Called for blobs that were uploaded or produced by a module, but not for those completed by
+   * `finish`.
+   */
+  onAdded: (cid: Cid, size: number) => void = () => undefined;
+  /**
+   * Returns whether a blob is being verified. If so, storing the same content again replaces the
+   * file.
+   */
+  isDoubted: (cid: Cid) => boolean = () => false;
+  /**
+   * Frees disk space for `bytes` more bytes, in addition to the `written` bytes already on disk.
+   * Rejects with BLOB_DISK_FULL.
+   */
+  makeRoom: (bytes: number, written: number) => Promise<void> = () => Promise.resolve();
+  /**
+   * Called for each file in the blob directory that is not a valid blob. Such files are left
+   * untouched.
+   */
+  onStray: (file: string) => void = () => undefined;
+
+  /**
+   * @param folder Created with mode 0700 if missing. Temporary files that a killed process left in
+   * `new` are deleted.
+   */
+  constructor(folder: string) {
+    this.path = path.resolve(folder);
+    fs.rmSync(path.join(this.path, NEW), { recursive: true, force: true });
+    for (const name of DIRECTORIES)
+      fs.mkdirSync(path.join(this.path, name), { recursive: true, mode: 0o700 });
+    this.#parts = new FileHandles(path.join(this.path, PARTS));
+    this.#whole = new FileHandles(this.path, 'read');
+    this.#small = new SmallBatches(path.join(this.path, WHOLE), path.join(this.path, NEW));
+  }
+
+  /** Recreates directories that were deleted while the node is running. The data directory itself is never recreated. */
+  ensureDirectories(): void {
+    if (DIRECTORIES.every((name) => fs.existsSync(this.fileOf(name)))) return;
+    // Open handles would keep reading and writing the deleted files.
+    this.#parts.close();
+    this.#whole.close();
+    for (const name of ['', ...DIRECTORIES]) {
+      try {
+        fs.mkdirSync(this.fileOf(name), { mode: 0o700 });
+      } catch {
+        // Either the directory exists, or the operation that needs it fails and reports why.
+      }
+    }
+    // The new directories have to survive a power loss, like the files that are put into them.
+    for (const folder of [this.path, path.dirname(this.path)])
+      syncDirectory(folder).catch(() => undefined);
+  }
+
+  /** Returns the paths of all files that a stored blob consists of. */
+  filesOf(cid: Cid): string[] {
+    const names = [wholeFile(cid)];
+    if (readCid(cid)?.kind === 'manifest') names.push(manifestFile(cid));
+    return names.map((name) => this.fileOf(name));
+  }
+
+  list(): StoredBlob[] {
+    const manifests = new Set(fs.readdirSync(path.join(this.path, MANIFESTS)));
+    const pins = new Set(fs.readdirSync(path.join(this.path, PINS)));
+    const blobs: StoredBlob[] = [];
+    for (const name of fs.readdirSync(path.join(this.path, WHOLE))) {
+      const file = path.join(this.path, WHOLE, name);
+      const blob = stored(file, name, manifests);
+      if (blob === undefined) this.onStray(file);
+      else blobs.push({ ...blob, pinned: pins.delete(name) });
+    }
+    // Delete the pins of blobs that were deleted externally, so that they do not apply unexpectedly
+    // if the blobs return.
+    for (const name of pins) fs.rmSync(path.join(this.path, PINS, name), { force: true });
+    return blobs;
+  }
+
+  read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
+    if (offset > 0 || length > SMALL_BYTES_MAX) return this.#read(cid, offset, length, done);
+    this.#small.read(cid, length, (outcome, bytes) =>
+      typeof outcome === 'number' ? done(undefined, bytes) : this.#read(cid, offset, length, done),
+    );
+  }
+
+  #read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
+    readAt(this.#whole, wholeFile(cid), offset, length, (error, bytes) => {
+      if (error === undefined || codeOf(error) !== 'ENOENT') return done(error, bytes);
+      this.readPart(cid, offset, length, done);
+    });
+  }
+
+  readPart(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
+    readAt(this.#parts, cid, offset, length, done);
+  }
+
+  manifest(cid: Cid, done: BlobDone<Uint8Array>): void {
+    fs.readFile(this.fileOf(manifestFile(cid)), (error, bytes) =>
+      error === null ? done(undefined, bytes) : done(error),
+    );
+  }
+
+  writePart(cid: Cid, offset: number, bytes: Uint8Array, done: BlobDone): void {
+    this.ensureDirectories();
+    const written: BlobDone = (error) => {
+      if (error === undefined) this.#ahead.written(cid, bytes.byteLength);
+      done(error);
+    };
+    this.#parts.use(cid, true, written, (fd, end) => writeWithHoles(fd, bytes, offset, end));
+  }
+
+  finish(cid: Cid, size: number, manifest: Uint8Array | undefined, done: BlobDone): void {
+    const synced: BlobDone = (failure) => {
+      // After a failed sync the page cache may still show data that never reached the disk, so
+      // discard the part.
+      if (failure !== undefined) return this.dropPart(cid, () => done(failure));
+      this.#parts.forget(cid);
+      this.takeIn({ file: path.join(this.path, PARTS, cid), cid, manifest }).then(() => {
+        // A read during the move may have reopened the part. The next part with this CID will be a
+        // different file.
+        this.#parts.forget(cid);
+        done();
+      }, done);
+    };
+    const cut: BlobDone = (error) =>
+      error === undefined ? this.#ahead.end(cid, synced) : done(error);
+    this.#parts.use(cid, false, cut, (fd, end) => fs.ftruncate(fd, size, end));
+  }
+
+  write(cid: Cid, bytes: Uint8Array, done: BlobDone): void {
+    const later = syncsLater && bytes.byteLength <= SMALL_BYTES_MAX;
+    const written = (isNew: boolean): void => {
+      if (later && isNew) this.#unsynced.add(cid);
+      done();
+    };
+    const alone = (): void =>
+      void this.#arrive([cid], () => this.#write(cid, bytes, later)).then(written, done);
+    if (!later || this.#removals.has(cid)) return alone();
+    this.#small.write(cid, bytes, (outcome) => {
+      // A removal of this blob may have started during the write, so write it again after the
+      // removal.
+      if (outcome === undefined || this.#removals.has(cid)) return alone();
+      // A directory was deleted; writing the blob alone recreates it.
+      if (typeof outcome === 'object' && outcome.code === 'ENOENT') return alone();
+      this.#whole.forget(wholeFile(cid));
+      if (typeof outcome === 'object')
+        done(Object.assign(new Error(outcome.message), { code: outcome.code }));
+      else written(outcome === 'written');
+    });
+  }
+
+  /** @returns False if a durable copy was already stored. */
+  async #write(cid: Cid, bytes: Uint8Array, later: boolean): Promise<boolean> {
+    // A module may have stored the same blob meanwhile. Never replace a durable file with an
+    // unsynced one.
+    const present = await stat(this.fileOf(wholeFile(cid))).catch(() => undefined);
+    if (present !== undefined && present.size === bytes.byteLength && isSealed(present))
+      return false;
+    const temporary = this.temporary();
+    let handle: FileHandle | undefined;
+    try {
+      handle = await open(temporary, 'wx', 0o400);
+      await handle.writeFile(bytes);
+      if (!later) await handle.datasync();
+      await handle.utimes(new Date(), later ? UNSYNCED : SEAL);
+      await rename(temporary, this.fileOf(wholeFile(cid)));
+      this.#whole.forget(wholeFile(cid));
+      if (!later) await syncDirectory(path.join(this.path, WHOLE));
+      await handle.close();
+    } catch (error) {
+      await handle?.close().catch(() => undefined);
+      await rm(temporary, { force: true }).catch(() => undefined);
+      throw error;
+    }
+    return true;
+  }
+
+  /**
+   * Runs `work` after the pending removals of these blobs. A removal that starts meanwhile is meant
+   * for the old file, so it waits and proceeds only if `work` fails.
+   */
+  async #arrive<T>(cids: readonly Cid[], work: () => Promise<T>): Promise<T> {
+    const arrival = Promise.allSettled(cids.flatMap((cid) => this.#removals.get(cid) ?? [])).then(
+      work,
+    );
+    for (const cid of cids) this.#arrivals.set(cid, arrival);
+    try {
+      return await arrival;
+    } finally {
+      for (const cid of cids) if (this.#arrivals.get(cid) === arrival) this.#arrivals.delete(cid);
+    }
+  }
+
+  sync(cid: Cid, done: BlobDone): void {
+    this.#unsynced.sync(cid, done);
+  }
+
+  dropPart(cid: Cid, done: BlobDone): void {
+    this.#ahead.forget(cid);
+    this.#parts.forget(cid);
+    rm(path.join(this.path, PARTS, cid), { force: true }).then(() => done(), done);
+  }
+
+  parts(done: BlobDone<readonly StoredPart[]>): void {
+    this.#partsHere().then((parts) => done(undefined, parts), done);
+  }
+
+  async #partsHere(): Promise<StoredPart[]> {
+    this.ensureDirectories();
+    const parts: StoredPart[] = [];
+    for (const name of await readdir(path.join(this.path, PARTS))) {
+      const read = readCid(name);
+      const stats = read && (await stat(path.join(this.path, PARTS, name)).catch(() => undefined));
+      if (read === undefined || stats === undefined) continue;
+      // Chunks arrive in any order and leave holes, so count the allocated blocks rather than the
+      // file length.
+      parts.push({
+        cid: read.cid,
+        size: process.platform === 'win32' ? stats.size : Math.min(stats.size, stats.blocks * 512),
+        usedAt: stats.mtimeMs,
+      });
+    }
+    return parts;
+  }
+
+  pin(cid: Cid, on: boolean, done: BlobDone): void {
+    this.ensureDirectories();
+    const file = this.fileOf(pinFile(cid));
+    const changed = on ? writeFile(file, '', { mode: 0o600 }) : rm(file, { force: true });
+    changed.then(() => syncDirectory(path.join(this.path, PINS))).then(() => done(), done);
+  }
+
+  diskSpace(done: BlobDone<DiskSpace>): void {
+    fs.statfs(this.path, (error, disk) =>
+      error === null ? done(undefined, diskSpaceFromStatfs(disk)) : done(error),
+    );
+  }
+
+  touch(cid: Cid, usedAt = Date.now()): void {
+    // Errors are ignored because the blob may be removed concurrently. A file with a broken seal is
+    // not touched, so that it stays broken.
+    const file = this.fileOf(wholeFile(cid));
+    fs.stat(file, (error, stats) => {
+      if (error === null && (isSealed(stats) || isUnsynced(stats) || isUnsealed(stats)))
+        utimes(file, new Date(usedAt), stats.mtime).catch(() => undefined);
+    });
+  }
+
+  sealed(cid: Cid, done: (seal: SealState) => void): void {
+    this.#small.look(cid, (outcome) => {
+      if (typeof outcome === 'number') return done(this.#sealOf(cid, { mtimeMs: outcome }));
+      fs.stat(this.fileOf(wholeFile(cid)), (error, stats) => {
+        if (error === null) done(this.#sealOf(cid, stats));
+        // ENOENT means that the file was deleted externally. Any other error will surface when the
+        // file is read.
+        else done(error.code === 'ENOENT' ? 'missing' : 'whole');
+      });
+    });
+  }
+
+  #sealOf(cid: Cid, times: Pick<fs.Stats, 'mtimeMs'>): SealState {
+    if (isSealed(times) || (isUnsynced(times) && this.#unsynced.has(cid))) return 'whole';
+    return isUnsynced(times) || isUnsealed(times) ? 'missing' : 'broken';
+  }
+
+  unseal(cid: Cid, done: BlobDone): void {
+    utimes(this.fileOf(wholeFile(cid)), new Date(), UNSEALED).then(() => done(), done);
+  }
+
+  seal(cid: Cid, done: BlobDone): void {
+    this.#seal(this.fileOf(wholeFile(cid))).then(() => done(), done);
+  }
+
+  /**
+   * Seals a file. The seal survives a power loss, so the content and the directory entry (which an
+   * earlier process may have created) are synced first.
+   */
+  async #seal(file: string): Promise<void> {
+    const handle = await open(file, syncsLater ? 'r' : 'r+');
+    try {
+      await handle.datasync();
+      await syncDirectory(path.join(this.path, WHOLE));
+      if (isUnsealed(await handle.stat())) await handle.utimes(new Date(), SEAL);
+    } finally {
+      await handle.close();
+    }
+  }
+
+  remove(cid: Cid, done: BlobDone): void {
+    this.#whole.forget(wholeFile(cid));
+    const arrival = this.#arrivals.get(cid);
+    const removed = (
+      arrival === undefined
+        ? this.#remove(cid)
+        : arrival.then(
+            () => undefined,
+            () => this.#remove(cid),
+          )
+    ).finally(() => {
+      this.#whole.forget(wholeFile(cid));
+      if (this.#removals.get(cid) === removed) this.#removals.delete(cid);
+    });
+    this.#removals.set(cid, removed);
+    removed.then(() => done(), done);
+  }
+
+  /** Deletes the content first, because a leftover manifest without content is ignored. */
+  async #remove(cid: Cid): Promise<void> {
+    for (const name of [wholeFile(cid), manifestFile(cid), pinFile(cid)])
+      await rm(this.fileOf(name), { force: true });
+  }
+
+  digest(bytes: Uint8Array, done: (digest: Uint8Array) => void): void {
+    // Use another thread only when that is worth the round trip. Either way `done` is called
+    // asynchronously.
+    if (bytes.byteLength > HASHED_HERE_BYTES_MAX) void sha256(bytes).then(done);
+    else queueMicrotask(() => done(hash('sha256', bytes, 'buffer')));
+  }
+
+  hasher(): BlobHasher {
+    const hasher = createHash('sha256');
+    return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest() };
+  }
+
+  /**
+   * Moves a synced file on the same file system into the store and resolves once the move is
+   * durable. Concurrent calls are batched, because syncing the directory is the slowest step.
+   */
+  takeIn(file: HashedFile): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ file, resolve, reject });
+      if (!this.#placing) void this.#placeAll();
+    });
+  }
+
+  async #placeAll(): Promise<void> {
+    this.#placing = true;
+    while (this.#waiting.length > 0) {
+      const batch = this.#waiting.splice(0);
+      try {
+        await this.takeAllIn(batch.map(({ file }) => file));
+        for (const { resolve } of batch) resolve();
+      } catch {
+        // Retry the files one by one, so that one bad file does not fail the whole batch.
+        for (const { file, resolve, reject } of batch)
+          await this.takeAllIn([file]).then(resolve, reject);
+      }
+    }
+    this.#placing = false;
+  }
+
+  /** Like `takeIn`, for several files at once. */
+  takeAllIn(files: readonly HashedFile[]): Promise<void> {
+    return this.#arrive(
+      files.map(({ cid }) => cid),
+      () => this.#place(files),
+    );
+  }
+
+  async #place(files: readonly HashedFile[]): Promise<void> {
+    this.ensureDirectories();
+    const manifests = files.filter(({ manifest }) => manifest !== undefined);
+    for (const { cid, manifest } of manifests) {
+      const temporary = this.temporary();
+      try {
+        await writeFile(temporary, manifest!, { mode: 0o600, flush: true });
+        await rename(temporary, this.fileOf(manifestFile(cid)));
+      } catch (error) {
+        await rm(temporary, { force: true }).catch(() => undefined);
+        throw error;
+      }
+    }
+    // Manifests must be durable first, because content without its manifest is not a valid blob.
+    if (manifests.length > 0) await syncDirectory(path.join(this.path, MANIFESTS));
+    await inParallel(files, async ({ file, cid, sealed }) => {
+      await moveTo(this.fileOf(wholeFile(cid)), file, sealed);
+      // A cached handle may still point to the replaced file, which may be damaged.
+      this.#whole.forget(wholeFile(cid));
+    });
+    await syncDirectory(path.join(this.path, WHOLE));
+  }
+
+  /**
+   * Returns whether the blob is stored, is not being removed, and is durable or will be after
+   * `sync`.
+   */
+  has(cid: Cid): boolean {
+    return this.#isHere(
+      cid,
+      (stats) => isSealed(stats) || (isUnsynced(stats) && this.#unsynced.has(cid)),
+    );
+  }
+
+  /** Like `has`, but true only if the blob needs no further `sync`. */
+  isDurable(cid: Cid): boolean {
+    return this.#isHere(cid, isSealed);
+  }
+
+  #isHere(cid: Cid, fits: (stats: fs.Stats) => boolean): boolean {
+    if (this.#removals.has(cid) || this.isDoubted(cid)) return false;
+    const stats = fs.statSync(this.fileOf(wholeFile(cid)), { throwIfNoEntry: false });
+    return stats !== undefined && fits(stats);
+  }
+
+  /** Returns an unused path in `new`. */
+  temporary(): string {
+    this.ensureDirectories();
+    return path.join(this.path, NEW, String(this.#temporary++));
+  }
+
+  fileOf(name: string): string {
+    return path.join(this.path, name);
+  }
+
+  close(): void {
+    this.#parts.close();
+    this.#whole.close();
+    this.#small.close();
+    this.#unsynced.close();
+  }
+}
+
+/** Computes SHA-256 on the thread pool. */
+export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
+  return new Uint8Array(await webcrypto.subtle.digest('SHA-256', bytes));
+}
+
+/** Returns the blob stored in `file`, or undefined if the file is not a valid blob. */
+function stored(
+  file: string,
+  name: string,
+  manifests: ReadonlySet<string>,
+): StoredPart | undefined {
+  const read = readCid(name);
+  const stats = read && fs.statSync(file, { throwIfNoEntry: false });
+  if (read === undefined || stats?.isFile() !== true) return undefined;
+  const { size, atimeMs } = stats;
+  if (
+    needsManifest(size) !== (read.kind === 'manifest') ||
+    (read.kind === 'manifest' && !manifests.has(name))
+  )
+    return undefined;
+  return { cid: read.cid, size, usedAt: atimeMs };
+}
+
+/** Whether syncing can be deferred. Windows cannot sync a file that is open read-only. */
+const syncsLater = process.platform !== 'win32';
+/**
+ * The largest blob whose sync is deferred. Larger blobs are rare and may be hard-linked as inputs,
+ * where sealing them later would look like a write.
+ */
+const SMALL_BYTES_MAX = 128 * 1024;

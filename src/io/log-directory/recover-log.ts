@@ -1,0 +1,164 @@
+/**
+ * Builds a usable Raft log from the readable parts of another one, which is kept.
+ *
+ * A cell ID identifies one history. If no other node can have a copy, the cell ID and the run IDs
+ * are preserved. Otherwise the recovered log starts a new cell, so that it never mixes with those
+ * copies. In both cases the log resumes far beyond its old end, so that no index, and therefore no
+ * fence, is reused.
+ */
+import { randomBytes } from 'node:crypto';
+import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import { apply, skip } from '../../core/cell/cell.ts';
+import { toSections } from '../../core/cell/snapshot/snapshot.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
+import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/ids.ts';
+import { membersOf } from '../../core/raft/config.ts';
+import type { SnapshotMeta } from '../../core/raft/types.ts';
+import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
+import { DiskGuard } from '../../runtime/storage/disk-guard.ts';
+import { writeIdentity } from '../../runtime/storage/identity.ts';
+import { LogStore } from '../../runtime/storage/log-store.ts';
+import { recoverLog } from '../../runtime/storage/recover.ts';
+import { realClock } from '../clock.ts';
+import { DirectoryDisk } from '../disk/disk.ts';
+import type { CheckedLog } from './check-log.ts';
+
+/**
+ * The number of indexes to skip, in addition to the number of entries that could fit in the
+ * unreadable bytes.
+ */
+const INDEX_GAP = 100_000;
+/** The size of the smallest possible log entry. */
+const ENTRY_BYTES_MIN = 4;
+const PAUSE_REASON = 'recovered from a damaged log: effectful modules of it may have been executed';
+
+export interface RebuiltLog {
+  /** The directory with the complete new log, inside the data directory. */
+  readonly folder: string;
+  /** The runs that were paused until their owner resumes them. */
+  readonly paused: readonly RunRecord[];
+}
+
+/**
+ * @param checked Modified by this call, so it must not be reused.
+ * @param now Wall-clock time in ms.
+ */
+export async function rebuildLog(
+  dataDir: string,
+  checked: CheckedLog,
+  node: NodeId,
+  now: number,
+): Promise<RebuiltLog> {
+  const { salvaged, isAlone } = checked;
+  const { state, config } = salvaged;
+  const lostBytes = salvaged.losses.reduce((sum, { bytes }) => sum + bytes, 0);
+  const paused = lostBytes + salvaged.missing === 0 ? [] : pauseEffectful(state, now);
+  skip(
+    state,
+    Math.max(state.appliedIndex, salvaged.lastIndex) +
+      INDEX_GAP +
+      Math.ceil(lostBytes / ENTRY_BYTES_MIN),
+  );
+  if (!isAlone) state.cellId = randomBytes(16).toString('hex') as CellId;
+  const storageId = randomBytes(8).toString('hex');
+  const removed = config === undefined ? [] : [...config.removed, ...membersOf(config)];
+  const meta: SnapshotMeta = {
+    index: state.appliedIndex,
+    term: salvaged.term + 1,
+    config: {
+      voters: [memberId(node, storageId)],
+      outgoing: [],
+      standbys: [],
+      removed: isAlone ? removed : [],
+    },
+  };
+  const folder = mkdtempSync(join(dataDir, 'log-recovering-'));
+  try {
+    await write(folder, meta, state, { nodeId: node, storageId, cellId: checked.cellId });
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true });
+    throw error;
+  }
+  giveToOwner(dataDir, folder);
+  return { folder, paused };
+}
+
+/**
+ * Pauses runs with ready or claimed effectful modules. The lost entries may have recorded that
+ * those modules ran, so only the owner can decide whether they may run again.
+ */
+function pauseEffectful(state: CellState, now: number): RunRecord[] {
+  const paused: RunRecord[] = [];
+  for (const run of state.runs.values()) {
+    if (isRunFinal(run.phase) || run.paused !== null) continue;
+    const isOpen = run.modules.some(
+      (module) =>
+        (module.phase === 'claimed' || module.phase === 'ready') && specOf(module).effectful,
+    );
+    if (!isOpen) continue;
+    const command = {
+      type: 'runPause',
+      now,
+      run: run.number,
+      on: true,
+      reason: PAUSE_REASON,
+    } as const;
+    apply(state, state.appliedIndex + 1, command);
+    paused.push(run);
+  }
+  return paused;
+}
+
+async function write(
+  folder: string,
+  meta: SnapshotMeta,
+  state: CellState,
+  identity: Parameters<typeof writeIdentity>[2],
+): Promise<void> {
+  const { header, runs } = toSections(state);
+  const sections = [header, ...runs.map((run) => run.encode())].map(encodeSnapshotValue);
+  const disk = new DirectoryDisk(folder);
+  const clock = realClock();
+  await new Promise<void>((resolve, reject) => {
+    const log = new LogStore({ disk, clock, recovered: recoverLog(disk), fatal: reject });
+    const hard = { term: meta.term, votedFor: '' as const };
+    log.installSnapshot(meta, sections, () =>
+      log.persist({ hard, snapshot: meta, entries: [] }, () =>
+        writeIdentity(
+          disk,
+          new DiskGuard(reject, clock),
+          { ...identity, cellId: state.cellId },
+          resolve,
+        ),
+      ),
+    );
+  }).finally(() => disk.close());
+}
+
+/**
+ * Restores the missing identity file of an intact log.
+ * @returns False if the log does not list this node as a member.
+ */
+export async function renewIdentity(checked: CheckedLog, node: NodeId): Promise<boolean> {
+  const { config } = checked.salvaged;
+  const member = config && membersOf(config).find((one) => isMemberOf(one, node));
+  if (member === undefined || checked.cellId === '') return false;
+  const disk = new DirectoryDisk(checked.folder);
+  const storageId = member.slice(node.length + 1);
+  const identity = { nodeId: node, storageId, cellId: checked.cellId };
+  await new Promise<void>((resolve, reject) =>
+    writeIdentity(disk, new DiskGuard(reject, realClock()), identity, resolve),
+  ).finally(() => disk.close());
+  giveToOwner(dirname(checked.folder), checked.folder);
+  return true;
+}
+
+/** Gives the new files to the owner of the data directory, in case root ran the recovery. */
+function giveToOwner(dataDir: string, folder: string): void {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = statSync(dataDir);
+  for (const file of [folder, ...readdirSync(folder).map((name) => join(folder, name))])
+    chownSync(file, uid, gid);
+}

@@ -1,0 +1,139 @@
+/**
+ * Converts GitHub Actions, GitLab CI and Argo workflows into pipeline files. The format is detected
+ * from the content.
+ */
+import { SkeinError } from '../../errors.ts';
+import type { InputNode } from '../text/input.ts';
+import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
+import { WorkLimit } from '../work-limit.ts';
+import { isArgo, readArgo } from './argo/argo.ts';
+import type { Draft } from './draft.ts';
+import { isGithubWorkflow, readGithubWorkflow } from './github/workflow.ts';
+import { isGitlab, readGitlab } from './gitlab/gitlab.ts';
+import { withInputs } from './gitlab/inputs.ts';
+import { entriesOf, has } from './yaml-access.ts';
+import { Notes, oneLine, type ImportNote } from './notes.ts';
+import type { ImportContext, ImportReusable } from './import-context.ts';
+import { Sources, type ReadRepositoryFile } from './sources.ts';
+
+export type { ReadRepositoryFile as ReadBeside } from './sources.ts';
+
+interface Format {
+  readonly name: string;
+  readonly is: (root: InputNode) => boolean;
+  readonly read: (root: InputNode, reading: ImportContext) => Draft;
+}
+
+const formats: readonly Format[] = [
+  { name: 'Argo Workflows', is: isArgo, read: readArgo },
+  { name: 'GitHub Actions', is: isGithubWorkflow, read: readGithubWorkflow },
+  { name: 'GitLab CI', is: isGitlab, read: readGitlab },
+];
+
+const SUPPORTED =
+  'GitHub Actions, GitLab CI and Argo workflows, and recorded workflows in WfFormat 1.0 to 1.6';
+
+/**
+ * Whether the text looks like a recorded workflow (WfFormat): JSON without the typical keys of the
+ * other formats.
+ */
+export function isRecorded(text: string): boolean {
+  return (
+    /^\s*[{[]/.test(text) && !/"(?:apiVersion|jobs|stages|script)"\s*:/.test(text.slice(0, 65_536))
+  );
+}
+
+export interface ImportedFile {
+  /** The path of the workflow file that was read. */
+  readonly file: string;
+  /** The file name under which `uses` refers to this pipeline. Empty for the main pipeline. */
+  readonly name: string;
+  readonly format: string;
+  /** The text of the generated pipeline file. */
+  readonly yaml: string;
+  readonly modules: number;
+  /** Notes on everything that could not be converted. */
+  readonly notes: readonly ImportNote[];
+}
+
+/**
+ * Converts a workflow. Returns the main pipeline, followed by the reusable pipelines that it uses.
+ * @throws SkeinError PIPELINE_INVALID
+ */
+export function importPipeline(
+  text: string,
+  file: string,
+  readBeside: ReadRepositoryFile,
+): ImportedFile[] {
+  const found = new Map<string, ImportedFile | undefined>();
+  const readPart: ImportReusable = (beside) => {
+    const name = beside.replace(/^.*\//, '').replace(/\.ya?ml$/, '.yaml');
+    if (!found.has(beside)) {
+      const content = readBeside(beside);
+      if (content === undefined) return undefined;
+      // Register the file first, so that a workflow that uses itself does not recurse forever.
+      // Pipeline validation reports the cycle later.
+      found.set(beside, undefined);
+      found.set(beside, { ...importOne(content, beside, readBeside, readPart), name });
+    }
+    return { name, hasSource: found.get(beside)?.yaml.includes('\nsource: ') === true };
+  };
+  const first = new WorkLimit().run(file, () => importOne(text, file, readBeside, readPart));
+  return [first, ...[...found.values()].filter((part) => part !== undefined)];
+}
+
+function importOne(
+  text: string,
+  file: string,
+  readBeside: ReadRepositoryFile,
+  readPart: ImportReusable,
+): ImportedFile {
+  if (text.length > PIPELINE_FILE_BYTES_MAX)
+    throw new SkeinError(
+      'PIPELINE_INVALID',
+      `${file} has ${text.length} characters, but the limit for a workflow is ${PIPELINE_FILE_BYTES_MAX}`,
+    );
+  const sources = new Sources(readBeside);
+  const roots = sources.readMain(file, withInputs(text, {}));
+  const root = roots.findLast((each) => formats.some(({ is }) => is(each)));
+  if (root === undefined) {
+    const keys = entriesOf(roots[0])
+      .slice(0, 8)
+      .map(({ key }) => oneLine(key));
+    throw new SkeinError(
+      'PIPELINE_INVALID',
+      `${file} is not in a supported workflow format${keys.length === 0 ? '' : `; its top-level keys are ${keys.join(', ')}`}`,
+      { hint: `Skein imports ${SUPPORTED}.` },
+    );
+  }
+  const format = formats.find(({ is }) => is(root))!;
+  const notes = new Notes(sources);
+  const draft = format.read(root, { notes, sources, importReusable: readPart });
+  const modules = draft.count('modules');
+  if (modules === 0)
+    throw new SkeinError(
+      'PIPELINE_INVALID',
+      [
+        `${file} has no jobs to import`,
+        ...notes.all().map(({ line, what }) => `line ${line}: ${what}`),
+      ]
+        .slice(0, 10)
+        .join('\n'),
+    );
+  for (const other of roots)
+    // A GitLab `spec` header only declares inputs, whose defaults have already been substituted.
+    if (other !== root && !has(other, 'spec'))
+      notes.add(
+        other,
+        'this YAML document was not imported',
+        'move it to its own file and import that',
+      );
+  return {
+    file,
+    name: '',
+    format: format.name,
+    yaml: `# Imported from ${oneLine(file)} (${format.name})\n${draft.toYaml()}`,
+    modules,
+    notes: notes.all(),
+  };
+}

@@ -1,0 +1,166 @@
+/**
+ * Determines whether each local blob is needed or pinned. This requires the cell's answer about
+ * which blobs its runs refer to, and readable file lists. If either is unavailable, no blob's
+ * status can be determined.
+ */
+import type { BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobFile, Json } from '../../core/cell/spec/types.ts';
+import type { Cid } from '../../core/lib/ids.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { StoredBlob } from '../../ports/blobs.ts';
+import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
+import type { NodeContext } from '../context.ts';
+import { attempt, type Flow } from '../flow.ts';
+import type { Blobs } from './blobs.ts';
+import { NEEDS_PER_QUERY_MAX } from './limits.ts';
+import { mergeNeeds, readNeeds, type Need, type NeedsAnswer } from './needs.ts';
+import { readTree } from './read-tree.ts';
+import type { BlobUsage } from './eviction.ts';
+
+export interface BlobUsageInit {
+  readonly context: NodeContext;
+  readonly blobs: Blobs;
+  /** Sends a query to the leader. */
+  readonly read: (
+    query: string,
+    argument: Json,
+    done: (error: Error | undefined, answer?: Json) => void,
+  ) => void;
+  /**
+   * Returns blobs that are needed but not yet recorded in the log: local artifacts, and copies
+   * requested by other nodes.
+   */
+  readonly unrecorded: () => Iterable<BlobRef>;
+  /** Returns the blobs that are dependency caches, which only speed up later runs. */
+  readonly caches: () => ReadonlySet<Cid>;
+}
+
+/** The references from runs found so far for each blob. */
+type Needs = Map<Cid, Need>;
+
+/** The result used when there are no blobs to query. */
+const NOBODY_ASKED: NeedsAnswer = { cell: '', founded: 0, now: 0, leaptMs: 0, needs: [] };
+
+export function* blobUsages(init: BlobUsageInit): Flow<readonly BlobUsage[] | Error> {
+  const { context, blobs } = init;
+  const list = blobs.list();
+  const lost = [...blobs.lost];
+  const needs: Needs = new Map();
+  const unrecorded = [...init.unrecorded()];
+  const answered = yield* askNeeds(init, [...list.map(({ cid }) => cid), ...lost], needs);
+  if (answered instanceof Error) return answered;
+  const ahead = aheadOf(answered, context.ports.clock.wall());
+  const cell = {
+    founded: answered.founded + ahead + answered.leaptMs,
+    aheadMs: Math.max(0, ahead) + answered.leaptMs,
+  };
+  // These blobs may have been recorded during the query, in which case the response includes them
+  // too.
+  for (const { cid, tree } of unrecorded)
+    needs.set(cid, mergeNeeds(needs.get(cid), { live: true, finishedAt: 0, tree }));
+  for (const cid of lost) {
+    const need = needs.get(cid);
+    if (need?.tree === true && need.live) return listGone(blobs, cid, 'it was corrupt');
+    blobs.lost.delete(cid);
+  }
+  const pinned = yield* readTrees(init, list, needs);
+  if (pinned instanceof Error) return pinned;
+  const caches = init.caches();
+  return list.map((blob) => ({
+    blob: pinned.has(blob.cid) ? { ...blob, pinned: true } : blob,
+    need: needs.get(blob.cid),
+    ...(caches.has(blob.cid) ? { isCache: true } : {}),
+    ...cell,
+  }));
+}
+
+/**
+ * Queries the leader about these blobs and adds the results to `needs`. Returns the last response.
+ */
+function* askNeeds(
+  { context, read }: BlobUsageInit,
+  names: readonly Cid[],
+  needs: Needs,
+): Flow<NeedsAnswer | Error> {
+  let last: NeedsAnswer | undefined;
+  for (let from = 0; from < names.length; from += NEEDS_PER_QUERY_MAX) {
+    const cids = names.slice(from, from + NEEDS_PER_QUERY_MAX);
+    const answer = yield* attempt<Json | undefined>((done) => read('blobNeeds', cids, done));
+    if (answer instanceof Error)
+      return new SkeinError(
+        'NO_LEADER',
+        `no blobs were removed, because the leader could not be asked which ones are in use (${answer.message})`,
+        {},
+        { cause: answer },
+      );
+    const told = understood(cids, answer ?? null);
+    if (told instanceof Error) return told;
+    if (last !== undefined && told.cell !== last.cell)
+      return new SkeinError(
+        'NO_LEADER',
+        'no blobs were removed, because this node joined another cell while checking which ones are in use',
+      );
+    const ahead = aheadOf(told, context.ports.clock.wall());
+    for (const [cid, need] of told.needs)
+      needs.set(cid, need.live ? need : { ...need, finishedAt: need.finishedAt + ahead });
+    last = told;
+  }
+  return last ?? NOBODY_ASKED;
+}
+
+function understood(cids: readonly Cid[], answer: Json): NeedsAnswer | SkeinError {
+  try {
+    return readNeeds(cids, answer);
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    return error;
+  }
+}
+
+/** Marks the files in needed file lists as needed. Returns the files in pinned lists. */
+function* readTrees(
+  { context, blobs }: BlobUsageInit,
+  list: readonly StoredBlob[],
+  needs: Needs,
+): Flow<ReadonlySet<Cid> | Error> {
+  const here = new Set(list.map(({ cid }) => cid));
+  const pinned = new Set<Cid>();
+  const trees = list.filter(
+    (blob) => needs.get(blob.cid)?.tree === true || (blob.pinned && blob.size <= TREE_BYTES_MAX),
+  );
+  for (const tree of trees) {
+    const files = yield* attempt<readonly BlobFile[]>((done) =>
+      readTree(context, blobs, tree.cid, done),
+    );
+    if (files instanceof Error) {
+      // A pinned blob can be any file. If it is not a file list, no other blob depends on it.
+      if (isSkeinError(files, 'BLOB_INVALID')) continue;
+      return listGone(blobs, tree.cid, files.message);
+    }
+    const need = needs.get(tree.cid);
+    for (const { cid } of files) {
+      if (!here.has(cid)) continue;
+      if (need !== undefined) needs.set(cid, mergeNeeds(needs.get(cid), { ...need, tree: false }));
+      if (tree.pinned) pinned.add(cid);
+    }
+  }
+  return pinned;
+}
+
+/**
+ * Refetches a missing or corrupt file list. Only the list identifies its files, so nothing is
+ * removed until it is restored or found to be unavailable.
+ */
+function listGone(blobs: Blobs, cid: Cid, why: string): SkeinError {
+  blobs.fetch(cid, (error) => void (error !== undefined && blobs.lost.delete(cid)), {
+    urgency: 'background',
+  });
+  return new SkeinError('BLOB_STORE_FAILED', `the file list ${cid} could not be read: ${why}`, {
+    cid,
+  });
+}
+
+/** Returns how far this node's clock is ahead of the cell's log time; negative if it is behind. */
+function aheadOf({ now }: NeedsAnswer, wall: number): number {
+  return now === 0 ? 0 : wall - now;
+}

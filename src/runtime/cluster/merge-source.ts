@@ -1,0 +1,353 @@
+/**
+ * Merges this cell and all its runs into a higher-ranked cell. It runs on the leader only. Finished
+ * runs are sent first, while work continues. Then scheduling stops, everything that has changed is
+ * sent, and the cell closes once the merge target has it all. If the target disappears before that,
+ * this cell resumes unchanged. See docs/internals/merges.md.
+ */
+import { hasExclusiveDivergedCell } from '../../core/cell/state/remote-executions.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import {
+  encodeMergeHeader,
+  senderOf,
+  tablesChunk,
+  type MergeHeader,
+  type Sender,
+} from '../../core/cell/merge/import.ts';
+import { originOf } from '../../core/cell/state/lineage.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
+import type { Command, Reply } from '../../core/cell/spec/types.ts';
+import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
+import { nodeOfMember } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
+import type { CellSighting } from '../../protocol/messages.ts';
+import { chunkRefusal } from '../client/request-intake.ts';
+import type { NodeContext } from '../context.ts';
+import { run, wait, type Flow } from '../flow.ts';
+import type { Leader } from '../leader/leader.ts';
+import type { Replica } from '../member/replica.ts';
+import type { MergeClient } from './merge-client.ts';
+import { MERGE_RETRY_MS, MergeAttempts } from './merge-attempts.ts';
+import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
+
+/** The first protocol level that supports importing another cell. */
+export const MERGE_LEVEL = 3;
+/**
+ * The limits on the number and total size of runs in transit. A single run may exceed the size
+ * limit.
+ */
+const UNDER_WAY_MAX = 16;
+const UNDER_WAY_BYTES = 2 ** 20;
+
+/** The key for the replicated tables in the map of sent runs. No run has this number. */
+const TABLES = 0;
+
+export interface MergeSourceHooks {
+  leader(): Leader | undefined;
+  replica(): Replica | undefined;
+  leaderOf(cell: CellId): CellSighting | undefined;
+  votersOf(cell: CellId): NodeId[];
+  readonly mergeClient: Pick<MergeClient, 'ask' | 'bytesLeft' | 'hasLargeRequest'>;
+}
+
+export class MergeSource {
+  readonly #context: NodeContext;
+  readonly #hooks: MergeSourceHooks;
+  #leader: Leader | undefined;
+  readonly #attempts: MergeAttempts;
+  /**
+   * The runs that the merge target already has, with the revision sent. This survives failed
+   * attempts.
+   */
+  #sent:
+    | { readonly from: CellId; readonly to: CellId; readonly runs: Map<RunNumber, LogIndex> }
+    | undefined;
+  /** Since when the cell has been marked as moving with no attempt in progress. */
+  #idleSince: number | undefined;
+
+  constructor(context: NodeContext, hooks: MergeSourceHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+    this.#attempts = new MergeAttempts(context);
+  }
+
+  /** Starts a merge if possible. Called when a higher-ranked cell with a leader is visible. */
+  sighted(senior: CellSighting): void {
+    const leader = this.#hooks.leader();
+    const replica = this.#hooks.replica();
+    if (leader === undefined || replica === undefined || !replica.mayPlan()) return;
+    const { transport } = this.#context.ports;
+    const { state } = replica;
+    if (this.#leader === leader || state.closedFor !== '' || senior.leader === '') return;
+    const level = transport.isConnected(senior.leader)
+      ? transport.levelOf(senior.leader)
+      : undefined;
+    if (!this.#attempts.isDue(replica.cell, senior)) return;
+    // A large run that this node started sending in an earlier term is still imported when it
+    // arrives, so wait for it.
+    const { mergeClient } = this.#hooks;
+    if (mergeClient.hasLargeRequest()) return this.#attempts.watch(mergeClient.bytesLeft());
+    if (level === undefined) return this.#attempts.unconnected();
+    if (Math.min(state.level, level) < MERGE_LEVEL)
+      return this.#attempts.tooOld(level < MERGE_LEVEL);
+    // A cell without tables would lose deletions and change the idempotency keys of live runs.
+    if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < TABLES_LEVEL) {
+      if (state.lineage.mergingInto !== '') this.#takeBack(leader, () => undefined);
+      return this.#attempts.targetIsOlder();
+    }
+    this.#leader = leader;
+    this.#context.note(
+      'info',
+      'cell-moving',
+      `merging this side's ${state.runs.size} runs into the cluster led by ${this.#context.nameOf(senior.leader)}`,
+      { senior: senior.id },
+    );
+    run(this.#move(leader, replica, senior), {
+      wanted: () => !this.#context.stopped && this.#hooks.leader() === leader,
+      done: (moved) => {
+        this.#leader = undefined;
+        this.#idleSince = undefined;
+        if (!moved) this.#attempts.pause();
+      },
+    });
+  }
+
+  /** Reports progress, and resumes or cancels a merge that a previous leader left unfinished. */
+  tick(): void {
+    const leader = this.#hooks.leader();
+    const { mergingInto: movingTo = '' } = this.#hooks.replica()?.state.lineage ?? {};
+    const isClosed = this.#hooks.replica()?.state.closedFor !== '';
+    if (leader !== undefined && this.#leader === leader && !isClosed)
+      this.#attempts.watch(this.#hooks.mergeClient.bytesLeft());
+    if (leader === undefined || movingTo === '' || isClosed || this.#leader === leader) return;
+    const senior = this.#hooks.leaderOf(movingTo);
+    if (senior !== undefined) this.sighted(senior);
+    // A merging cell starts no modules, so cancel the merge instead of idling through the pause
+    // between attempts.
+    if (this.#leader === leader || this.#hooks.mergeClient.hasLargeRequest()) return;
+    this.#idleSince ??= this.#context.now();
+    if (this.#context.now() - this.#idleSince < MERGE_RETRY_MS) return;
+    this.#idleSince = undefined;
+    this.#takeBack(leader, () => undefined);
+  }
+
+  #takeBack(leader: Leader, done: () => void): void {
+    if (mutant(this.#context.init, 'move-not-taken-back')) done();
+    else leader.command([this.#moveCommand(leader, '')], done);
+  }
+
+  #moveCommand(leader: Leader, senior: CellId | ''): Command {
+    return { type: 'move', now: leader.stamp(), senior, write: this.#context.newWriteId() };
+  }
+
+  /** Runs one merge attempt. Returns whether the cell was closed. */
+  *#move(leader: Leader, replica: Replica, senior: CellSighting): Flow<boolean> {
+    const to = senior.id;
+    const from = replica.cell;
+    const isAgain = this.#sent?.from === from && this.#sent.to === to;
+    const sent = isAgain ? this.#sent!.runs : new Map<RunNumber, LogIndex>();
+    this.#sent = { from, to, runs: sent };
+    const common = commonIndex(replica.state, senior);
+    for (const { number, revision } of replica.state.runs.values())
+      if (!isAgain && revision <= common) sent.set(number, revision);
+    const header = encodeSnapshotValue(encodeMergeHeader(sender(replica), mergeHeaderOf(replica)));
+    if (!(yield* this.#send(replica.cell, to, 'cell', header))) return false;
+    if (!(yield* this.#sendTables(replica, to, sent))) return false;
+    if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
+    yield* this.#command(leader, this.#moveCommand(leader, to));
+    for (;;) {
+      if (mutant(this.#context.init, 'closed-unsent'))
+        for (const { number, revision } of replica.state.runs.values()) sent.set(number, revision);
+      const isSent =
+        (yield* this.#sendTables(replica, to, sent)) &&
+        (yield* this.#sendRuns(replica, to, sent, 'all'));
+      // More results arrived in the meantime, so send the changed runs again.
+      if (isSent && isBehind(replica.state, sent)) continue;
+      const upTo = replica.appliedIndex;
+      const reply = isSent
+        ? yield* this.#command(leader, {
+            type: 'close',
+            now: leader.stamp(),
+            senior: to,
+            upTo,
+            seniorNodes: this.#hooks.votersOf(to),
+          })
+        : undefined;
+      if (reply?.type === 'ok') break;
+      if (isSent && isBehind(replica.state, sent)) continue;
+      yield* wait((done) => this.#takeBack(leader, () => done(undefined)));
+      this.#context.note(
+        'warn',
+        'cell-not-moved',
+        `the merge into the cluster led by ${this.#context.nameOf(senior.leader)} was interrupted; this side continues on its own until the next attempt`,
+      );
+      return false;
+    }
+    this.#context.merges.ended(from);
+    yield* wait<Reply | undefined>((done) =>
+      this.#hooks.mergeClient.ask(
+        to,
+        { type: 'closed', cell: replica.cell },
+        new Uint8Array(0),
+        done,
+      ),
+    );
+    return true;
+  }
+
+  /**
+   * Sends the replicated tables, and returns whether the merge target has them. They go before the
+   * runs, so that a pause applies to the runs that follow.
+   */
+  *#sendTables(replica: Replica, to: CellId, sent: Map<RunNumber, LogIndex>): Flow<boolean> {
+    const { sharedRevision } = replica.state;
+    if ((sent.get(TABLES) ?? 0) === sharedRevision) return true;
+    const bytes = encodeSnapshotValue(tablesChunk(sender(replica), replica.state));
+    const isTaken =
+      mutant(this.#context.init, 'tables-not-sent') === true ||
+      (yield* this.#send(replica.cell, to, 'tables', bytes));
+    if (isTaken) sent.set(TABLES, sharedRevision);
+    return isTaken;
+  }
+
+  /** Sends the runs that have changed, and returns whether the merge target has all of them. */
+  *#sendRuns(
+    replica: Replica,
+    to: CellId,
+    sent: Map<RunNumber, LogIndex>,
+    which: 'finished' | 'all',
+  ): Flow<boolean> {
+    return yield* wait<boolean>((done) => {
+      const { state } = replica;
+      const waiting = [...state.runs.values()].filter(
+        (one) =>
+          sent.get(one.number) !== one.revision && (which === 'all' || isRunFinal(one.phase)),
+      );
+      let underWay = 0;
+      let bytesUnderWay = 0;
+      let failed = false;
+      let isEncoding = false;
+      const leader = this.#leader;
+      const leads = (): boolean => this.#hooks.leader() === leader;
+      const send = ({ number, shortId }: RunRecord, { key, revision, bytes }: RunChunk): void => {
+        bytesUnderWay += bytes.length;
+        this.#ask(replica.cell, to, key, `run ${shortId}`, bytes, (isTaken) => {
+          underWay -= 1;
+          bytesUnderWay -= bytes.length;
+          if (isTaken) {
+            sent.set(number, revision);
+            return next();
+          }
+          if (!failed) done(false);
+          failed = true;
+        });
+      };
+      const next = (): void => {
+        if (failed) return;
+        failed = !leads();
+        if (failed) return done(false);
+        this.#attempts.counted(underWay + waiting.length);
+        if (underWay === 0 && waiting.length === 0) return done(true);
+        if (isEncoding || underWay >= UNDER_WAY_MAX || bytesUnderWay >= UNDER_WAY_BYTES) return;
+        const record = waiting.shift();
+        if (record === undefined) return;
+        underWay += 1;
+        isEncoding = true;
+        encodeRunChunk(this.#context, replica, record, (chunk) => {
+          isEncoding = false;
+          if (!failed && leads()) send(record, chunk);
+          next();
+        });
+      };
+      next();
+    });
+  }
+
+  *#send(cell: CellId, to: CellId, key: string, bytes: Uint8Array): Flow<boolean> {
+    return yield* wait<boolean>((done) =>
+      this.#ask(cell, to, key, 'the state of the cluster', bytes, done),
+    );
+  }
+
+  #ask(
+    cell: CellId,
+    to: CellId,
+    key: string,
+    what: string,
+    bytes: Uint8Array,
+    done: (isTaken: boolean) => void,
+  ): void {
+    const answered = (reply: Reply | undefined): void => {
+      if (reply?.type !== 'ok') this.#attempts.failed(what, bytes.length, reply);
+      done(reply?.type === 'ok');
+    };
+    // Check the size locally, because an older leader would silently drop a chunk that is too large
+    // for it.
+    const { leader = '' } = this.#hooks.leaderOf(to) ?? {};
+    const { ports, level } = this.#context;
+    const isKnown = leader !== '' && ports.transport.isConnected(leader);
+    const refusal = chunkRefusal(bytes.length, isKnown ? ports.transport.levelOf(leader) : level);
+    if (refusal === undefined)
+      this.#hooks.mergeClient.ask(to, { type: 'adopt', cell, key }, bytes, answered);
+    else this.#context.defer(() => answered(refusal));
+  }
+
+  *#command(leader: Leader, command: Command): Flow<Reply | undefined> {
+    return yield* wait<Reply | undefined>((done) => leader.command([command], done));
+  }
+}
+
+function isBehind(
+  { runs, sharedRevision }: CellState,
+  sent: ReadonlyMap<RunNumber, LogIndex>,
+): boolean {
+  if ((sent.get(TABLES) ?? 0) !== sharedRevision) return true;
+  for (const { number, revision } of runs.values()) if (sent.get(number) !== revision) return true;
+  return false;
+}
+
+/**
+ * Returns the last log index that both cells share. The target already has every run that is
+ * unchanged since then.
+ */
+function commonIndex({ cellId, lineage }: CellState, { id, former = [] }: CellSighting): LogIndex {
+  const there = former.find((one) => one.id === cellId);
+  const here = lineage.former.find((one) => one.id === id);
+  return (there ?? here)?.agreed ?? 0;
+}
+
+function holdsExclusive({ sessions, ending }: CellState): boolean {
+  if (ending.size > 0) return true;
+  for (const { claims } of sessions.values())
+    for (const module of claims.values()) if (isExclusive(specOf(module))) return true;
+  return false;
+}
+
+function sender(replica: Replica): Sender {
+  return senderOf(replica.state, Math.floor(replica.stamp()));
+}
+
+function mergeHeaderOf({ state, config }: Replica): MergeHeader {
+  const { voters, outgoing, standbys } = config;
+  const members = new Set<NodeId>([...voters, ...outgoing, ...standbys].map(nodeOfMember));
+  for (const { member, nodeId } of state.sessions.values()) if (member !== '') members.add(nodeId);
+  return {
+    absent: [...members],
+    // A cell that is itself waiting for diverged cells has started no exclusive modules, apart from
+    // any that it still holds.
+    exclusive: !hasExclusiveDivergedCell(state) || holdsExclusive(state),
+    requests: Array.from(state.requests, ([key, { run: number, at, home }]) => ({
+      key,
+      at,
+      ...(home ?? originOf(state, number)),
+      isKept: state.runs.has(number),
+    })),
+    requestHorizon: state.requestHorizon,
+    nodeNames: [...state.nodeNames],
+    drained: [...state.drained],
+    queuePaused: state.queuePaused,
+    divergedCells: [...state.lineage.divergedCells.values()],
+  };
+}

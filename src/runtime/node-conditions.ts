@@ -1,0 +1,96 @@
+/**
+ * The registry of this node's conditions, such as a full disk. `status`, `node list`, `node view`,
+ * `module explain` and every node's HTTP API show them. It only reports; the component that detects
+ * a condition also handles it.
+ *
+ *     context.troubles.report('disk-full', `only ${sizeText(free)} are free in ${folder}`);
+ *     context.troubles.clear('disk-full');
+ *
+ * Call `report` whenever the condition is observed. The latest text is shown, and one line is
+ * logged when the condition starts. If its end cannot be observed, as with a process that failed to
+ * start, `report(code, text, lastsMs)` expires it that long after the last report.
+ *
+ * In `src/io`, the same object is `troubles` in `start.ts`. To add a condition, extend
+ * `ConditionCode` and document it in the manual.
+ */
+import type { NodeCondition } from '../core/lib/node-condition.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Observer } from '../ports/observer.ts';
+import { CONDITION_TEXT_LENGTH_MAX } from './limits.ts';
+
+export type ConditionCode =
+  /** A write has not been synced for a long time, so the node cannot be the leader. */
+  | 'disk-stalled'
+  | 'disk-full'
+  /**
+   * The node ran out of open files, processes, memory or disk space, and accepts fewer modules for
+   * a while.
+   */
+  | 'exhausted'
+  /** The node offers fewer slots than configured, because of its process limit. */
+  | 'slots-limited'
+  /**
+   * The process that runs the node's modules was killed, for example by the out-of-memory killer.
+   */
+  | 'supervisor-lost'
+  /** The node's clock differs from the majority's. */
+  | 'clock-differs'
+  /** Other nodes run a version that is incompatible with this one. */
+  | 'version-mismatch'
+  /** The node's version is too old to read the cluster's log, so it stores no copy. */
+  | 'version-too-old';
+
+interface Entry {
+  text: string;
+  readonly since: number;
+  /** When the condition expires, in monotonic ms; Infinity if it lasts until cleared. */
+  until: number;
+}
+
+export class NodeConditions {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #observer: Observer;
+  /** The active conditions, at most one per code. */
+  readonly #entries = new Map<ConditionCode, Entry>();
+
+  constructor(clock: Pick<Clock, 'now'>, observer: Observer) {
+    this.#clock = clock;
+    this.#observer = observer;
+  }
+
+  /**
+   * Starts or refreshes a condition.
+   * @param text One clause without a full stop.
+   * @param lastsMs How long after this call the condition expires. By default it lasts until
+   * `clear`.
+   */
+  report(code: ConditionCode, text: string, lastsMs = Infinity): void {
+    const now = this.#clock.now();
+    const shown = text.slice(0, CONDITION_TEXT_LENGTH_MAX).toWellFormed();
+    const known = this.#entries.get(code);
+    const until = now + lastsMs;
+    if (known !== undefined && known.until > now) {
+      known.text = shown;
+      known.until = until;
+      return;
+    }
+    this.#entries.set(code, { text: shown, since: now, until });
+    this.#observer.notify({ level: 'error', event: code, message: text });
+  }
+
+  /** Ends a condition, if it is active. */
+  clear(code: ConditionCode): void {
+    this.#entries.delete(code);
+  }
+
+  /** Returns the active conditions, oldest first. */
+  list(): NodeCondition[] {
+    const now = this.#clock.now();
+    const troubles: NodeCondition[] = [];
+    for (const [code, { text, since, until }] of this.#entries) {
+      if (until <= now) this.#entries.delete(code);
+      else troubles.push({ code, text, forMs: Math.round(now - since) });
+    }
+    return troubles;
+  }
+}

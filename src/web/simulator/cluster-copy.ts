@@ -1,0 +1,216 @@
+/**
+ * Converts the real cluster and its unfinished runs to a simulator scenario. This file has no side
+ * effects.
+ */
+import type { Step as Simulated, SimPipelines } from '../../../sim/browser/pipelines.ts';
+import type { NodeListJson } from '../../io/http/views/cluster.ts';
+import type { RunTableJson } from '../../io/http/views/runs.ts';
+import { RunModel, stateOf } from '../run/run-model.ts';
+import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
+import { amount } from '../ui/format.ts';
+
+/** The node count is limited because all simulated nodes run in one browser thread. */
+const MACHINES_MAX = 25;
+const STEPS_MAX = 2000;
+const SLOTS_MAX = 1024;
+const NAME_LENGTH_MAX = 50;
+/** The assumed duration of a module when no similar module has finished. */
+const UNKNOWN_MS = 5000;
+/**
+ * If any module takes longer than this, all durations are scaled down so that the simulation stays
+ * watchable.
+ */
+const LONGEST_MS = 20_000;
+/** The simulator's built-in example that is submitted when the cluster has no unfinished runs. */
+const SOME_WORK = 'thumbnails';
+/**
+ * Delay before the chosen node fails. It is long enough to see the node's modules and short enough
+ * that they are still running.
+ */
+const KILLED_AFTER_MS = 1000;
+/**
+ * Running modules get at least this much time left, so that they are still running when the node
+ * fails.
+ */
+const LEFT_MS_MIN = 2 * KILLED_AFTER_MS;
+
+/** A simulator scenario derived from the real cluster. */
+export interface ClusterCopy {
+  /** The scenario, encoded as a URL fragment. */
+  readonly story: string;
+  readonly works: SimPipelines;
+  /** Notes for the user on how the simulation differs from the real cluster. */
+  readonly remarks: readonly string[];
+}
+
+type Node = NodeListJson['nodes'][number];
+
+/**
+ * @param victim The ID of the node that fails, or '' for none.
+ * @param nowMs The current time on the cluster's clock.
+ */
+export function copyCluster(
+  nodes: readonly Node[],
+  tables: readonly RunTableJson[],
+  victim: string,
+  nowMs: number,
+): ClusterCopy {
+  const rank = ({ nodeId, role }: Node): number =>
+    nodeId === victim ? 0 : ['leader', 'voter', 'standby', 'worker'].indexOf(role) + 1;
+  const kept = new Set(nodes.toSorted((a, b) => rank(a) - rank(b)).slice(0, MACHINES_MAX));
+  const shown = nodes.filter((node) => kept.has(node));
+  const remarks: string[] = [];
+  if (shown.length < nodes.length)
+    remarks.push(`Showing ${MACHINES_MAX} of ${amount(nodes.length, 'node')}.`);
+  const places = (which: (node: Node) => boolean): number[] =>
+    shown.flatMap((node, at) => (which(node) ? [at + 1] : []));
+  const first = [
+    ...places((node) => node.role === 'leader' && !isAway(node)),
+    ...places((node) => node.role === 'voter' && !isAway(node)),
+  ];
+  const works = worksOf(tables, shown, nowMs, remarks);
+  const submitted = Object.keys(works).filter((name) =>
+    works[name]!.every(({ running }) => running === undefined),
+  );
+  if (Object.keys(works).length === 0) {
+    remarks.push('There are no unfinished runs, so an example run is simulated.');
+    submitted.push(SOME_WORK);
+  }
+  const deeds = [
+    ...submitted.map((name) => `0ms+submit+${encodeURIComponent(name)}`),
+    ...places(({ nodeId }) => nodeId === victim).map((at) => `${KILLED_AFTER_MS}ms+power+${at}`),
+  ];
+  const away = places(isAway);
+  const story = [
+    'seed=1',
+    `machines=${machinesText(shown)}`,
+    ...(first.length === 0 ? [] : [`first=${first.join(',')}`]),
+    // At least one node must be up at the start.
+    ...(away.length === 0 || away.length === shown.length ? [] : [`away=${away.join(',')}`]),
+    ...(deeds.length === 0 ? [] : [`do=${deeds.join(';')}`]),
+  ].join('&');
+  return { story, works, remarks };
+}
+
+function isAway({ state }: Node): boolean {
+  return state === 'dead' || state === 'suspect';
+}
+
+/** Encodes the nodes for the URL, making their names unique. */
+function machinesText(nodes: readonly Node[]): string {
+  const uses = new Map<string, number>();
+  return nodes
+    .map(({ name, capabilities: { slots } }) => {
+      const use = (uses.get(name) ?? 0) + 1;
+      uses.set(name, use);
+      const short = name.slice(0, NAME_LENGTH_MAX) || 'unnamed';
+      const own = use === 1 ? short : `${short} (${use})`;
+      return `${encodeURIComponent(own)}:${Math.min(SLOTS_MAX, Math.floor(slots))}`;
+    })
+    .join(',');
+}
+
+function worksOf(
+  tables: readonly RunTableJson[],
+  nodes: readonly Node[],
+  nowMs: number,
+  remarks: string[],
+): SimPipelines {
+  const works: Record<string, readonly Simulated[]> = {};
+  let room = STEPS_MAX;
+  for (const table of tables) {
+    const steps = stepsLeft(table, nodes, nowMs);
+    if (steps.length > room)
+      remarks.push(`Simulating ${room} of ${amount(steps.length, 'module')} in ${table.run.name}.`);
+    // Truncating the list is safe because modules depend only on earlier entries.
+    if (room > 0 && steps.length > 0)
+      works[`${table.run.name} #${table.run.shortId}`] = steps.slice(0, room);
+    room -= Math.min(room, steps.length);
+  }
+  const all = Object.values(works).flat();
+  const longestMs = Math.max(0, ...all.map(({ durationMs }) => durationMs));
+  const quicker = Math.max(1, Math.ceil(longestMs / LONGEST_MS));
+  if (quicker > 1) remarks.push(`Modules run ${quicker} times faster than in reality.`);
+  const scaled = (ms: number): number => Math.round(ms / quicker);
+  return Object.fromEntries(
+    Object.entries(works).map(([name, steps]) => [
+      name,
+      steps.map(({ running, ...step }) => {
+        const durationMs = scaled(step.durationMs);
+        if (running === undefined) return { ...step, durationMs };
+        const ranMs = scaled(running.ranMs);
+        return {
+          ...step,
+          durationMs: Math.max(durationMs, ranMs + LEFT_MS_MIN),
+          running: { ...running, ranMs },
+        };
+      }),
+    ]),
+  );
+}
+
+/**
+ * Returns the unfinished modules of a run, or all modules if the run has finished, in topological
+ * order.
+ */
+function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): Simulated[] {
+  const { demands = [], modules } = table;
+  const model = new RunModel(table);
+  const { list, stepOf } = stepsOf(model);
+  const isOver = table.run.finishedAt !== null;
+  const ranMs = (position: number): number =>
+    isOver || stateOf(model.phases[position]!) !== 'running'
+      ? 0
+      : Math.max(0, nowMs - model.startedAt[position]!);
+  // If no module of a step has finished, estimate its duration from how long its modules have been
+  // running.
+  const typicalMs = list.map(
+    (step) =>
+      sumOf(step, model).typicalMs ||
+      step.members.reduce((most, position) => Math.max(most, 2 * ranMs(position)), UNKNOWN_MS),
+  );
+  const isLeft = (position: number): boolean =>
+    isOver || ['waiting', 'ready', 'running'].includes(stateOf(model.phases[position]!));
+  const placeOf = (name: string | undefined): number =>
+    nodes.findIndex((node) => node.name === name);
+  const demandsOf = (position: number): Partial<Simulated> => {
+    const demand = demands[modules.demand?.[position] ?? -1];
+    if (demand === undefined) return {};
+    const { slots, effectful, nodes: fitting } = demand;
+    const only = fitting?.map((at) => placeOf(table.nodes[at])).filter((at) => at !== -1);
+    return { cpu: slots, effectful, ...(only && { only }) };
+  };
+  const runningOf = (position: number): Partial<Simulated> => {
+    const on = placeOf(model.nodeOf(position));
+    return isOver ||
+      stateOf(model.phases[position]!) !== 'running' ||
+      on === -1 ||
+      isAway(nodes[on]!)
+      ? {}
+      : { running: { on, ranMs: ranMs(position) } };
+  };
+  const items = model.names.map((): number[] => []);
+  for (const [position, of] of model.itemOf.entries()) if (of !== -1) items[of]!.push(position);
+  const steps: Simulated[] = [];
+  /** Maps a module's position to its index in `steps`, or to -1 if it has finished. */
+  const places = new Map<number, number>();
+  const add = (position: number, step: Omit<Simulated, 'name'>): void => {
+    places.set(position, steps.length);
+    steps.push({ name: model.names[position]!, ...step });
+  };
+  for (const position of inOrder(model.needs, model.itemOf)) {
+    const durationMs = typicalMs[stepOf[position]!]!;
+    const needs = model.needs[position]!.map((need) => places.get(need)!).filter(
+      (need) => need !== -1,
+    );
+    const own = items[position]!;
+    const left = (own.length === 0 ? [position] : own).filter(isLeft);
+    for (const one of left) add(one, { needs, durationMs, ...demandsOf(one), ...runningOf(one) });
+    if (left.length === 0) places.set(position, -1);
+    // Add the `foreach` module as a zero-length step that depends on its items, so that its
+    // dependents wait for all of them.
+    else if (own.length > 0)
+      add(position, { needs: left.map((item) => places.get(item)!), durationMs: 0 });
+  }
+  return steps;
+}

@@ -1,0 +1,65 @@
+/** The "My cluster" menu, which starts a simulation from the real cluster's nodes and runs. */
+import { useEffect, useRef } from 'preact/hooks';
+import { get, nodeNow } from '../api/api.ts';
+import { nodes, runs } from '../api/cluster.ts';
+import { Badge, stateOfRun } from '../ui/components.tsx';
+import { query, setQuery } from '../route.ts';
+import { openClusterCopy } from './open-scenario.ts';
+import { copyCluster } from './cluster-copy.ts';
+import type { Player } from './player.ts';
+
+const RUNS_MAX = 8;
+
+export function MyClusterMenu({ player }: { player: Player }) {
+  const box = useRef<HTMLDetailsElement>(null);
+  const [run, victim] = [query('run'), query('kill')];
+  const begin = async (chosen: readonly string[], dies: string): Promise<void> => {
+    box.current!.open = false;
+    try {
+      const [{ nodes }, ...tables] = await Promise.all([
+        get('nodes'),
+        ...chosen.map((id) => get('table', id)),
+      ]);
+      await openClusterCopy(player, copyCluster(nodes, tables, dies, nodeNow()));
+      player.isPlaying.value = true;
+    } catch (error) {
+      player.errorMessage.value = error instanceof Error ? error.message : String(error);
+    }
+  };
+  useEffect(() => {
+    if (run === '' && victim === '') return;
+    setQuery({ run: '', kill: '' });
+    void (run === '' ? liveRuns() : Promise.resolve([run])).then((chosen) => begin(chosen, victim));
+  }, [run, victim]);
+  const known = (runs.value ?? []).slice(0, RUNS_MAX);
+  return (
+    <details ref={box}>
+      <summary class="button">My cluster</summary>
+      <ul>
+        <li>
+          <button
+            type="button"
+            class="link"
+            onClick={() => void liveRuns().then((live) => begin(live, ''))}
+          >
+            {nodes.value.map(({ name }) => name).join(', ')}
+          </button>
+          <p class="soft">Your nodes in their current state, with all unfinished runs.</p>
+        </li>
+        {known.map((one) => (
+          <li key={one.runId}>
+            <button type="button" class="link" onClick={() => void begin([one.runId], '')}>
+              {one.name} #{one.shortId}
+            </button>{' '}
+            <Badge state={stateOfRun(one)} />
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
+async function liveRuns(): Promise<string[]> {
+  const { runs } = await get('runs');
+  return runs.filter(({ finishedAt }) => finishedAt === null).map(({ runId }) => runId);
+}

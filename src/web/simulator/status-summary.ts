@@ -1,0 +1,84 @@
+/**
+ * Describes the simulated cluster's status to the user, explains it, and suggests what to try next.
+ */
+import type { Action } from '../../../sim/browser/story.ts';
+import type { SessionView } from '../../../sim/browser/view.ts';
+import { amount } from '../ui/format.ts';
+import { partitionsOf } from './node-appearance.ts';
+
+export interface StatusSummary {
+  readonly tone: 'good' | 'warn' | 'bad';
+  readonly text: string;
+  readonly why: string;
+}
+
+export function statusSummaryOf(view: SessionView): StatusSummary {
+  const { machines, leader, spare, violation } = view;
+  if (violation !== undefined)
+    return {
+      tone: 'bad',
+      text: 'Skein violated an invariant, so the simulation has stopped.',
+      why: `This is a bug. Please report it and include the URL of this page. ${violation.invariant}: ${violation.message}`,
+    };
+  const parted = partedText(view);
+  if (leader === -1)
+    return spare < 0
+      ? {
+          tone: 'bad',
+          text: 'No quorum.',
+          why: `Electing a leader takes a majority of the voters, and too few of them can reach each other. No new modules start, but nothing is lost. Runs continue when enough voters are back.${parted}`,
+        }
+      : {
+          tone: 'warn',
+          text: 'No leader at the moment.',
+          why: `A voter starts an election after one second without a message from the leader. The candidate that wins a majority becomes the leader.${parted}`,
+        };
+  const { name } = machines[leader]!;
+  const others = machines.filter(
+    ({ role, state }, at) => role === 'leader' && state === 'up' && at !== leader,
+  );
+  const old =
+    others.length === 0
+      ? ''
+      : ` The previous leader (${others.map((one) => one.name).join(' and ')}) has not noticed the change yet. It cannot commit anything without a quorum and will step down within a second.`;
+  return {
+    tone: spare > 0 ? 'good' : 'warn',
+    text: `${name} is the leader. The cluster ${spare > 0 ? `can tolerate ${amount(spare, 'voter failure')}` : 'cannot tolerate a voter failure'}.`,
+    why: `The leader assigns modules to nodes and records every result in a log, which the voters replicate.${old}${parted}`,
+  };
+}
+
+function partedText(view: SessionView): string {
+  const islands = partitionsOf(view);
+  if (view.cuts.length === 0 || islands.length < 2) return '';
+  const sides = islands.map((island) => island.map((at) => view.machines[at]!.name).join(', '));
+  return ` The network is partitioned: ${sides.join(' | ')}.`;
+}
+
+export interface Suggestion {
+  readonly text: string;
+  readonly action: Action;
+}
+
+/** Returns suggested actions, most instructive first. */
+export function suggestionsFor(view: SessionView): Suggestion[] {
+  const { machines, leader, cuts } = view;
+  const down = machines.flatMap(({ state }, at) => (state === 'down' ? [at] : []));
+  const ideas: Suggestion[] = [];
+  if (cuts.length > 0)
+    ideas.push({ text: 'Heal the network', action: { type: 'heal', groups: [] } });
+  if (down.length > 0)
+    ideas.push({
+      text:
+        down.length === 1
+          ? `Restart ${machines[down[0]!]!.name}`
+          : `Restart ${amount(down.length, 'node')}`,
+      action: { type: 'start', nodes: down },
+    });
+  else if (leader !== -1)
+    ideas.push({
+      text: `Kill ${machines[leader]!.name} (leader)`,
+      action: { type: 'kill', nodes: [leader] },
+    });
+  return ideas;
+}

@@ -1,0 +1,20 @@
+/**
+ * V8 reports unknown flags on stderr, so this test catches a new Node.js version that drops the
+ * flag.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import test from 'node:test';
+
+test('this Node.js takes the flag, or is not given it', () => {
+  const { stderr, status } = spawnSync(
+    process.execPath,
+    [
+      '--input-type=module',
+      '--eval',
+      `import { weighBuffersWithHeap } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}'; weighBuffersWithHeap();`,
+    ],
+    { encoding: 'utf8' },
+  );
+  assert.deepEqual([stderr, status], ['', 0]);
+});

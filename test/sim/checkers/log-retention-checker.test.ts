@@ -1,0 +1,64 @@
+/** S37 fires when the last log with an accepted run is given up, and not while another disk has it. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
+import { LogRetentionChecker } from '../../../sim/checkers/log-retention.ts';
+import { CELL, entry, FakeNode, Reports } from './fakes.ts';
+
+function accepted(): { reports: Reports; checker: LogRetentionChecker; a: FakeNode; b: FakeNode } {
+  const reports = new Reports();
+  const checker = new LogRetentionChecker(reports.report);
+  const [a, b] = [new FakeNode('a'), new FakeNode('b')];
+  const submit = entry(1, 1);
+  for (const node of [a, b]) {
+    node.disk.entries = [submit];
+    checker.applied({
+      node,
+      cell: CELL,
+      entry: submit,
+      command: undefined,
+      reply: undefined,
+      events: [{ type: 'runSubmitted', run: 1, runId: 'r' as RunId, at: 1 }],
+      first: node === a,
+    });
+  }
+  return { reports, checker, a, b };
+}
+
+test('S37: the last disk with an accepted run gives it up', () => {
+  const { reports, checker, a, b } = accepted();
+  checker.dropping(a);
+  reports.none();
+  checker.dropping(b);
+  reports.only('S37');
+});
+
+test('S37: another disk that lacks the newest run is no copy', () => {
+  const { reports, checker, a, b } = accepted();
+  b.disk.entries = [];
+  checker.dropping(a);
+  reports.only('S37');
+});
+
+test('S37: a disk is judged by the log that was copied to it, and an empty one by nothing', () => {
+  const { reports, checker, a, b } = accepted();
+  const stranger = new FakeNode('c');
+  const other = cellId('d'.repeat(32));
+  checker.applied({
+    node: stranger,
+    cell: other,
+    entry: entry(9, 1),
+    command: undefined,
+    reply: undefined,
+    events: [{ type: 'runSubmitted', run: 1, runId: 's' as RunId, at: 1 }],
+    first: true,
+  });
+  checker.diskReplaced(a, undefined);
+  checker.dropping(a);
+  checker.diskReplaced(stranger, b);
+  assert.deepEqual([checker.keeps(stranger, CELL), checker.keeps(stranger, other)], [true, false]);
+  checker.dropping(stranger);
+  reports.none();
+  checker.dropping(b);
+  reports.only('S37');
+});

@@ -1,0 +1,152 @@
+/**
+ * Tests that the simulation matches the real cluster, and that its workload survives being shared
+ * as a link.
+ */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { decodeStory } from '../../../sim/browser/story-link.ts';
+import { Session } from '../../../sim/browser/session.ts';
+import type { NodeListJson } from '../../../src/io/http/views/cluster.ts';
+import { copyCluster } from '../../../src/web/simulator/cluster-copy.ts';
+import { packWorkloads, unpackWorkloads } from '../../../src/web/simulator/packed-workloads.ts';
+import { submittedAt, tableOf, type TestModule } from '../support/run.ts';
+
+type Node = NodeListJson['nodes'][number];
+
+function node(name: string, change: Partial<Node> = {}): Node {
+  return {
+    nodeId: `id-${name}`,
+    name,
+    state: 'alive',
+    role: 'voter',
+    capabilities: { slots: 2 },
+    ...change,
+  } as Node;
+}
+
+const nodes = [node('anser'), node('Büro, 1;+', { role: 'leader' }), node('chen')];
+const live = { name: 'film', shortId: 'w3mk', finishedAt: null };
+const film: readonly TestModule[] = [
+  { name: 'cut', from: 0, to: 1000 },
+  { name: 'encode', needs: ['cut'], phase: 'claimed' },
+  { name: 'encode[0]', itemOf: 'encode', from: 1000, to: 4000 },
+  { name: 'encode[1]', itemOf: 'encode', phase: 'claimed', node: 'chen', from: 1500 },
+  { name: 'encode[2]', itemOf: 'encode', phase: 'ready' },
+  { name: 'join', needs: ['encode'] },
+];
+
+/** The current time in these tests is four seconds after the submission. */
+const nowMs = submittedAt + 4000;
+
+test('finished modules are omitted, and the rest take as long as similar ones did', () => {
+  const { works, remarks, story } = copyCluster(nodes, [tableOf(film, live)], '', nowMs);
+  assert.deepEqual(works, {
+    'film #w3mk': [
+      { name: 'encode[1]', needs: [], durationMs: 4500, running: { on: 2, ranMs: 2500 } },
+      { name: 'encode[2]', needs: [], durationMs: 3000 },
+      { name: 'encode', needs: [0, 1], durationMs: 0 },
+      { name: 'join', needs: [2], durationMs: 5000 },
+    ],
+  });
+  assert.deepEqual(remarks, []);
+  assert.match(story, /&first=2,1,3$/);
+});
+
+test('slot, node and effectful requirements are carried over', () => {
+  const table = tableOf(film, live);
+  const demands = [{ slots: 2, effectful: true, nodes: [table.nodes.indexOf('chen')] }];
+  const modules = { ...table.modules, demand: [-1, -1, -1, -1, 0, -1] };
+  const { works } = copyCluster(nodes, [{ ...table, demands, modules }], '', nowMs);
+  const step = {
+    name: 'encode[2]',
+    needs: [],
+    durationMs: 3000,
+    cpu: 2,
+    effectful: true,
+    only: [2],
+  };
+  assert.deepEqual(works['film #w3mk']![1], step);
+});
+
+test('without a finished example, a module takes longer than it has run so far', () => {
+  const first: TestModule[] = [{ name: 'render', phase: 'claimed', node: 'chen', from: 0 }];
+  const { works } = copyCluster(nodes, [tableOf(first, live)], '', submittedAt + 9000);
+  assert.deepEqual(works['film #w3mk'], [
+    { name: 'render', needs: [], durationMs: 18_000, running: { on: 2, ranMs: 9000 } },
+  ]);
+});
+
+test('long durations are scaled down, with a note', () => {
+  const hour: TestModule[] = [
+    { name: 'render-1', from: 0, to: 3_600_000 },
+    { name: 'render-2', phase: 'ready' },
+  ];
+  const { works, remarks } = copyCluster(nodes, [tableOf(hour, live)], '', nowMs);
+  assert.equal(works['film #w3mk']![0]!.durationMs, 20_000);
+  assert.deepEqual(remarks, ['Modules run 180 times faster than in reality.']);
+});
+
+test('the chosen node fails, and its modules restart elsewhere', () => {
+  const table = tableOf(film, live);
+  const { story, works } = copyCluster(nodes, [table], 'id-chen', nowMs);
+  const session = new Session(decodeStory(story), works);
+  const before = session.view();
+  assert.equal(before.machines[before.leader]!.name, 'Büro, 1;+');
+  assert.deepEqual(
+    before.machines[2]!.executions.map(({ module }) => module),
+    ['encode[1]'],
+  );
+  session.advance(1000);
+  assert.equal(session.view().machines[2]!.state, 'down');
+  session.advance(60_000);
+  const { runs, happened } = session.view();
+  assert.match(runs[0]!.name, /^film #w3mk#/);
+  assert.equal(runs[0]!.phase, 'succeeded');
+  assert.match(happened.map(({ text }) => text).join(' '), /chen is not responding, so 1 module /);
+});
+
+test('handles duplicate names, empty names, dead nodes and too many nodes', () => {
+  const many = Array.from({ length: 40 }, (_, at) =>
+    node(at < 2 ? 'pi' : at === 2 ? '' : `m${at}`, { role: at < 5 ? 'voter' : 'worker' }),
+  );
+  many[1] = node('pi', { nodeId: 'dead', state: 'dead' });
+  many[39] = node('last', { role: 'leader' });
+  const { story, remarks } = copyCluster(many, [], 'id-m30', nowMs);
+  const { machines, first, away, deeds } = decodeStory(story);
+  assert.equal(machines.length, 25);
+  assert.deepEqual(
+    machines.slice(0, 3).map(({ name }) => name),
+    ['pi', 'pi (2)', 'unnamed'],
+  );
+  assert.deepEqual([first, away], [[24, 0, 2, 3, 4], [1]]);
+  assert.equal(machines[24]!.name, 'last');
+  assert.deepEqual(deeds.at(-1)!.action, {
+    type: 'power',
+    nodes: [machines.findIndex(({ name }) => name === 'm30')],
+  });
+  assert.equal(remarks.length, 2);
+});
+
+test('a workload round-trips through a URL, and invalid input is rejected', async () => {
+  const steps = Array.from({ length: 2000 }, (_, at) => ({
+    name: `encode-${at}`,
+    needs: at < 500 ? [] : [at - 500],
+    durationMs: 3000,
+    ...(at < 24 && { effectful: true, running: { on: at % 3, ranMs: at } }),
+  }));
+  const packed = await packWorkloads({ film: steps });
+  assert.match(packed ?? '', /^[\w-]{10,12000}$/);
+  assert.deepEqual(await unpackWorkloads(packed!), { film: steps });
+  assert.equal(await packWorkloads({}), '');
+  const noise = steps.map((step, at) => ({ ...step, name: `${Math.sin(at)} ${Math.cos(at)}` }));
+  assert.equal(await packWorkloads({ noise }), undefined);
+  const damaged = [
+    'x',
+    '%%%',
+    packed!.slice(0, 50),
+    await packWorkloads({ a: [{ name: 'a', needs: [0], durationMs: 1 }] }),
+    await packWorkloads({ a: [{ name: 'a', durationMs: -1 }] }),
+    await packWorkloads({ a: [{ name: 'a', durationMs: 1, running: { on: 99, ranMs: 0 } }] }),
+  ];
+  for (const text of damaged) await assert.rejects(unpackWorkloads(text!), /is damaged/);
+});
