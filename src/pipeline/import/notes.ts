@@ -30,23 +30,6 @@ export function unless(usual: RegExp, instead: string): (value: InputNode) => st
   return (value) => (usual.test(textOf(value) ?? '?') ? undefined : instead);
 }
 
-/** The wording of the note for an unsupported key. `fallback` is used if the key has no hint. */
-interface Wording {
-  readonly verdict: string;
-  readonly fallback: string;
-}
-
-const usualWording: Wording = { verdict: 'is not supported', fallback: 'Skein has no equivalent' };
-
-/**
- * Notes on a GitHub Actions step are also written into the module's command as shell comments. The
- * command is part of the cache key and the request key, so rewording such a note changes both keys
- * when the workflow is imported again.
- */
-export const commandWording: Wording = {
-  ...usualWording,
-};
-
 export class Notes {
   readonly #sources: Sources;
   readonly #all = new Map<string, ImportNote>();
@@ -58,14 +41,14 @@ export class Notes {
 
   /**
    * Records a note and returns it as the text of a comment. The comment includes `instead` only the
-   * first time that its `topic` comes up.
+   * first time that it is suggested.
    */
-  add({ span }: { readonly span: Span }, what: string, instead: string, topic = instead): string {
+  add({ span }: { readonly span: Span }, what: string, instead: string): string {
     const { file, line } = this.#sources.placeOf(span.start);
     const note = { file, line, what: oneLine(what), instead: oneLine(instead) };
     this.#all.set(JSON.stringify(note), note);
-    const isRepeat = this.#suggested.has(oneLine(topic));
-    this.#suggested.add(oneLine(topic));
+    const isRepeat = this.#suggested.has(note.instead);
+    this.#suggested.add(note.instead);
     return `${file === '' ? '' : `${oneLine(file)}, `}line ${line}: ${note.what}${isRepeat ? '' : `: ${note.instead}`}`;
   }
 
@@ -73,18 +56,14 @@ export class Notes {
    * Adds a note for every unread key under `node`. Call it only after all supported keys have been
    * read.
    */
-  unread(node: InputNode | undefined, hints: Hints, within = '', wording = usualWording): string[] {
+  unread(node: InputNode | undefined, hints: Hints, within = ''): string[] {
     return unread(node).flatMap((entry) => {
-      const specific = hintOf(entry, hints);
-      const hint = specific ?? wording.fallback;
+      const hint = hintOf(entry, hints) ?? 'Skein has no equivalent';
       const instead = typeof hint === 'function' ? hint(entry.value) : hint;
       if (instead === undefined) return [];
       const above = entry.path.at(-2) ?? within;
-      const what = `${quote(entry.key)}${above === '' ? '' : ` of ${quote(above)}`} ${wording.verdict}`;
-      // The fallbacks of both wordings count as the same suggestion.
-      return [
-        this.add({ span: entry.keySpan }, what, instead, specific === undefined ? '' : instead),
-      ];
+      const what = `${quote(entry.key)}${above === '' ? '' : ` of ${quote(above)}`} is not supported`;
+      return [this.add({ span: entry.keySpan }, what, instead)];
     });
   }
 

@@ -23,7 +23,7 @@ export function filesAt(node: InputNode, side: string, kind: string): NamedFile[
   return itemsOf(at(node, side, kind)).map((each) => {
     const path = textAt(each, 'path') ?? textAt(each, 'valueFrom', 'path') ?? '';
     const own = path.replace(/^\/+/, '').replace(/\/+$/, '');
-    return { name: textAt(each, 'name') ?? '', path, own, node: each };
+    return { name: textAt(each, 'name') ?? '', path, relativePath: own, node: each };
   });
 }
 

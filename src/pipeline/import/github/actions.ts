@@ -1,7 +1,7 @@
 /** Translates the well-known GitHub actions that have an equivalent in a pipeline. */
 import { quote } from '../../text/problems.ts';
 import { at, markRead, textAt, textOf } from '../yaml-access.ts';
-import { commandWording, noNote, oneLine, unless, type Hints } from '../notes.ts';
+import { noNote, oneLine, unless, type Hints } from '../notes.ts';
 import { word } from '../shell-text.ts';
 import { comments, type ActionStep, type JobSettings } from './action-step.ts';
 import { readDownload, readUpload } from './artifacts.ts';
@@ -135,7 +135,7 @@ export function readAction(given: ActionStep, into: JobSettings): string[] {
   const options = at(step, 'with');
   if (action !== undefined) {
     const lines = action.read(given, into);
-    const lost = notes.unread(options, action.hints ?? {}, name, commandWording);
+    const lost = notes.unread(options, action.hints ?? {}, name);
     markRead(options);
     return [...comments(lost), ...lines];
   }

@@ -6,7 +6,7 @@ import { isVersionRange } from '../../../core/lib/version-range.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { at, itemsOf, markRead, textOf } from '../yaml-access.ts';
-import { commandWording, noNote, type Hints } from '../notes.ts';
+import { noNote, type Hints } from '../notes.ts';
 import { readSetupCache } from './caches.ts';
 import { comments, type ActionStep, type JobSettings } from './action-step.ts';
 import { literalOf } from './shells.ts';
@@ -79,7 +79,7 @@ export function readSetup(name: string, given: ActionStep, into: JobSettings): s
         : undefined;
   readSetupCache(tool, given, into);
   const options = at(step, 'with');
-  const more = notes.unread(options, hints, name, commandWording);
+  const more = notes.unread(options, hints, name);
   markRead(options);
   return comments([...(lost === undefined ? [] : [lost]), ...more]);
 }

@@ -112,14 +112,14 @@ function conditionOf(
   name: string,
   module: string,
   node: InputMap,
-): Pick<Job, 'condition' | 'standing'> & { readonly ruled: TranslatedRules | undefined } {
+): Pick<Job, 'condition' | 'statusCondition'> & { readonly ruled: TranslatedRules | undefined } {
   const { notes } = file;
-  let standing: string | undefined;
+  let statusCondition: string | undefined;
   const lookup = (variable: string, place: InputNode): string => file.lookup(variable, place);
   const whenOf = (when: string, place: InputNode): Condition => {
     if (when === 'never') return false;
-    if (when === 'always') standing = 'always()';
-    else if (when === 'on_failure') standing = 'failure()';
+    if (when === 'always') statusCondition = 'always()';
+    else if (when === 'on_failure') statusCondition = 'failure()';
     else if (when === 'manual') {
       const param = `run-${module.replaceAll(/[^A-Za-z0-9_-]+/g, '-')}`;
       file.params.set(param, { type: 'boolean', default: false });
@@ -131,7 +131,7 @@ function conditionOf(
   const rules = at(node, 'rules');
   if (rules !== undefined) {
     const ruled = readRules(rules, notes, lookup, whenOf);
-    return { condition: ruled.condition, statusCondition: standing, ruled };
+    return { condition: ruled.condition, statusCondition, ruled };
   }
   let condition = whenOf(textAt(node, 'when') ?? 'on_success', at(node, 'when') ?? node);
   const only = at(node, 'only');
@@ -139,7 +139,7 @@ function conditionOf(
   if (only !== undefined) condition = both(condition, conditionOfRefs(only, notes, lookup));
   if (except !== undefined)
     condition = both(condition, not(conditionOfRefs(except, notes, lookup)));
-  return { condition, statusCondition: standing, ruled: undefined };
+  return { condition, statusCondition, ruled: undefined };
 }
 
 /** Converts job names into valid, unique module names. */
