@@ -1,23 +1,26 @@
 /**
- * Pipelines written in TypeScript. `definePipeline` takes the same words as the YAML format and gives the same model;
- * loops, functions and types are what TypeScript adds.
+ * Defines pipelines in TypeScript. `definePipeline` accepts the same keys as the YAML format and
+ * produces the same model. TypeScript adds loops, functions and type checking.
  */
 import type { Json } from '../records/json.ts';
 import type { KeyedCache, PassthroughFields } from '../records/module.ts';
 
-/** `500ms`, `10s`, `5m`, `2h`, `7d`. */
+/** A duration such as `500ms`, `10s`, `5m`, `2h` or `7d`. */
 export type Duration = `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
-/** `512MiB`, `2GiB`, `1GB`. */
+/** A size such as `512MiB`, `2GiB` or `1GB`. */
 export type Size = `${number}${'B' | 'KB' | 'MB' | 'GB' | 'TB' | 'KiB' | 'MiB' | 'GiB' | 'TiB'}`;
 
 interface ParamBase {
   readonly description?: string;
-  /** @default true when there is no `default` */
+  /**
+   * Whether a run without this parameter is refused.
+   * @default true unless there is a `default`
+   */
   readonly required?: boolean;
 }
 interface NumericParam extends ParamBase {
   readonly default?: number;
-  /** Inclusive. */
+  /** The smallest allowed value. Both `min` and `max` are inclusive. */
   readonly min?: number;
   readonly max?: number;
   readonly enum?: readonly number[];
@@ -38,46 +41,70 @@ export interface BooleanParam extends ParamBase {
   readonly default?: boolean;
   readonly enum?: readonly boolean[];
 }
-/** Files of whoever submits: they are put on a node, and modules take them with `inputs`. */
+/**
+ * A parameter whose files are uploaded from the submitter's machine. Modules receive them through
+ * `inputs`.
+ */
 export interface FileParam extends ParamBase {
-  /** `file`: one file. `files`: a folder, or what a pattern fits, with paths. */
+  /**
+   * `file` accepts one file. `files` accepts a directory or a pattern, and keeps the relative
+   * paths.
+   */
   readonly type: 'file' | 'files';
-  /** A path or a pattern, relative to the pipeline file. */
+  /** The path or pattern to use if none is given, relative to the pipeline file. */
   readonly default?: string;
 }
 export type ParamDefinition = StringParam | IntegerParam | NumberParam | BooleanParam | FileParam;
 
-/** What a function for `modules` receives of files. */
+/** The value of a file parameter, as a `modules` function receives it. */
 export interface FileValue {
   readonly kind: 'file' | 'program' | 'tree';
-  /** Name of the blob: the same for the same content. */
+  /** The content identifier of the blob. Equal content has the same CID. */
   readonly cid: string;
-  /** Of the file; '' for `files`. */
+  /** The file name, or '' for a parameter of type `files`. */
   readonly name: string;
-  /** Bytes. */
+  /** The total size in bytes. */
   readonly size: number;
   readonly count: number;
 }
 
-/** Text with an expression: over `params`, and over `item` or `matrix`, where `foreach` or `strategy` gives the items. */
+/**
+ * A string with an expression. It may use `params`, and also `item` or `matrix` in a module with
+ * `foreach` or `strategy`.
+ */
 export type ItemExpression = `${string}\${{${string}`;
 
 export interface RequiresDefinition {
-  /** Cpu slots reserved while the module is claimed. @default 1 */
+  /**
+   * The number of CPU slots to reserve for the module.
+   * @default 1
+   */
   readonly cpu?: number | ItemExpression;
-  /** Memory reserved while the module is claimed. @default none */
+  /**
+   * The memory to reserve for the module.
+   * @default none
+   */
   readonly memory?: Size | ItemExpression;
-  /** `key` (present) or `key=value` (equal). */
+  /** The labels that the node must have, each as `key` (any value) or `key=value`. */
   readonly labels?: string | readonly string[];
-  /** Tool → version range such as `>=6`; a name or a list of names asks for any version. */
+  /**
+   * The programs that the node must have, as a map from name to a version range such as `>=6`. A
+   * name or a list of names accepts any version.
+   */
   readonly tools?: string | readonly string[] | Readonly<Record<string, string>>;
-  /** `linux`, `darwin`, `win32`; any by default. */
+  /**
+   * The operating systems on which the module may run: `linux`, `darwin` or `win32`.
+   * @default any
+   */
   readonly os?: string | readonly string[];
-  /** `x64`, `arm64`, …; any by default. */
+  /**
+   * The CPU architectures on which the module may run, such as `x64` or `arm64`.
+   * @default any
+   */
   readonly arch?: string | readonly string[];
 }
 
-/** An exit code from 1 to 255, or the error that `runs view` shows. */
+/** An exit code from 1 to 255, or an error code as `skein runs view` shows it. */
 export type RetryEnd =
   | number
   | 'MODULE_EXIT'
@@ -87,151 +114,294 @@ export type RetryEnd =
   | 'MODULE_TIMEOUT';
 
 export interface RetryDefinition {
-  /** Executions in all, the first one included. A lost node is not an attempt. @default 1 */
+  /**
+   * The number of attempts, including the first. Losing a node does not use up an attempt.
+   * @default 1
+   */
   readonly attempts?: number;
-  /** Wait before the second attempt. @default '5s' */
+  /**
+   * The delay before the second attempt.
+   * @default '5s'
+   */
   readonly backoff?: Duration;
-  /** Each further wait is this many times longer. @default 2 */
+  /**
+   * The factor by which the delay grows after each attempt.
+   * @default 2
+   */
   readonly factor?: number;
-  /** Spread each wait over 0.5 to 1.5 of itself. @default true */
+  /**
+   * Multiplies each delay by a random factor between 0.5 and 1.5.
+   * @default true
+   */
   readonly jitter?: boolean;
-  /** Longest wait. @default '5m' */
+  /**
+   * The maximum delay between attempts.
+   * @default '5m'
+   */
   readonly cap?: Duration;
-  /** Exit codes and errors after which it is tried again; others fail at once. @default all */
+  /**
+   * The exit codes and errors that are retried. Any other failure is final.
+   * @default all failures
+   */
   readonly only?: RetryEnd | readonly RetryEnd[];
-  /** Exit codes and errors after which it is not tried again, whatever `only` says. */
+  /** The exit codes and errors that are never retried, even if `only` lists them. */
   readonly never?: RetryEnd | readonly RetryEnd[];
-  /** `x2`: after an attempt that the system killed for want of memory, the next one asks for twice as much. @default 'x1' */
+  /**
+   * A factor, such as `x2`, by which `requires.memory` grows after an attempt is killed for running
+   * out of memory.
+   * @default 'x1'
+   */
   readonly memory?: `x${number}`;
 }
 
 export interface LimitDefinition {
-  /** Name that all runs of the cluster share. */
+  /** The name of the limit. All runs in the cluster share it. */
   readonly key: string;
-  /** Modules with this key at a time. */
+  /** The maximum number of modules with this key that run at once. */
   readonly max: number;
 }
 
 export interface OutputDefinition {
-  /** Path or pattern below the work folder. */
+  /** A path or pattern inside the working directory. */
   readonly path: string;
-  /** Where there is no such file the module has not failed for that. @default false */
+  /**
+   * Lets the module succeed even if no file matches `path`.
+   * @default false
+   */
   readonly optional?: boolean;
 }
 
 export interface HedgeDefinition {
-  /** Times the predicted duration after which a second copy starts. @default 2 */
+  /**
+   * The second execution starts after this multiple of the predicted duration.
+   * @default 2
+   */
   readonly factor?: number;
 }
 
 export interface ConcurrencyDefinition {
   readonly group: string;
-  /** The run that is under way is cancelled, and not waited for. @default false */
+  /**
+   * Cancels the run that is in progress instead of waiting for it to finish.
+   * @default false
+   */
   readonly 'cancel-in-progress'?: boolean | ItemExpression;
-  /** `single`: the newest takes the place of the one that waits. `max`: all wait. @default 'single' */
+  /**
+   * With `single`, a new run replaces the run that is waiting. With `max`, all runs wait.
+   * @default 'single'
+   */
   readonly queue?: 'single' | 'max';
 }
 
-/** Folders of the work folder that later runs find again by their key. */
+/**
+ * A dependency cache: paths in the working directory that are saved under a key and restored in
+ * later runs.
+ */
 export interface CacheDefinition {
-  /** Text with expressions; `${{ hashFiles('package-lock.json') }}` reads what `source` brings. `files`: made of these. */
+  /**
+   * The key under which the cache is saved and found. It may contain expressions such as `${{
+   * hashFiles('package-lock.json') }}`, which hashes source files. The `files` form builds the key
+   * from the hash of those files.
+   */
   readonly key: string | { readonly files: string | readonly string[]; readonly prefix?: string };
-  /** What the keys of others begin with that will do, tried one after the other. */
+  /** Key prefixes that are tried in order if no cache matches `key`. */
   readonly 'restore-keys'?: string | readonly string[];
-  /** Folders, files and patterns below the work folder. */
+  /** The directories, files and patterns to cache, inside the working directory. */
   readonly paths: string | readonly string[];
-  /** `pull`: never kept. `push`: never taken, and always kept. @default 'pull-push' */
+  /**
+   * `pull` only restores the cache, `push` only saves it, and `pull-push` does both.
+   * @default 'pull-push'
+   */
   readonly policy?: KeyedCache['policy'];
-  /** After which end it is kept. @default 'on_success' */
+  /**
+   * The results of the module after which the cache is saved.
+   * @default 'on_success'
+   */
   readonly when?: KeyedCache['when'];
 }
 
 export interface ServiceDefinition {
   readonly run: string;
-  /** A variable, which has a free port. */
+  /** The name of an environment variable that receives a free port for the service. */
   readonly port?: string;
-  /** Tried until it succeeds. @default the port answers */
+  /**
+   * A readiness check: a command that is repeated until it succeeds.
+   * @default wait until `port` accepts connections
+   */
   readonly ready?: string;
-  /** Until it is ready. @default '60s' */
+  /**
+   * How long to wait for the service to become ready before the module fails.
+   * @default '60s'
+   */
   readonly timeout?: Duration;
 }
 
-/** One module. Exactly one of `run`, `uses` and `call`. */
+/** One step of a pipeline. A module has exactly one of `run`, `uses` and `call`. */
 export interface ModuleDefinition extends PassthroughFields {
-  /** Needed in a list of modules; in a map the key is the name. */
+  /**
+   * The name of the module. It is required when `modules` is a list; in a map, the key is the name.
+   */
   readonly name?: string;
-  /** Shell command. `${{ … }}` in it becomes a variable, never shell code. */
+  /**
+   * The shell command to run. Each `${{ … }}` is passed as an environment variable, so its value is
+   * never run as code.
+   */
   readonly run?: string;
-  /** What reads the command: `bash`, `sh`, `python`, `pwsh`, or a command with `{0}` where its file stands. @default bash */
+  /**
+   * The program that runs the command: `bash`, `sh`, `python`, `pwsh`, or a command line with `{0}`
+   * in place of the script file.
+   * @default 'bash'
+   */
   readonly shell?: string;
-  /** Where the command starts, relative to the work folder. @default there */
+  /**
+   * The directory in which the command starts, relative to the module's working directory.
+   * @default '.'
+   */
   readonly 'working-directory'?: string;
-  /** Programs that the command needs, such as a database: started before it, and gone with it. */
+  /**
+   * Background programs that the command needs, such as a database. They start before the command
+   * and stop with it.
+   */
   readonly services?: Readonly<Record<string, ServiceDefinition>>;
-  /** `./file.ts#function` relative to the pipeline file (`#default` if left out), `fn:NAME`, or `./other.yaml`: all modules of that pipeline. */
+  /**
+   * A TypeScript function (`./file.ts#function`), a reusable pipeline (`./other.yaml`) or a
+   * registered function (`fn:NAME`). Paths are relative to the pipeline file. Without `#function`,
+   * the default export is used.
+   */
   readonly uses?: string;
-  /** Parameters of `./other.yaml`. */
+  /** The parameters of the reusable pipeline that `uses` names. */
   readonly with?: Readonly<Record<string, string | number | boolean>>;
-  /** A function that the program which embeds the nodes registered with `createNode({ modules })`. */
+  /**
+   * The name of a function that an embedding program has registered with `createNode({ modules })`.
+   */
   readonly call?: string;
   readonly needs?: string | readonly string[];
-  /** Same as `needs`. */
+  /** An alias of `needs`. */
   readonly dependsOn?: string | readonly string[];
-  /** Modules that must have ended before, however they did. */
+  /** The modules that must finish before this one starts, whether or not they succeed. */
   readonly after?: string | readonly string[];
-  /** Any name: when a module fails for good, the others with this name are cancelled. */
+  /**
+   * Group names of your choice. When a module fails its last attempt, the other modules in its
+   * groups are cancelled.
+   */
   readonly together?: string | readonly string[];
   readonly requires?: RequiresDefinition;
-  /** 0 = none. @default '30m' */
+  /**
+   * The time limit of one attempt. 0 means no limit.
+   * @default '30m'
+   */
   readonly timeout?: Duration | 0;
   readonly 'timeout-minutes'?: number | ItemExpression;
-  /** From SIGTERM to SIGKILL when it is cancelled, takes too long or its node leaves; at most `10m`. Not of registered functions. @default '5s' */
+  /**
+   * The time between SIGTERM and SIGKILL when the module is cancelled, times out or its node
+   * leaves. At most `10m`. Not allowed with `call`.
+   * @default '5s'
+   */
   readonly grace?: Duration;
-  /** A number of attempts, or all of it. */
+  /** Retries the module when it fails. A number is the total number of attempts. */
   readonly retry?: number | RetryDefinition;
-  /** Touches the world outside: never executed by two nodes at once. @default false */
+  /**
+   * Marks a module with side effects, such as a deployment. It never runs on two nodes at once.
+   * @default false
+   */
   readonly effectful?: boolean;
-  /** `true`: a result of the same work, in whatever run of the cluster, stands for its execution. Not for effectful modules, nor with `call`. Else folders that later runs find again. @default false */
+  /**
+   * `true` reuses the result of an execution with the same code and inputs from any run in the
+   * cluster, and is not allowed with `effectful`. An object, or a list of objects, declares
+   * dependency caches: directories that are saved for later runs. Not allowed with `call`.
+   * @default false
+   */
   readonly cache?: boolean | CacheDefinition | readonly CacheDefinition[];
-  /** What there is of the outputs when the module fails is kept, too. @default false */
+  /**
+   * Keeps the artifacts that exist even if the module fails.
+   * @default false
+   */
   readonly 'outputs-on-failure'?: boolean;
-  /** An expression: executed when it is true, skipped when not. `success()` is meant unless `success()`, `failure()`, `always()` or `cancelled()` is in it. */
+  /**
+   * A condition. The module is skipped if it is false. `success()` is implied unless the condition
+   * calls `success()`, `failure()`, `always()` or `cancelled()`.
+   */
   readonly if?: string | boolean;
-  /** When it fails the run does not, and what needs it goes on with what there is. @default false */
+  /**
+   * Lets the module fail without failing the run. Dependent modules still run, with the outputs
+   * that exist.
+   * @default false
+   */
   readonly 'continue-on-error'?: boolean | ItemExpression;
-  /** `FOLDER [every DURATION]`: kept while the module is executed, and given to its next execution. @default every 30s */
+  /**
+   * `DIRECTORY` or `DIRECTORY every DURATION`. The directory is saved periodically, by default
+   * every `30s`, and restored for the module's next execution.
+   */
   readonly checkpoint?: string;
   readonly env?: Readonly<Record<string, string | number | boolean>>;
-  /** Files with variables, relative to the pipeline file; `env` has the last word. */
+  /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
-  /** Estimate that the planner goes by until it has measured. */
+  /** An estimate of the running time. The scheduler uses it until it has measured the module. */
   readonly duration?: Duration;
-  /** 1 to 10, 10 first. @default that of the pipeline */
+  /**
+   * The priority of this module, from 1 to 10. Higher priorities start first.
+   * @default the pipeline's priority
+   */
   readonly priority?: number;
-  /** Names of which one module at a time holds each, over all runs of the cluster. */
+  /**
+   * The names of locks that the module holds while it runs. Across all runs in the cluster, one
+   * module at a time holds each lock.
+   */
   readonly mutex?: string | readonly string[];
-  /** So many modules with this key at a time, over all runs of the cluster. */
+  /** Limits how many modules with the same key run at once, across all runs in the cluster. */
   readonly limit?: LimitDefinition | readonly LimitDefinition[];
-  /** A second copy on an idle node when an execution takes far longer than predicted. Not for effectful modules. @default false */
+  /**
+   * Starts a second execution on an idle node when the first takes much longer than predicted. Not
+   * allowed with `effectful`.
+   * @default false
+   */
   readonly hedge?: boolean | HedgeDefinition;
-  /** `false`: the work folder begins empty. `folder`: only this part of what `source` of the pipeline names is in it. @default all of it */
+  /**
+   * Selects which of the pipeline's source files the module receives. With `false`, its working
+   * directory starts empty. With `folder`, that subdirectory becomes the working directory.
+   * @default all source files
+   */
   readonly source?: boolean | { readonly folder: string };
-  /** Variable → `${{ needs.MODULE.outputs.NAME }}`, a list of these, or `${{ params.NAME }}`: the files are put into place before it starts, and the variable (of a function: `context.inputs`) tells where. Not of registered functions. */
+  /**
+   * The files to fetch before the module starts. Each key names an environment variable that
+   * receives their path; a function finds it in `context.inputs`. Each value is `${{
+   * needs.MODULE.outputs.NAME }}`, a list of those, or `${{ params.NAME }}`. Not allowed with
+   * `call`.
+   */
   readonly inputs?: Readonly<Record<string, string | readonly string[]>>;
-  /** Name → path or pattern below the work folder: files that it leaves. Not of registered functions. */
+  /**
+   * The artifacts to keep, as a map from name to a path or pattern inside the working directory.
+   * Not allowed with `call`.
+   */
   readonly outputs?: Readonly<Record<string, string | OutputDefinition>>;
-  /** Once for each item of a list: `${{ needs.MODULE.outputs.NAME }}` (files or a list), `${{ fromJSON(params.NAME) }}`, or the list itself. `${{ item }}` is the item. */
+  /**
+   * Runs the module once for each item, available as `${{ item }}`. The items come from a list,
+   * from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from `${{ fromJSON(params.NAME)
+   * }}`.
+   */
   readonly foreach?: string | readonly Json[];
-  /** Once for each combination of the lists of `matrix`, as in GitHub Actions. `${{ matrix.NAME }}` is the value, also in `requires`. */
+  /**
+   * Runs the module once for each combination of a matrix, as in GitHub Actions. The values are
+   * available as `${{ matrix.NAME }}`, including in `requires`.
+   */
   readonly strategy?: {
     readonly matrix: Readonly<Record<string, string | readonly Json[]>> | ItemExpression;
-    /** @default true */
+    /**
+     * Cancels the remaining combinations when one fails its last attempt.
+     * @default true
+     */
     readonly 'fail-fast'?: boolean | ItemExpression;
     readonly 'max-parallel'?: number | ItemExpression;
   };
-  /** The first item of `foreach` that fails for good cancels the others. @default true */
+  /**
+   * Cancels the remaining items of `foreach` when one item fails its last attempt.
+   * @default true
+   */
   readonly 'fail-fast'?: boolean | ItemExpression;
-  /** Items of `foreach` at a time. @default as many as there is room for */
+  /**
+   * The maximum number of items of `foreach` that run at once.
+   * @default no limit
+   */
   readonly 'max-parallel'?: number | ItemExpression;
 }
 
@@ -246,7 +416,10 @@ type ParamValueOf<P extends ParamDefinition> = P extends { readonly type: 'integ
     : P extends { readonly type: 'file' | 'files' }
       ? FileValue
       : string;
-/** Values as a function for `modules` receives them; a parameter that is neither required nor has a default may be null. */
+/**
+ * The parameter values that a `modules` function receives. An optional parameter without a default
+ * may be null.
+ */
 export type ParamValues<P extends Readonly<Record<string, ParamDefinition>>> = {
   readonly [K in keyof P]: P[K] extends { readonly required: false; readonly default?: undefined }
     ? ParamValueOf<P[K]> | null
@@ -256,46 +429,72 @@ export type ParamValues<P extends Readonly<Record<string, ParamDefinition>>> = {
 export interface PipelineDefinition<
   P extends Readonly<Record<string, ParamDefinition>> = Readonly<Record<string, ParamDefinition>>,
 > {
-  /** @default the file's name */
+  /**
+   * The name of the pipeline and of its runs.
+   * @default the file name
+   */
   readonly name?: string;
   readonly params?: P;
   readonly env?: Readonly<Record<string, string | number | boolean>>;
-  /** Files with variables, relative to the pipeline file; `env` has the last word. */
+  /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
-  /** For all modules with a command. */
+  /** Settings that apply to every module with `run` that does not set its own. */
   readonly defaults?: {
     readonly run?: Pick<ModuleDefinition, 'shell' | 'working-directory'>;
   };
-  /** What a pipeline gets that uses this one as a part: `${{ modules.MODULE.outputs.NAME }}`. */
+  /**
+   * The values and artifacts that this pipeline exposes when another one includes it with `uses`,
+   * such as `${{ modules.MODULE.outputs.NAME }}`.
+   */
   readonly outputs?: Readonly<Record<string, string>>;
-  /** Files beside the pipeline that are in the work folder of each module: `.` for all of them, paths, patterns. @default none */
+  /**
+   * The files that are copied into each module's working directory, as paths and patterns relative
+   * to the pipeline file. `.` selects its whole directory.
+   * @default none
+   */
   readonly source?: string | readonly string[];
-  /** 1 to 10, 10 first. @default 5 */
+  /**
+   * The priority of the run, from 1 to 10. Higher priorities start first.
+   * @default 5
+   */
   readonly priority?: number;
-  /** Modules of a run at a time. @default as many as there is room for */
+  /**
+   * The maximum number of modules of one run that run at once.
+   * @default no limit
+   */
   readonly 'max-parallel'?: number;
-  /** `wave`: modules of a wave start when all earlier waves have ended. @default 'none' */
+  /**
+   * With `wave`, a module also waits until all modules of earlier waves have finished.
+   * @default 'none'
+   */
   readonly barrier?: 'none' | 'wave';
-  /** At most one run of a group is under way in the cluster; the name may hold `${{ params.NAME }}`. @default runs do not wait for each other */
+  /**
+   * Allows one run at a time in the named group, across the cluster. The name may contain `${{
+   * params.NAME }}`.
+   * @default runs do not wait for each other
+   */
   readonly concurrency?: string | ConcurrencyDefinition;
-  /** The modules, or a function that makes them from the parameters when a run is submitted. */
+  /** The modules, or a function that computes them from the parameters when a run is submitted. */
   readonly modules:
     | ModulesDefinition
     | ((params: ParamValues<P>) => ModulesDefinition | Promise<ModulesDefinition>);
 }
 
-/** What `definePipeline` returns; the form of it is Skein's own. */
+/** The result of `definePipeline`. Treat it as opaque: its contents are internal to Skein. */
 export interface DefinedPipeline {
   readonly [definitionMark]: true;
   readonly definition: unknown;
 }
 
-/** Shared by all copies of this library in one process: a pipeline file may be bundled with another one. */
+/**
+ * Marks the result of `definePipeline`. The symbol is global because a pipeline file may be bundled
+ * with another copy of this library.
+ */
 export const definitionMark: unique symbol = Symbol.for('skein.pipeline') as never;
 
 /**
- * Describes a pipeline; export it as the default of a file that `skein run` takes. It is checked when it is loaded, and
- * then every problem names its module and key.
+ * Defines a pipeline. Make it the default export of a file and pass that file to `skein run`. The
+ * definition is validated when it is loaded, and each error names its module and key.
  *
  * ```ts
  * export default definePipeline({
@@ -310,7 +509,7 @@ export function definePipeline<const P extends Readonly<Record<string, ParamDefi
   return Object.freeze({ [definitionMark]: true as const, definition });
 }
 
-/** One module on its own, typed: for functions that make modules. */
+/** Defines one module with type checking. Use it in functions that generate modules. */
 export function defineModule<const M extends ModuleDefinition>(definition: M): M {
   return Object.freeze({ ...definition });
 }

@@ -1,4 +1,7 @@
-/** Loads a pipeline written in TypeScript or JavaScript: bundled with all that it imports, then imported once. */
+/**
+ * Loads a TypeScript or JavaScript pipeline by bundling it with its imports and importing the
+ * bundle.
+ */
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -52,7 +55,10 @@ async function bundleScript(file: string): Promise<string> {
   }
 }
 
-/** `skein` is this very library, so that its marks are the same; a pipeline file needs the builder only. */
+/**
+ * Resolves `skein` to this installation's builder, so that the definition has the same mark. A
+ * pipeline file needs nothing else from the library.
+ */
 const builderPlugin: Plugin = {
   name: 'skein-builder',
   setup(bundler) {
@@ -63,7 +69,10 @@ const builderPlugin: Plugin = {
   },
 };
 
-/** `import.meta.dirname` and its kin mean the file they are written in, not the bundle. */
+/**
+ * Makes `import.meta.url`, `dirname` and `filename` refer to the original file and not to the
+ * bundle.
+ */
 const ownPlacesPlugin: Plugin = {
   name: 'skein-own-places',
   setup(bundler) {
@@ -109,7 +118,10 @@ function errorText(error: unknown): string {
     : `a pipeline file can import definePipeline, defineModule and types from skein, not ${missing}`;
 }
 
-/** Where in the author's file it was thrown, from the mapped stack. */
+/**
+ * Returns the position in the user's file at which the error was thrown, from the source-mapped
+ * stack.
+ */
 function frameOf(error: unknown, file: string): string {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
   const name = path.basename(file).replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`);

@@ -1,4 +1,4 @@
-/** Reads a pipeline from wherever it is: a file, a folder, text, or a program that defined it. */
+/** Loads a pipeline from a file, a directory, text, or the result of `definePipeline`. */
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError } from '../errors.ts';
@@ -19,20 +19,28 @@ import { NOWHERE, Problems } from './text/problems.ts';
 import { WorkLimit } from './work-limit.ts';
 
 export interface PipelineText {
-  /** YAML or JSON. */
+  /** The pipeline in YAML or JSON. */
   readonly text: string;
-  /** As messages name it. @default '<text>' */
+  /**
+   * The file name to show in messages.
+   * @default '<text>'
+   */
   readonly file?: string;
   /**
-   * Folder that `uses: ./…` starts from; null when there is none, as for text that came over the network: then such
-   * modules are refused. @default the folder of `file`, else the working directory
+   * The base directory of `uses: ./…`. Pass null if there is none, as for text received over the
+   * network; modules that name files are then refused.
+   * @default the directory of `file`, or else the current directory
    */
   readonly directory?: string | null;
-  /** What lies beside it is known without a folder: such modules are not refused. @default false */
+  /**
+   * Accepts modules that name files even if `directory` is null, because the files are supplied
+   * separately.
+   * @default false
+   */
   readonly hasFiles?: boolean;
 }
 
-/** Files that stand for their folder, first one found. */
+/** The files to look for when a directory is given. The first that exists is used. */
 const FOLDER_FILES = [
   'pipeline.yaml',
   'pipeline.yml',
@@ -44,9 +52,12 @@ const FOLDER_FILES = [
 const scriptPattern = /\.[cm]?[jt]s$/;
 
 /**
- * @param source path of a .yaml, .yml, .json, .ts or .js file or of a folder with a `pipeline.*`; text; or what
- * `definePipeline` returned. TypeScript files are executed: load only those you trust as you trust the program itself.
- * @throws SkeinError PIPELINE_INVALID; the message shows every problem with its line, `data.problems` lists them.
+ * Loads and validates a pipeline. TypeScript and JavaScript files are executed, so load only files
+ * that you trust.
+ * @param source The path of a .yaml, .yml, .json, .ts or .js file, a directory that contains
+ * `pipeline.*`, the pipeline's text, or the result of `definePipeline`.
+ * @throws SkeinError PIPELINE_INVALID. The message shows every problem with its line, and
+ * `data.problems` lists them.
  */
 export async function loadPipeline(
   source: string | PipelineText | DefinedPipeline,
@@ -63,14 +74,18 @@ export async function loadPipeline(
   return fromText(text, { file, directory, hasFiles });
 }
 
-/** The modules of a pipeline whose builder makes them from the parameters; any other pipeline as it is. */
+/**
+ * Returns the pipeline with the modules that it has for these parameters. This matters only if a
+ * `modules` function or a reusable pipeline depends on them.
+ */
 export async function expandPipeline(pipeline: Pipeline, params: Params): Promise<Pipeline> {
   if (pipeline.generate === undefined) return withParts(pipeline, params);
   return withParts(await pipeline.generate(resolveParams(pipeline, params)), params);
 }
 
 /**
- * With its parts as often as these parameters say. @param standIns stand for those that nobody gave.
+ * Expands the reusable pipelines whose number of copies depends on the parameters.
+ * @param standIns Placeholders for missing parameters.
  * @throws SkeinError PARAM_INVALID, PIPELINE_INVALID
  */
 export function withParts(
@@ -292,7 +307,7 @@ function replaceModules(root: InputNode, modules: InputNode | undefined): InputN
   return { ...root, entries: [...root.entries.filter(({ key }) => key !== 'modules'), ...entry] };
 }
 
-/** Whatever a hostile file makes a parser do, callers see a problem of that file. */
+/** Reports a stack overflow or an oversized allocation in a parser as a problem of the file. */
 function guarded<T>(file: string, read: () => T): T {
   try {
     return read();
@@ -303,7 +318,10 @@ function guarded<T>(file: string, read: () => T): T {
   }
 }
 
-/** `ci/build.pipeline.yaml` → `build.pipeline`; `four-modules/pipeline.ts` → `four-modules`. */
+/**
+ * Derives the default name: `ci/build.pipeline.yaml` gives `build.pipeline`, and
+ * `four-modules/pipeline.ts` gives `four-modules`.
+ */
 function nameOf(file: string): string {
   const base = path.basename(file).replace(/\.[^.]+$/, '');
   const name = base === 'pipeline' ? path.basename(path.dirname(path.resolve(file))) : base;

@@ -28,19 +28,27 @@ export interface Pipeline extends ValuesOf<typeof pipelineFields> {
   readonly settle?: (known: KnownParams) => Pipeline;
 }
 
-/** Where a pipeline comes from, for later messages and for relative paths. */
+/**
+ * The file that a pipeline was loaded from, for later messages and for resolving relative paths.
+ */
 export interface Origin {
-  /** As people named it. */
+  /** The file name as the user gave it. */
   readonly file: string;
-  /** Folder that `uses: ./…` starts from; null = there is none, and such modules are refused. */
+  /** The base directory of `uses: ./…`. If it is null, modules that name files are refused. */
   readonly directory: string | null;
-  /** '' for a builder. */
+  /** The text of the file, or '' for a pipeline that was defined in TypeScript. */
   readonly text: string;
-  /** The text is not all of it: other files belong to it, or only some of its modules are wanted. */
+  /**
+   * Whether `text` alone does not describe this pipeline, because it includes other files or only
+   * some modules were selected.
+   */
   readonly isPartial: boolean;
-  /** What is valid and hardly meant in its text and in those of its parts, each a line with its place. */
+  /**
+   * Warnings about this file and its reusable pipelines. Each is one line that starts with its
+   * position.
+   */
   readonly doubts: readonly string[];
   readonly sourceSpan: Span;
-  /** Place of each module's `run`, `uses` or `call` value. */
+  /** The position of each module's `run`, `uses` or `call` value. */
   readonly actionSpans: ReadonlyMap<string, Span>;
 }

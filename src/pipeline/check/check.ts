@@ -1,4 +1,7 @@
-/** From what was written to a checked pipeline: reads every key, then what only the whole can tell (names, cycles). */
+/**
+ * Validates a parsed pipeline file. It reads every key first, then checks what depends on the whole
+ * file, such as references and cycles.
+ */
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
@@ -32,24 +35,32 @@ import { checkModule, type ModuleDraft } from './module.ts';
 export interface Source {
   readonly file: string;
   readonly directory: string | null;
-  /** What lies beside it is known without one. */
+  /** Whether the files that the pipeline names are available even though `directory` is null. */
   readonly hasFiles?: boolean;
   readonly text: string;
-  /** When the file has no `name`. */
+  /** The pipeline's name if it has no `name` key. */
   readonly defaultName: string;
-  /** Set when the builder was given a function for its modules: they are not known yet. */
+  /**
+   * Set if a TypeScript pipeline computes its modules with a function, so they are not known yet.
+   */
   readonly generate?: (params: Params) => Promise<Pipeline>;
-  /** The pipelines that its modules name with `uses`. @default none */
+  /**
+   * The reusable pipelines that modules name with `uses`.
+   * @default none
+   */
   readonly parts?: Parts;
-  /** What `env-file` names. @default none */
+  /**
+   * The contents of the files that `env-file` names.
+   * @default none
+   */
   readonly envFiles?: EnvFiles;
-  /** Set when it is a part itself: what comes along with the pipeline that uses it. */
+  /** For a reusable pipeline, the source files of the pipeline that uses it. */
   readonly common?: CommonSource;
 }
 
 type PipelineDraft = PipelineReading<typeof pipelineFields>;
 
-/** @throws SkeinError PIPELINE_INVALID with every problem of the file. */
+/** @throws SkeinError PIPELINE_INVALID, listing every problem in the file. */
 export function checkPipeline(
   root: InputNode | undefined,
   source: Source,
@@ -150,7 +161,10 @@ function moduleOf({ module, foreach }: ModuleDraft): PipelineModule {
   return { ...rewrittenModule(module, matrixAsItem(foreach.matrix.alone)), ...written };
 }
 
-/** Text without a folder, as sent over HTTP, must not make a node read its own files. */
+/**
+ * Refuses references to files in a pipeline without a directory. Text that was sent over HTTP must
+ * not make a node read its own files.
+ */
 function refuseFiles(fields: Fields, drafts: readonly ModuleDraft[], problems: Problems): void {
   const command = `\`skein run ${shellQuoteFile(problems.file)}\``;
   if (fields.get('source') !== undefined)

@@ -1,10 +1,10 @@
-/** What only all modules together can tell: that each need exists, and that no module waits for itself. */
+/** Checks the dependency graph: every dependency must exist, and there must be no cycle. */
 import type { ModuleDraft } from './module.ts';
 import { PIPELINE_NEEDS_MAX, PROBLEMS_MAX } from '../limits.ts';
 import { didYouMean, NOWHERE, quote, type Problems } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
-/** Names of a cycle that are written out. */
+/** The maximum number of module names that a message shows for one cycle. */
 const CYCLE_SHOWN_MAX = 12;
 
 export function checkGraph(drafts: readonly ModuleDraft[], problems: Problems): void {
@@ -40,9 +40,9 @@ export function checkGraph(drafts: readonly ModuleDraft[], problems: Problems): 
 }
 
 /**
- * Depth first, without recursion since a chain may be 100,000 long. A need that leads back into the open path closes a
- * cycle: the path from there on, in the direction of `needs`. Each module is entered once, so the list is short: it
- * names one cycle per closing need, not every cycle there is.
+ * Finds cycles by depth-first search, without recursion because a chain may be 100,000 modules
+ * long. A dependency that leads back into the current path closes a cycle. Each module is visited
+ * once, so the result has one cycle for each such dependency and not every possible cycle.
  */
 function findCycles(byName: ReadonlyMap<string, ModuleDraft>): string[][] {
   const cycles: string[][] = [];

@@ -1,6 +1,7 @@
 /**
- * Names of values that a module reads and nobody gave. Only the command that writes them knows their names, so a misspelt one
- * is no error, and would be empty without a word.
+ * Finds output values that a module reads but its dependency never set. Their names are unknown
+ * until the dependency has run, so validation cannot catch a typo and the value would silently be
+ * empty.
  */
 import { Grouping, FunctionCall, type Expr } from '@actions/expressions/ast';
 import {
@@ -18,10 +19,15 @@ interface Need {
 
 const REMARKS_MAX = 3;
 const NAMES_SHOWN_MAX = 5;
-/** What they get is what they give. */
+/** The functions that pass their arguments through to the result. */
 const passing: readonly string[] = ['tojson', 'fromjson', 'format', 'join'];
 
-/** @param env of a module, with its command's expressions. @returns '' when all is there, or has another value for when it is not. */
+/**
+ * Returns a remark about the outputs that were read but not set, or '' if all are set or have a
+ * fallback.
+ * @param env The module's environment variables, including those for the expressions in its
+ * command.
+ */
 export function emptyReads(
   env: Readonly<Record<string, string>>,
   needs: Readonly<Record<string, Need>>,
@@ -48,7 +54,10 @@ function remarkOn(module: string, name: string, { outputs }: Need): string {
   return `needs.${module}.outputs.${name} was empty: ${module} gave ${what}`;
 }
 
-/** Modules and names of values that are taken as they are. What is compared, or stands before `||`, may well be missing. */
+/**
+ * Returns the module and name of each output that is used directly. An output that is compared, or
+ * followed by `||`, is allowed to be missing.
+ */
 function valuesIn(expression: Expr, text: string): (readonly [string, string])[] {
   if (expression instanceof Grouping) return valuesIn(expression.group, text);
   if (expression instanceof FunctionCall)

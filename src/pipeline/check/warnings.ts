@@ -1,4 +1,7 @@
-/** What is valid and hardly meant. It is told and not refused, since files that have it have run before. */
+/**
+ * Finds settings that are valid but probably a mistake. They are warnings and not errors because
+ * earlier versions accepted them.
+ */
 import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { conditionText } from '../../core/cell/state/conditions.ts';
@@ -9,7 +12,10 @@ const DOUBTS_MAX = 10;
 const comparedEnd =
   /\bneeds(?:\.[\w*-]+|\[[^\]]*\])\.(?:result|outcome)\s*(?:[=!]=|,)\s*'([^']*)'/g;
 
-/** The first ones, each a line. @param told by `compileRun`, of what the run does not show any more. */
+/**
+ * Returns the first few warnings, one line each.
+ * @param told Warnings from `compileRun` that cannot be derived from the compiled run.
+ */
 export function doubtsOf(
   { modules }: Pick<RunSpec, 'modules'>,
   told: readonly string[] = [],
@@ -26,7 +32,7 @@ export function doubtsOf(
 function* doubtsOfModule(module: ModuleSpec): Generator<string> {
   const text = conditionText(module);
   for (const { 0: found, 1: word = '', index } of text.matchAll(comparedEnd)) {
-    // Behind a comma it is a value to look for only in `contains`.
+    // After a comma, the string is compared with the result only if the function is `contains`.
     const isCompared = !/,\s*'[^']*'$/.test(found) || /contains\(\s*$/i.test(text.slice(0, index));
     if (isCompared && !results.some((result) => result.includes(word.toLowerCase())))
       yield `\`if\`: no module ends as ${quote(word)}; a result is one of ${results.join(', ')}`;

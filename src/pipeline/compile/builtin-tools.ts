@@ -1,11 +1,14 @@
-/** What a module requires of Skein itself. */
+/** Adds requirements on features of Skein itself to a module. */
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { LEVEL_3_TOOL, SOURCE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 
-/** Older nodes, which would execute it in another way, are not given it. */
+/**
+ * Requires the built-in tools that keep the module away from older nodes, which would run it
+ * differently.
+ */
 export function requiringOwnTools(module: ModuleSpec): ModuleSpec {
   const { requires, foreach, files } = module;
   const own = {

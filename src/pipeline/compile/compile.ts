@@ -1,4 +1,6 @@
-/** From a checked pipeline and parameters to the run that a node accepts. */
+/**
+ * Compiles a checked pipeline and its parameters into the run specification that a node accepts.
+ */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { sourceParam } from '../../core/cell/spec/source.ts';
@@ -36,24 +38,39 @@ import { onlyModules, wantedItems } from './only.ts';
 import type { Beside } from './origin.ts';
 
 export interface CompileOptions extends FileOptions {
-  /** The run is looked at and not submitted: required parameters may be missing. @default false */
+  /**
+   * Whether the run is only previewed and not submitted. Required parameters may then be missing.
+   * @default false
+   */
   readonly isOnlySeen?: boolean;
-  /** What lies beside the pipeline, as an earlier run has it. @default it is looked for in the folder of the pipeline */
+  /**
+   * The bundles and source files of an earlier run, to be reused.
+   * @default read them from the pipeline's directory
+   */
   readonly beside?: Beside;
-  /** Names of modules, or of their items, that are executed, with all that they need. @default all */
+  /**
+   * The modules or items to run, together with their dependencies.
+   * @default all
+   */
   readonly only?: readonly string[];
-  /** Hears of what is valid and hardly meant, and cannot be seen in the run; perhaps twice. @default nobody */
+  /**
+   * Receives warnings that cannot be derived from the compiled run. It may receive the same warning
+   * twice.
+   */
   readonly onDoubt?: (doubt: string) => void;
 }
 
 /**
- * Fills in the parameters, bundles the source files of `uses` (one bundle a file, whoever uses it) and turns
- * expressions in commands into variables. The result is plain data.
+ * Compiles a pipeline into a run specification, which is plain data. It fills in the parameters,
+ * bundles each file that `uses` names once, and turns the expressions in commands into environment
+ * variables.
  *
- * @param given as for `resolveParams`; what that returned may be given again.
- * @param files where the files of parameters, and bundles over 32 KiB, are put; a run without them needs none.
- * @throws SkeinError PARAM_INVALID; BLOB_… of what is put; PIPELINE_INVALID when a file or an export is missing; BUNDLE_FAILED, also
- * for a large bundle when there is nowhere to put it; REQUEST_TOO_LARGE, naming the module, when its bundle is over 64 MiB.
+ * @param given The parameter values, as for `resolveParams`, whose result is also accepted.
+ * @param files Where to upload file parameters and bundles over 32 KiB. A run without those needs
+ * no such place.
+ * @throws SkeinError PARAM_INVALID; BLOB_… if an upload fails; PIPELINE_INVALID if a file or an
+ * export is missing; BUNDLE_FAILED, also if a large bundle cannot be uploaded anywhere;
+ * REQUEST_TOO_LARGE if a module's bundle is over 64 MiB.
  */
 export async function compileRun(
   whole: Pipeline,
@@ -67,7 +84,7 @@ export async function compileRun(
   );
   const resolved = resolveParams(pipeline, { ...given, ...standIns });
   const wanted = await wantedFiles(pipeline, resolved, given, files);
-  // What can be told without the files comes before they are sent.
+  // Report every error that can be found locally before uploading any files.
   const source = beside === undefined ? await foundSource(pipeline) : undefined;
   if (pipeline.generate === undefined) checkBeside(pipeline, source);
   const early =
@@ -124,7 +141,7 @@ function compileModule(module: PipelineModule, context: CompileContext): ModuleS
   return spec as ModuleSpec;
 }
 
-/** By parameter: names of the files that some `foreach` goes over. */
+/** Returns the file names in each parameter that a `foreach` iterates over. */
 async function namesOfLists(
   { modules }: Pipeline,
   wanted: readonly WantedFiles[],
@@ -144,7 +161,10 @@ async function namesOfLists(
   return names;
 }
 
-/** @throws SkeinError PIPELINE_INVALID for what the earlier run did not have */
+/**
+ * Reuses the bundles and source files of an earlier run.
+ * @throws SkeinError PIPELINE_INVALID if that run lacks any that are needed.
+ */
 function takenFrom(
   beside: Beside,
   { modules, origin }: Pipeline,
@@ -174,7 +194,7 @@ function takenFrom(
   return { bundles, sources };
 }
 
-/** Bundles by path as written. */
+/** Bundles each file that `uses` names. The result is keyed by the path as written. */
 async function bundleFiles({ modules, origin }: Pipeline): Promise<Map<string, Bundle>> {
   const bundles = new Map<string, Bundle>();
   const byFile = new Map<string, Bundle>();

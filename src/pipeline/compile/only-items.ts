@@ -1,4 +1,7 @@
-/** Some items of a list, or combinations of a matrix: `skein run FILE --only 'test (linux, 22)'`. */
+/**
+ * Selects items of a list or combinations of a matrix, as in `skein run FILE --only 'test (linux,
+ * 22)'`.
+ */
 import { seesItsPlace } from '../../core/cell/rules/cache.ts';
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
@@ -16,8 +19,8 @@ import { thereAre, type WantedItems } from './only.ts';
 type List = Extract<ForeachSource, { type: 'list' }>;
 
 /**
- * The module with a list of only these items.
- * @param wanted undefined: none of its items is named.
+ * Returns the module with its list reduced to the selected items.
+ * @param wanted Undefined if `--only` names none of the module's items.
  * @throws SkeinError OPTION_INVALID
  */
 export function withOnlyItems(
@@ -31,7 +34,7 @@ export function withOnlyItems(
     return module;
   const { source } = foreach;
   if (source.type !== 'list') throw notKnown(module.name, wanted.names[0]!, source);
-  // Also where all are executed: a slip in a name is told.
+  // Look up the names even if all items will run, so that a typo is reported.
   const places = placesOf(module.name, source, wanted.names);
   if (wanted.isWhole) return module;
   const chosen = <T>(all: readonly T[]): T[] => places.map((place) => all[place]!);
@@ -56,7 +59,7 @@ export function withOnlyItems(
   };
 }
 
-/** In the order of the list, each once. */
+/** Returns the indexes of the named items, in list order and without duplicates. */
 function placesOf(module: string, list: List, names: readonly string[]): number[] {
   const titles = titlesOf(module, list);
   const places = names.map((name) => {
@@ -70,7 +73,7 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
   return [...new Set(places)].sort((a, b) => a - b);
 }
 
-/** As a run of all items calls them. */
+/** Returns the names that the items have in a run of the whole list. */
 function titlesOf(module: string, { values, written = values, fields }: List): string[] {
   const names = written.map((value) => valueName(value, ITEM_NAME_LENGTH_MAX, fields));
   return distinct(names).map((name, at) =>
@@ -78,7 +81,10 @@ function titlesOf(module: string, { values, written = values, fields }: List): s
   );
 }
 
-/** Nodes count the items that they get, but who picks a shard by its index means the place in the whole list. */
+/**
+ * Makes each selected item see its index in the whole list. Nodes would number the selected items
+ * from 0, which breaks commands that pick a shard by index.
+ */
 function withIndexes(
   module: ModuleSpec,
   places: readonly number[],
@@ -86,7 +92,7 @@ function withIndexes(
 ): ModuleSpec {
   if (places.every((place, at) => place === at)) return module;
   const { action, env, caches, condition } = module;
-  // A field of the item itself comes before its index.
+  // An item's own `index` field takes precedence over its position.
   const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
   const text = `fromJSON('[${places.join(',')}]')[item.index]`;
   const rename: Rename = (context, [field]) => {
@@ -95,7 +101,8 @@ function withIndexes(
     if (own > 0) throw twoMeanings(module.name);
     return { text, parts: 1 };
   };
-  // Its results are found by its command, which then has to stay as it is.
+  // The command is part of the result cache key, so leave it unchanged if it does not read the
+  // index.
   const isPlaceless = module.cache === true && !seesItsPlace(module);
   const inText = (template: string): string => renamedTemplate(template, rename);
   const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;

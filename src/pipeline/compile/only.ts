@@ -1,4 +1,4 @@
-/** Some modules of a pipeline, with all that they need: `skein run FILE --only MODULE`. */
+/** Selects modules and their dependencies, as in `skein run FILE --only MODULE`. */
 import { SkeinError } from '../../errors.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { didYouMean, quote } from '../text/problems.ts';
@@ -8,20 +8,25 @@ const NAMES_SHOWN_MAX = 20;
 
 type ByName = ReadonlyMap<string, PipelineModule>;
 
-/** The items of one module that are named. */
+/** The items of one module that `--only` names. */
 export interface WantedItems {
-  /** `test (linux, 22)` or `test[1]`. Whether there is such an item only the list tells. */
+  /**
+   * Names such as `test (linux, 22)` or `test[1]`. They cannot be validated until the list is
+   * known.
+   */
   readonly names: readonly string[];
-  /** The others are wanted too, since the module itself is named or needed. */
+  /** Whether all items run anyway, because the module itself is selected or is a dependency. */
   readonly isWhole: boolean;
 }
 
 /**
- * @param names of modules, of their items, or of a module that stands for those of another pipeline; empty: all.
+ * Returns the pipeline with only the named modules and their dependencies.
+ * @param names Modules, items, or modules that include a reusable pipeline. An empty list selects
+ * everything.
  * @throws SkeinError OPTION_INVALID
  */
 export function onlyModules(pipeline: Pipeline, names: readonly string[]): Pipeline {
-  // Of a pipeline that makes its modules from the parameters they are not known yet.
+  // Modules that are generated from the parameters are not known yet.
   if (names.length === 0 || pipeline.modules.length === 0) return pipeline;
   const { whole, items } = wantedOf(pipeline, names);
   return {
@@ -31,7 +36,10 @@ export function onlyModules(pipeline: Pipeline, names: readonly string[]): Pipel
   };
 }
 
-/** By the name of their module. @throws SkeinError OPTION_INVALID */
+/**
+ * Returns the selected items by module name.
+ * @throws SkeinError OPTION_INVALID
+ */
 export function wantedItems(
   pipeline: Pipeline,
   names: readonly string[],
@@ -43,9 +51,12 @@ export function wantedItems(
   );
 }
 
-/** What is kept with the run, to make it again with other parameters; undefined where no text that stands alone says it. */
+/**
+ * Returns the pipeline to store with the run, so that it can be rerun with other parameters.
+ * Returns undefined if no pipeline file can express the selection.
+ */
 export function keptPipeline(pipeline: Pipeline, names: readonly string[]): Pipeline | undefined {
-  // Its modules are those of the defaults, among which the names need not be.
+  // Here `modules` reflects the default parameters, so it may not contain the selected names.
   if (pipeline.settle !== undefined || pipeline.generate !== undefined) return pipeline;
   const isPicked = [...wantedItems(pipeline, names).values()].some(({ isWhole }) => !isWhole);
   return isPicked ? undefined : onlyModules(pipeline, names);
@@ -86,7 +97,10 @@ function called(name: string, byName: ByName): readonly string[] {
   );
 }
 
-/** By its form only, and leniently: of a slip the items are listed. */
+/**
+ * Whether the name looks like an item of the module. The match is lenient so that the error for a
+ * typo can list the items.
+ */
 function isItemOf(name: string, module: PipelineModule): boolean {
   return (
     module.foreach !== null &&
@@ -96,7 +110,7 @@ function isItemOf(name: string, module: PipelineModule): boolean {
 }
 
 function unknown(name: string, known: readonly string[]): SkeinError {
-  // Copies of a part are modules such as `pack (9)/check`.
+  // Copies of a reusable pipeline have module names such as `pack (9)/check`.
   const start = `${name.split(/ ?[([]/, 1)[0]!} (`;
   const copies = new Set(
     known

@@ -1,7 +1,8 @@
 /**
- * The text of a pipeline file, kept with the run that is made of it, so that the run can be made again with other parameters.
- * Only what stands in the file is kept: expressions are not evaluated, and nothing of the environment or the folder of whoever
- * submits is in it. A program that makes a pipeline is not kept, since what it knew is not in its text.
+ * Stores the text of a pipeline file with its run, so that the run can be repeated with other
+ * parameters. Expressions are stored unevaluated, and nothing from the submitter's environment or
+ * directory is included. A TypeScript pipeline is not stored, because its text does not contain
+ * everything that it read.
  */
 import { createHash } from 'node:crypto';
 import path from 'node:path';
@@ -14,11 +15,11 @@ import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/param-files.ts';
 import { putBundles, type PutBundle } from '../files/submit-bundles.ts';
 
-/** What lay beside a pipeline when a run was made of it, as the run carries it. */
+/** The bundles and source files that a run carries from its pipeline's directory. */
 export interface Beside {
-  /** By path as written. */
+  /** The bundles, by their path as written in `uses`. */
   readonly bundles: Readonly<Record<string, PutBundle>>;
-  /** By parameter (`core/cell/spec/source.ts`). */
+  /** The source files, by parameter name. See `core/cell/spec/source.ts`. */
   readonly sources: Readonly<Record<string, Json>>;
 }
 
@@ -29,9 +30,9 @@ export async function withOrigin(
   place: BlobPlace | undefined,
 ): Promise<RunSpec> {
   const { origin, params, settle } = pipeline;
-  // With other parameters it would have other modules, which no text says that stands alone.
+  // Other parameters would give other modules, which no self-contained text can express.
   if (settle !== undefined) return spec;
-  // What belongs to it is written out, so that it stands alone. JSON is YAML, too.
+  // Inline the other files so that the text is self-contained. JSON is valid YAML.
   const text =
     origin.isPartial && origin.text !== ''
       ? JSON.stringify(pipelineToJson(pipeline), null, 2)
@@ -55,12 +56,12 @@ export async function withOrigin(
   };
 }
 
-/** @returns undefined when there is none, or it is gone. */
+/** Returns the stored pipeline text, or undefined if the run never had it or no longer has it. */
 export function textOf({ origin, bundles }: RunSpec): string | FilesRef | undefined {
   return origin === undefined ? undefined : bundles[origin.bundle];
 }
 
-/** The parameters of a run, as they may be given again. */
+/** Returns the parameters of a run in a form that can be submitted again. */
 export function paramsAgain({ params, origin }: RunSpec): Readonly<Record<string, Json>> {
   return { ...declaredParams(params), ...origin?.written };
 }

@@ -3,14 +3,14 @@ import { runPolicy } from '../../core/cell/spec/policy.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { compileRunPolicy } from '../fields/pipeline/policy.ts';
 
-/** What `--priority` and `--max-parallel` say. */
+/** The values of `--priority` and `--max-parallel`. */
 export interface PolicyOverrides {
   readonly priority?: number | undefined;
-  /** 0 = as many as there is room for, whatever the file says. */
+  /** 0 removes any limit that the pipeline file sets. */
   readonly maxParallel?: number | undefined;
 }
 
-/** The run as submitted with other words than those of its file. */
+/** Returns the run with the overrides applied to its policy. */
 export function withOverrides(spec: RunSpec, { priority, maxParallel }: PolicyOverrides): RunSpec {
   if (priority === undefined && maxParallel === undefined) return spec;
   const before = runPolicy(spec);

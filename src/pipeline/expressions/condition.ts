@@ -1,4 +1,7 @@
-/** `if` of a module: which of it is settled when the run is submitted, and what is evaluated when the needs have ended. */
+/**
+ * Evaluates a module's `if`, at submission if possible and otherwise after its dependencies have
+ * finished.
+ */
 import { type Expr } from '@actions/expressions';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { ALL_STATUSES_MASK } from '../../core/cell/spec/limits.ts';
@@ -11,14 +14,20 @@ import { CONDITION_STEPS_MAX } from '../limits.ts';
 /** The cost of preparing one item for its evaluation. */
 const STEPS_PER_ITEM = 20;
 
-/** `success()` is meant where none of the four functions is used. */
+/**
+ * Returns the statuses under which the condition can hold. `success()` is implied if it calls no
+ * status function.
+ */
 function standingsOf(expression: Expr): readonly number[] {
   return functionsOf(expression).some((name) => standingFunctions.includes(name))
     ? [SUCCESS, FAILURE, SKIPPED, CANCELLED]
     : [SUCCESS];
 }
 
-/** @param params undefined: nothing is known of them. @throws Error when it cannot be evaluated. */
+/**
+ * @param params Undefined if the parameter values are not known yet.
+ * @throws Error if the condition cannot be evaluated.
+ */
 export function compileCondition(
   text: string,
   params: Readonly<Record<string, Json>> | undefined,
@@ -61,7 +70,7 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
         `evaluating it for ${list.length} items exceeds the limit of ${CONDITION_STEPS_MAX.toLocaleString('en')} steps; filter the list in a command instead`,
       );
   }
-  // Where the list is empty, or none, that is for the module to say.
+  // If there are no items, the condition does not decide; the module's handling of its list does.
   return { under: list.length === 0 ? ALL_STATUSES_MASK : sum([...ofItems]), items: ofItems };
 };
 

@@ -1,6 +1,7 @@
 /**
- * Evaluates `${{ … }}` in the variables of a module, when it is executed. Pure: no clock, no IO, no process.
- * What an expression gives becomes the value of a variable and is never read again as an expression or as shell code.
+ * Evaluates `${{ … }}` in a module's environment variables when the module runs. The code is pure:
+ * it uses no clock, IO or process state. A result becomes the value of a variable and is never
+ * parsed again as an expression or as shell code.
  */
 import { data, Evaluator, type Expr } from '@actions/expressions';
 import { Binary } from '@actions/expressions/ast';
@@ -34,32 +35,36 @@ import {
 const STEPS_PER_NODE = 4;
 /** `hashFiles` matches its patterns against every source file. The steps allow some 300 calls for one module. */
 const STEPS_PER_HASH = 10_000;
-/** Mostly the same few templates are evaluated again and again. */
+/** The size of the parse cache. Usually the same few templates are evaluated repeatedly. */
 const PARSED_MAX = 512;
 
 export interface ExpressionContext {
   readonly params: Readonly<Record<string, Json>>;
-  /** By module name: its outputs, and how it has ended. */
+  /** The outputs and the result of each dependency, by module name. */
   readonly needs: Readonly<
     Record<string, { readonly outputs: Readonly<Record<string, Json>>; readonly result?: string }>
   >;
-  /** Read by `env.X` when `env` itself has no X. */
+  /** Fallback values for `env.X` if the variables being evaluated do not include X. */
   readonly env?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
-  /** Of an item of a `foreach`: a value, or a file by its path. */
+  /** The current item of a `foreach`: a value, or a file with its path. */
   readonly item?: { readonly index: number; readonly path?: string } & SpelledValue;
-  /** In the keys of caches: a digest of the files that fit these patterns, '' for none. */
+  /**
+   * Returns a digest of the files that match the patterns, or '' if none do. Only cache keys can
+   * use it.
+   */
   readonly hashFiles?: (patterns: readonly string[]) => string;
 }
 
 /**
- * Replaces every `${{ … }}` in the values of `env`. Give it the pipeline's and the module's variables as one record, the
- * module's last. `env.X` reads another variable of the same record, evaluated.
+ * Replaces every `${{ … }}` in the values of `env`. Pass the pipeline's and the module's variables
+ * as one record, with the module's last. `env.X` reads the evaluated value of another variable in
+ * that record.
  *
- * null becomes '', lists and objects become JSON, everything else its usual text.
+ * Null becomes '', lists and objects become JSON, and other values become their usual text.
  *
- * @throws SkeinError MODULE_SPAWN when an expression cannot be evaluated (`fromJSON` of text that is no JSON, a
- * variable that needs itself, a value or an evaluation over its limit).
+ * @throws SkeinError MODULE_SPAWN if an expression cannot be evaluated, for example because of
+ * invalid JSON in `fromJSON`, a cycle between variables, or an exceeded limit.
  */
 export function evaluateEnv(
   env: Readonly<Record<string, string>>,
@@ -191,7 +196,7 @@ class EnvEvaluation {
       );
     } catch (error) {
       if (error instanceof SkeinError) throw error;
-      // The evaluator wraps what goes wrong inside an index.
+      // The library wraps errors that are thrown inside an index expression.
       if (error instanceof Error && error.cause instanceof SkeinError) throw error.cause;
       throw new SkeinError(
         'MODULE_SPAWN',
@@ -236,7 +241,7 @@ function needsData(meter: Meter, needs: ExpressionContext['needs']): Value {
   );
 }
 
-/** Fields of the item itself come before `value` and `index`. */
+/** Builds the `item` context. An item's own fields take precedence over `value` and `index`. */
 function itemData(meter: Meter, item: ExpressionContext['item']): Value {
   if (item === undefined) return new data.Null();
   const { index, value, written = value, path } = item;
@@ -260,7 +265,10 @@ function hashFilesFunction(meter: Meter, { hashFiles }: ExpressionContext): Func
   };
 }
 
-/** What an expression over parameters, and maybe an item, gives. @throws Error when it cannot be evaluated. */
+/**
+ * Evaluates an expression over the parameters and, optionally, an item.
+ * @throws Error if it cannot be evaluated.
+ */
 export function evaluateOverParams(
   text: string,
   params: Readonly<Record<string, Json>>,
@@ -305,8 +313,9 @@ export class ConditionEvaluation {
   }
 
   /**
-   * Returns the bits of the given standings (`core/cell/state/conditions.ts`) under which the condition holds.
-   * @throws Error when it cannot be evaluated.
+   * Returns the bits of the given statuses under which the condition holds. See
+   * `core/cell/state/conditions.ts`.
+   * @throws Error if the condition cannot be evaluated.
    */
   under(standings: readonly number[], item?: ExpressionContext['item']): number {
     this.#meter.restart();
@@ -316,7 +325,7 @@ export class ConditionEvaluation {
     this.#readsStanding = false;
     for (const standing of standings) {
       this.#standing = standing;
-      // A result that did not depend on the standing is the same for all of them.
+      // A result that did not depend on the status is the same for all statuses.
       if (holds === undefined || this.#readsStanding)
         holds = truthy(this.#scope.evaluate(this.#expression));
       if (holds) bits |= standing;

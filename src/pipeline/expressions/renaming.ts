@@ -1,4 +1,7 @@
-/** Writes expressions anew with other text in place of some of their names, as when a part of a pipeline is put into another. */
+/**
+ * Rewrites the references in expressions, for example when a reusable pipeline is expanded into
+ * another pipeline.
+ */
 import { TokenType, type Token } from '@actions/expressions/lexer';
 import {
   hasExpression,
@@ -12,14 +15,17 @@ import { chargePipeline } from '../work-limit.ts';
 
 export interface Renamed {
   readonly text: string;
-  /** So many parts of the path are replaced with it; the rest stays behind. */
+  /** The number of path segments that `text` replaces. Later segments are kept. */
   readonly parts: number;
 }
 
-/** @param path as in `Reference`, up to the first part that is computed. @returns undefined where the name stays. */
+/**
+ * Returns the replacement for a reference, or undefined to keep it.
+ * @param path The path as in `Reference`, up to the first computed segment.
+ */
 export type Rename = (context: string, path: readonly string[]) => Renamed | undefined;
 
-/** An expression, without `${{ }}`. */
+/** Renames the references in an expression that is given without `${{ }}`. */
 export function renamed(text: string, rename: Rename): string {
   let result = '';
   let copied = 0;
@@ -34,7 +40,7 @@ export function renamed(text: string, rename: Rename): string {
   return result + text.slice(copied);
 }
 
-/** Text with expressions in it. */
+/** Renames the references in every `${{ … }}` of a template. */
 export function renamedTemplate(template: string, rename: Rename): string {
   if (!hasExpression(template)) return template;
   return parseTemplate(template)
@@ -42,7 +48,10 @@ export function renamedTemplate(template: string, rename: Rename): string {
     .join('');
 }
 
-/** @param replace gets names of functions without arguments, in small letters. */
+/**
+ * Replaces each function call that has no arguments.
+ * @param replace Receives the function's name in lower case.
+ */
 export function withCalls(text: string, replace: (name: string) => string): string {
   const tokens = tokensOf(text);
   let result = '';
@@ -65,11 +74,11 @@ export interface Name {
   readonly context: string;
   readonly path: readonly string[];
   readonly start: number;
-  /** Behind the context, and behind each part of the path. */
+  /** The offsets at which the context and each path segment end. */
   readonly ends: readonly number[];
 }
 
-/** All names in text with expressions. */
+/** Returns the references in every `${{ … }}` of a template. */
 export function namesOf(template: string): Name[] {
   if (!hasExpression(template)) return [];
   return parseTemplate(template).flatMap((part) =>
@@ -77,7 +86,7 @@ export function namesOf(template: string): Name[] {
   );
 }
 
-/** All names with their fields, in order. Of any expression, also that of an `if`. */
+/** Returns the references in an expression or condition, in order and with their paths. */
 export function namesIn(text: string): Name[] {
   const tokens = tokensOf(text);
   const names: Name[] = [];
@@ -119,12 +128,12 @@ function endOf(token: Token, text: string): number {
   return startOf(token, text) + token.lexeme.length;
 }
 
-/** A value as an expression. */
+/** Returns the value as an expression literal. */
 export function literal(value: string | number | boolean | null): string {
   return typeof value === 'string' ? `'${value.replaceAll("'", "''")}'` : String(value);
 }
 
-/** Text with expressions in it, as one expression. */
+/** Converts a template into a single expression with the same value. */
 export function asExpression(template: string): string {
   const parts = parseTemplate(template);
   const [only] = parts;
@@ -140,12 +149,12 @@ export function asExpression(template: string): string {
   return `format(${[literal(form), ...given.map(({ text }) => text.trim())].join(', ')})`;
 }
 
-/** An expression that may stand within another one. */
+/** Adds parentheses if they are needed to embed the expression in another one. */
 export function enclosed(text: string): string {
   return isPlainReference(parseExpression(text)) ? text : `(${text})`;
 }
 
-/** Text that stays as it is, also where it looks like an expression. */
+/** Escapes `${{` so that the text evaluates to itself. */
 export function asTemplate(text: string): string {
   return hasExpression(text) ? text.replaceAll('${{', "${{ '${{' }}") : text;
 }

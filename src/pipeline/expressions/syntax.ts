@@ -1,6 +1,7 @@
 /**
- * The grammar of `${{ … }}`: GitHub's own lexer and parser, with the repairs that they need. Names are matched exactly,
- * doubled quotes in strings all count, and only the listed functions exist.
+ * Parses `${{ … }}` with GitHub's lexer and parser, with three corrections: names are
+ * case-sensitive, every doubled quote in a string is unescaped, and only the listed functions
+ * exist.
  */
 import {
   ExpressionError,
@@ -26,20 +27,20 @@ import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
 export const contextNames = ['params', 'needs', 'env', 'run', 'item', 'matrix'] as const;
-/** Contexts and functions that a later version brings. */
+/** Names that are reserved for a later version. */
 const laterNames: readonly string[] = ['inputs', 'secrets'];
-/** Only in `if`: how what the module needs has ended. */
+/** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const standingFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
-/** Names that people write for something else, with what to write. */
+/** Hints for names that users commonly write by mistake. */
 const slips: ReadonlyMap<string, string> = new Map([
   ...standingFunctions.map((name): [string, string] => [name, `write \`${name}()\``]),
   ['and', 'write `&&`'],
   ['or', 'write `||`'],
   ['not', 'write `!`'],
 ]);
-/** Only in the keys of a cache: a digest of files in the work folder. */
+/** `hashFiles` returns a digest of files in the working directory. Only cache keys can use it. */
 export const HASH_FILES = { name: 'hashfiles', minArgs: 1, maxArgs: FILES_PER_MODULE_MAX };
-/** Spelling of the functions; calls are matched without regard to case, as in GitHub Actions. */
+/** The usual spelling of each function. Calls are case-insensitive, as in GitHub Actions. */
 const functionNames: readonly string[] = [
   'case',
   'contains',
@@ -51,17 +52,17 @@ const functionNames: readonly string[] = [
   'toJSON',
 ];
 
-/** `${{ text }}` inside a string: `text` is what stands between the braces. */
+/** One `${{ … }}` in a template. `text` is the part between the braces. */
 export interface TemplateExpression {
   readonly kind: 'expression';
   readonly text: string;
-  /** Offset of `text` in the template. */
+  /** The offset of `text` in the template. */
   readonly start: number;
 }
 
 export type TemplatePart = { readonly kind: 'literal'; readonly text: string } | TemplateExpression;
 
-/** A slip in an expression: `offset` in its text. */
+/** An error in an expression, at `offset` in its text. */
 export class ExpressionProblem extends Error {
   readonly offset: number;
   readonly hint: string | undefined;
@@ -77,7 +78,11 @@ export function hasExpression(template: string): boolean {
   return template.includes('${{');
 }
 
-/** Splits at `${{` and the `}}` that closes it outside of quotes. Throws ExpressionProblem, offset in the template. */
+/**
+ * Splits a template into literal text and expressions. A `}}` inside quotes does not end an
+ * expression.
+ * @throws ExpressionProblem with an offset in the template.
+ */
 export function parseTemplate(template: string): TemplatePart[] {
   const parts: TemplatePart[] = [];
   let at = 0;
@@ -108,12 +113,12 @@ function closingBraces(template: string, from: number): number {
   return -1;
 }
 
-/** Throws ExpressionProblem, offset in `text`. */
+/** @throws ExpressionProblem with an offset in `text`. */
 export function parseExpression(text: string): Expr {
   return parseWith(text, []);
 }
 
-/** The same of an `if`, which has functions of its own. */
+/** Like `parseExpression`, but also accepts the status functions of `if`. */
 export function parseCondition(text: string): Expr {
   return parseWith(
     text,
@@ -121,7 +126,7 @@ export function parseCondition(text: string): Expr {
   );
 }
 
-/** The same of the key of a cache. */
+/** Like `parseExpression`, but also accepts `hashFiles`. */
 export function parseCacheKey(text: string): Expr {
   return parseWith(text, [HASH_FILES]);
 }
@@ -146,7 +151,7 @@ function parseWith(text: string, more: readonly FunctionInfo[]): Expr {
 
 export function tokensOf(text: string): Token[] {
   try {
-    // The lexer undoubles only the first '' of a string.
+    // The library's lexer unescapes only the first '' in a string.
     return new Lexer(text)
       .lex()
       .tokens.map((token) =>
@@ -167,10 +172,13 @@ export function tokensOf(text: string): Token[] {
   }
 }
 
-/** Key under which `item` holds itself: it is a value of any kind, and has fields besides. */
+/**
+ * The hidden field that holds the item itself. `item` can be a value of any type, yet it also has
+ * fields such as `index`.
+ */
 export const WHOLE_ITEM = '(item)';
 
-/** `item` on its own becomes a field of it. */
+/** Rewrites a bare `item` into a read of its `WHOLE_ITEM` field. */
 function wholeItems(tokens: readonly Token[]): Token[] {
   return tokens.flatMap((token, index) => {
     const isItem =
@@ -187,7 +195,7 @@ function wholeItems(tokens: readonly Token[]): Token[] {
   });
 }
 
-/** Unknown contexts and functions, with their place and what was meant. */
+/** Throws for an unknown context or function, with its position and a suggestion. */
 function checkNames(tokens: readonly Token[], text: string, more: readonly string[]): void {
   tokens.forEach((token, index) => {
     if (token.type !== TokenType.IDENTIFIER || tokens[index - 1]?.type === TokenType.DOT) return;
@@ -234,21 +242,24 @@ function firstLower(text: string): string {
   return text.charAt(0).toLowerCase() + text.slice(1);
 }
 
-/** One use of a context: `params.crf` has the path ['crf']; a part that is computed is undefined and ends the path. */
+/**
+ * One use of a context. `params.crf` has the path `['crf']`. A computed segment is undefined and
+ * ends the path.
+ */
 export interface Reference {
   readonly context: string;
   readonly path: readonly (string | undefined)[];
   readonly offset: number;
 }
 
-/** Whether an expression is one name with its fields, and nothing is done with it. */
+/** Whether the expression is only a reference such as `params.name`, without operators or calls. */
 export function isPlainReference(expression: Expr): boolean {
   if (expression instanceof IndexAccess)
     return expression.index instanceof Literal && isPlainReference(expression.expr);
   return expression instanceof ContextAccess;
 }
 
-/** Names of the functions that an expression calls, in small letters. */
+/** Returns the lower-case names of the functions that an expression calls. */
 export function functionsOf(expression: Expr): string[] {
   const own =
     expression instanceof FunctionCall ? [expression.functionName.lexeme.toLowerCase()] : [];
@@ -259,7 +270,7 @@ export function functionsOf(expression: Expr): string[] {
   return [...own, ...within.flatMap(functionsOf)];
 }
 
-/** Every context that an expression reads. */
+/** Returns every reference to a context in an expression. */
 export function referencesOf(expression: Expr, text: string): Reference[] {
   const found: Reference[] = [];
   collect(expression, [], text, found);
@@ -293,7 +304,7 @@ function childrenOf(expression: Expr): Expr[] {
   return [];
 }
 
-/** What stands between the braces, where a value is one expression and nothing else. */
+/** Returns the text between the braces if the value consists of exactly one expression. */
 export function onlyExpression(value: unknown): string | undefined {
   if (typeof value !== 'string' || !hasExpression(value)) return undefined;
   try {

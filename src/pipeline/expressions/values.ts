@@ -71,7 +71,7 @@ class LazyList extends data.Array {
   }
 }
 
-/** Computes as a number, and becomes the text that was written. */
+/** A number that keeps its original spelling, such as `3.10`, when it is converted to text. */
 class WrittenNumber extends data.NumberData {
   readonly text: string;
 

@@ -21,28 +21,28 @@ import { suggest } from '../text/suggest.ts';
 
 /** The names that expressions in one place may use. */
 export interface Scope {
-  /** "module `x`: `run`", as messages begin. */
+  /** The prefix for messages, such as "module `x`: `run`". */
   readonly label: string;
-  /** Types by name. */
+  /** The type of each parameter, by name. */
   readonly params: ReadonlyMap<string, ParamType>;
-  /** Undefined outside of modules. */
+  /** The module's dependencies, or undefined at the top level of the pipeline. */
   readonly needs: ReadonlySet<string> | undefined;
-  /** All modules, to tell "not among the needs" from "unknown". */
+  /** All module names, to distinguish an undeclared dependency from an unknown module. */
   readonly modules: ReadonlySet<string>;
   readonly env: ReadonlySet<string>;
-  /** What `item` is here; `none` outside of modules with `foreach`. */
+  /** The kind of `item` in this scope. It is `none` unless the module has a list. */
   readonly item: 'none' | 'file' | 'value';
-  /** Of a module with `strategy`. */
+  /** Set if the module has `strategy`. */
   readonly matrix?: MatrixScope;
-  /** `module output` of the list that this module goes over; '' = none. */
+  /** The output that this module iterates over, as `MODULE OUTPUT`, or '' for none. */
   readonly list: string;
-  /** `module output` for each output that is files. */
+  /** Every output that is an artifact, as `MODULE OUTPUT`. */
   readonly files: ReadonlySet<string>;
   /** Whether the text is a cache key, the only place where `hashFiles()` is available. */
   readonly isCacheKey?: true;
   /** Whether the module has source files for `hashFiles()` to read. */
   readonly hasSource?: boolean;
-  /** Names of the outputs of modules that stand for all of another pipeline. */
+  /** The output names of each module that includes a reusable pipeline. */
   readonly parts: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
@@ -69,14 +69,14 @@ export function valuesOf(written: WrittenValues): Record<string, string> {
 }
 
 interface WrittenCondition {
-  /** The expression alone, and where it begins in what was written. */
+  /** The expression without `${{ }}`. `at` is its offset in `written`. */
   readonly text: string;
   readonly at: number;
   readonly written: string;
   readonly span: Span;
 }
 
-/** Adds a problem when the expression of an `if` cannot work. */
+/** Reports a syntax error or an invalid reference in an `if`. */
 export function checkCondition(
   { text: expression, at, written, span }: WrittenCondition,
   text: string,
@@ -107,8 +107,8 @@ export function checkCondition(
 }
 
 /**
- * Adds a problem for each expression in `template` that cannot work.
- * @param text the whole file, '' for a builder: places are found by looking for the same `${{` there.
+ * Reports each invalid expression in `template`.
+ * @param text The whole file, in which positions are looked up, or '' for a TypeScript pipeline.
  */
 export function checkTemplate(
   template: string,
@@ -187,7 +187,7 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
   }
 }
 
-/** What a module may know of files without having them as an input. */
+/** The properties of a file parameter that expressions can read without fetching the files. */
 const fileProperties = {
   file: new Set(['name', 'size', 'cid']),
   files: new Set(['count', 'size', 'cid']),
@@ -219,14 +219,18 @@ function checkItem([name]: readonly (string | undefined)[], offset: number, { it
     known('property of item', name, new Set(['path', 'name', 'index']), offset);
 }
 
-/** What there is to know of the end of a needed module (`core/cell/state/dependency-results.ts`). */
+/**
+ * The properties that describe how a dependency finished. See
+ * `core/cell/state/dependency-results.ts`.
+ */
 const endNames: readonly string[] = ['result', 'outcome', 'failures'];
 
 function checkNeeds(path: readonly (string | undefined)[], offset: number, scope: Scope): void {
   const [name, section] = path;
   if (scope.needs === undefined)
     throw new ExpressionProblem('`needs` has no meaning outside of a module', offset);
-  // All of a part, in what is written of a pipeline that has its parts in it.
+  // `NAME/*` means all modules of a reusable pipeline. It appears when an expanded pipeline is
+  // printed and read again.
   if (name?.endsWith('/*') === true && section === 'result') return;
   if (name !== undefined && !scope.needs.has(name)) {
     if (!scope.modules.has(name))
@@ -265,7 +269,10 @@ function checkNeeds(path: readonly (string | undefined)[], offset: number, scope
     );
 }
 
-/** A module that stands for others has only what their pipeline says that it gives. */
+/**
+ * A module that includes a reusable pipeline exposes only `result` and that pipeline's declared
+ * outputs.
+ */
 function checkPartNeed(
   name: string,
   [section, output]: readonly (string | undefined)[],
@@ -296,8 +303,8 @@ function known(
 }
 
 /**
- * Where offset `at` of a decoded string stands in the file. Quotes, escapes and indentation shift offsets, so the n-th
- * `${{` of the value is matched with the n-th one of its source.
+ * Maps offset `at` in a decoded string to its position in the file. Quotes, escapes and indentation
+ * shift offsets, so the n-th `${{` in the value is matched with the n-th one in the file's text.
  */
 export function placeOf(template: string, at: number, span: Span, text: string): Span {
   if (span.start < 0) return span;

@@ -1,6 +1,8 @@
 /** Keys that Skein refuses with a specific message: planned ones, and those of other tools. */
 
-/** Part of the format, not of this version: the message says so, since "unknown" would be wrong. */
+/**
+ * Keys that are reserved for a later version. They are reported as unavailable and not as unknown.
+ */
 export const laterPipelineKeys: readonly string[] = ['on', 'secrets', 'retention'];
 export const laterModuleKeys: readonly string[] = [
   'prefer',
@@ -10,7 +12,10 @@ export const laterModuleKeys: readonly string[] = [
   'secrets',
 ];
 
-/** Words that people bring along from other tools, with what says the same here; for some that a later version brings, what does most of it now. */
+/**
+ * Hints for keys from other tools, giving the Skein equivalent. A reserved key can also have a hint
+ * here.
+ */
 export const foreignPipelineKeys: Readonly<Record<string, string>> = {
   shell: 'write `defaults: { run: { shell: NAME } }`',
   'working-directory': 'write `defaults: { run: { working-directory: PATH } }`',

@@ -1,4 +1,4 @@
-/** Bundles the source file of TypeScript modules into one text that travels with the run. */
+/** Bundles a TypeScript module file and its imports into one script that is sent with the run. */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -10,24 +10,25 @@ import { BUNDLE_BYTES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
 
 export interface Bundle {
-  /** sha256 of `source`, hex. */
+  /** The SHA-256 of `source`, in hex. */
   readonly hash: string;
   readonly source: string;
   readonly bytes: number;
-  /** Names that the file exports, sorted. */
+  /** The sorted names that the file exports. */
   readonly exports: readonly string[];
 }
 
-/** Errors of the bundler that one message shows. */
+/** The maximum number of bundler errors in one message. */
 const SHOWN_MAX = 5;
-/** Without whitespace code is no shorter than a part of what it was. */
+/** Minifying is assumed to shrink code by at most this factor, so larger bundles are not tried. */
 const SHRINKS_AT_MOST = 4;
 
 /**
- * The same files give the same text on every machine: paths in it are relative to the file. With a source map, so that
- * errors name lines of the file; when it would be over `wishedBytes` without one, and then without whitespace.
+ * Bundles a file. Paths in the bundle are relative, so the same files give the same text on every
+ * machine. The bundle includes a source map so that errors show the original lines. If it exceeds
+ * `wishedBytes`, the map is dropped, and then the code is minified.
  *
- * @throws SkeinError BUNDLE_FAILED with the bundler's own messages and places.
+ * @throws SkeinError BUNDLE_FAILED with the bundler's messages and positions.
  */
 export async function bundleModuleFile(file: string, wishedBytes: number): Promise<Bundle> {
   const { code, map, exports } = await buildOnce(file, false);
@@ -42,7 +43,9 @@ export async function bundleModuleFile(file: string, wishedBytes: number): Promi
 }
 
 /**
- * @param module that uses it first. @param sourceName as it is written there.
+ * Bundles a file and enforces the size limit.
+ * @param module The first module that uses the file, for messages.
+ * @param sourceName The path as written in that module.
  * @throws SkeinError BUNDLE_FAILED, REQUEST_TOO_LARGE
  */
 export async function bundleWithin(
@@ -96,17 +99,17 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
       banner: { js: banner },
       logLevel: 'silent',
       absWorkingDir: path.dirname(file),
-      // Nothing is written there: the map names its sources from here.
+      // Nothing is written to this directory. It only makes the paths in the source map relative.
       outdir: path.dirname(file),
       plugins: [builderStubPlugin],
     });
     const textOf = (ending: string): string =>
       result.outputFiles.find((output) => output.path.endsWith(ending))?.text ?? '';
     const code = textOf('.js');
-    // Built once more, since the map has to know of it.
+    // Rebuild instead of prepending the banner, so that the source map accounts for it.
     if (banner === '' && code.includes('Dynamic require of'))
       return await buildOnce(file, minify, REQUIRE_BANNER);
-    // What the bundler cannot read becomes this sign, without a word.
+    // The bundler silently replaces invalid UTF-8 with U+FFFD.
     if (/\ufffd|\\uFFFD/i.test(code))
       await refuseOldText(Object.keys(result.metafile.inputs), path.dirname(file));
     const exports = Object.values(result.metafile.outputs).flatMap((output) => output.exports);
@@ -121,7 +124,7 @@ async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Bu
   }
 }
 
-/** @throws SkeinError BUNDLE_FAILED naming the first of these files that is not UTF-8 */
+/** @throws SkeinError BUNDLE_FAILED for the first of these files that is not UTF-8. */
 async function refuseOldText(files: readonly string[], folder: string): Promise<void> {
   for (const file of new Set(files)) {
     const bytes = await readFile(path.resolve(folder, file)).catch(() => new Uint8Array());
@@ -133,11 +136,17 @@ async function refuseOldText(files: readonly string[], folder: string): Promise<
   }
 }
 
-/** CommonJS packages inside an ES module ask for Node's own modules through `require`. */
+/**
+ * CommonJS packages that are bundled into an ES module need `require` to load Node's built-in
+ * modules.
+ */
 const REQUIRE_BANNER =
   "import { createRequire as skeinCreateRequire } from 'node:module'; const require = skeinCreateRequire(import.meta.url);";
 
-/** A file may hold a pipeline and its functions; where the functions run, the builder's words do nothing. */
+/**
+ * Replaces imports of `skein` with stubs. A file may contain both a pipeline and its functions, and
+ * the builder is not needed where the functions run.
+ */
 const builderStubPlugin: Plugin = {
   name: 'skein-builder-stub',
   setup(bundler) {
@@ -153,7 +162,7 @@ const builderStubPlugin: Plugin = {
   },
 };
 
-/** @param what `build.ts`, or `module x` */
+/** @param what The subject of the message, such as `build.ts`. */
 export function bundleFailed(what: string, error: unknown): SkeinError {
   const errors = (error as Partial<BuildFailure>).errors ?? [];
   const lines = errors.slice(0, SHOWN_MAX).map(describeMessage);

@@ -1,4 +1,6 @@
-/** Files with variables that `env-file` names: read before anything is checked, relative to the pipeline. */
+/**
+ * Loads the files that `env-file` names, relative to the pipeline file, before validation starts.
+ */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parseEnv } from 'node:util';
@@ -12,7 +14,7 @@ import { quote, type Problems, type Span } from '../text/problems.ts';
 
 export const NO_ENV_FILES: EnvFiles = new Map();
 
-/** @param directory null: there are no files, and `env-file` is refused. */
+/** @param directory Null if only the pipeline's text is available. `env-file` is then refused. */
 export async function loadEnvFiles(
   root: InputNode | undefined,
   directory: string | null,
@@ -44,7 +46,7 @@ function namedIn(node: InputNode): { readonly text: string; readonly span: Span 
   );
 }
 
-/** @returns what is wrong, if it is a text. */
+/** Returns the variables in the file, or an error message. */
 async function readEnvFile(file: string, name: string): Promise<Record<string, string> | string> {
   const label = `\`env-file\`: ${quote(name)}`;
   const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => error);

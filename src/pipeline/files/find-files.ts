@@ -1,4 +1,6 @@
-/** Finds the files that a parameter names on this machine, and what they are called in a work folder. */
+/**
+ * Finds the local files that a parameter names, and their paths in a module's working directory.
+ */
 import type { BigIntStats } from 'node:fs';
 import fs, { lstat, readdir, realpath, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -10,17 +12,17 @@ import { isFileName, type FileParamType } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
 
-/** A file as it was when it was found: read later, it must still be that one. */
+/** A file's state when it was found. It must be unchanged when the file is read later. */
 export interface FoundFile {
-  /** Absolute. Behind links: two names of one file are read once. */
+  /** The absolute path with symlinks resolved, so that a file with two names is read once. */
   readonly file: string;
-  /** In the tree, with `/`; for a single file its name. */
+  /** The path in the tree, separated by `/`. For a single file, this is its name. */
   readonly path: string;
   readonly executable: boolean;
   readonly size: number;
   readonly modifiedNs: bigint;
   readonly marks: FileMarks;
-  /** It is a symbolic link to this path in the same tree. */
+  /** Set if the file is a symlink to this path in the same tree. */
   readonly link?: string;
 }
 
@@ -29,11 +31,12 @@ export interface FoundTree {
   readonly folders: readonly BlobFolder[];
 }
 
-/** The rest of a sentence that begins with the parameter. */
+/** An error whose message continues a sentence that starts with "parameter NAME". */
 export class FilesProblem extends Error {}
 
 /**
- * @param paths one for a `file`. @param directory where relative ones start.
+ * @param paths The paths and patterns. A parameter of type `file` has exactly one.
+ * @param directory The base of relative paths.
  * @throws FilesProblem
  */
 export async function findFiles(
@@ -80,11 +83,11 @@ export async function findFiles(
 
 class Collection {
   readonly #files = new Map<string, FoundFile>();
-  /** Where they really are, by path. */
+  /** The real location of each file, by its path in the tree. */
   readonly #real = new Map<string, string>();
   readonly #folders = new Map<string, BlobFolder>();
 
-  /** @param real behind all links. */
+  /** @param real The file's location with all symlinks resolved. */
   add(file: FoundFile, real = file.file): void {
     const other = this.#files.get(file.path);
     if (other !== undefined && this.#real.get(file.path) !== real)
@@ -96,13 +99,16 @@ class Collection {
     this.#checkCount();
   }
 
-  /** The same folder of several places is one, with the marks of the first. */
+  /** Directories with the same path are merged and keep the metadata of the first. */
   addFolder(folder: BlobFolder): void {
     if (!this.#folders.has(folder.path)) this.#folders.set(folder.path, folder);
     this.#checkCount();
   }
 
-  /** What a link leads to is not always among what was asked for: then it is as good as a file or folder of its own. */
+  /**
+   * Returns the tree. A symlink whose target was not selected becomes an ordinary file or
+   * directory.
+   */
   tree(): FoundTree {
     const isThere = ({ link }: { readonly link?: string }): boolean =>
       link === undefined || this.#files.has(link) || this.#folders.has(link);
@@ -125,7 +131,7 @@ function withoutLink<T extends { readonly link?: string }>(entry: T): Omit<T, 'l
   return rest;
 }
 
-/** `~/x`, where no shell has read it. */
+/** Expands a leading `~`, for paths that did not pass through a shell. */
 export function inHome(text: string, home: string): string {
   return text === '~' || text.startsWith('~/') ? path.join(home, text.slice(1)) : text;
 }
@@ -134,7 +140,10 @@ function hasPattern(text: string): boolean {
   return /[*?[{]/.test(text);
 }
 
-/** Paths in the tree start where the first part with a wildcard does: `src/*.c` gives what `src` gives, without its folders. */
+/**
+ * Adds the files that match a pattern. Their paths start at the first segment with a wildcard, so
+ * `src/*.c` gives the same paths as `src`, but no directory entries.
+ */
 async function match(pattern: string, directory: string, found: Collection): Promise<void> {
   const parts = pattern.split('/');
   const first = parts.findIndex(hasPattern);
@@ -159,9 +168,12 @@ async function match(pattern: string, directory: string, found: Collection): Pro
     );
 }
 
-/** Links within the folder stay links. What they lead to comes along too, for nodes that make none. */
+/**
+ * Collects the files in a directory. Symlinks within it are preserved, and their content is also
+ * included for nodes that do not create symlinks.
+ */
 class FolderWalk {
-  /** What it really is. */
+  /** The directory's path with symlinks resolved. */
   readonly #root: string;
   readonly #found: Collection;
 
@@ -174,7 +186,7 @@ class FolderWalk {
     return this.#walk(this.#root, '', [this.#root]);
   }
 
-  /** @param above what the folders on the way really are: a link may lead back up. */
+  /** @param above The real paths of the enclosing directories, to detect symlink loops. */
   async #walk(
     real: string,
     inTree: string,
@@ -192,13 +204,16 @@ class FolderWalk {
       }
       if (above.includes(behind))
         throw new FilesProblem(`names ${quote(file)}, a link to a folder that it lies in`);
-      // A link says all of what is behind it.
+      // Directories below a symlink need no entries, because the link covers them.
       if (!isLinked) this.#found.addFolder(foundFolder(file, where, there, link));
       await this.#walk(behind, where, [...above, behind], isLinked || link !== undefined);
     }
   }
 
-  /** @param where what a pattern fits, in the tree. @returns whether it is a file. */
+  /**
+   * Adds a match if it is a file, and returns whether it is.
+   * @param where The match's path in the tree.
+   */
   async fits(where: string): Promise<boolean> {
     const { behind, link, there } = await this.#lookAt(path.join(this.#root, ...where.split('/')));
     if (there.isDirectory()) return false;
@@ -217,7 +232,8 @@ class FolderWalk {
     const there = itself?.isSymbolicLink() === true ? await statOf(file) : itself;
     if (there === undefined) throw nothingThere(file);
     const behind = await realpath(file).catch((error: unknown) => refuse(file, error));
-    // What a link out of the folder leads to travels in its place: another machine has nothing there.
+    // A symlink that points outside the directory is replaced with its target, which other nodes
+    // would not have.
     if (itself?.isSymbolicLink() !== true || !isWithin(this.#root, behind))
       return { behind, link: undefined, there };
     return { behind, link: await linkTarget(this.#root, file, behind), there };
@@ -226,7 +242,7 @@ class FolderWalk {
 
 const windows = process.platform === 'win32';
 
-/** @returns undefined when nothing is there. */
+/** Returns undefined if the path does not exist. */
 function statOf(file: string): Promise<BigIntStats | undefined> {
   return stat(file, { bigint: true }).catch((error: unknown) => missing(file, error));
 }
@@ -236,7 +252,10 @@ function missing(file: string, error: unknown): undefined {
   if (code !== 'ENOENT' && code !== 'ENOTDIR') refuse(file, error);
 }
 
-/** Of a file that a folder lists. Bytes that are no UTF-8 are read as U+FFFD, and then there is no such file. */
+/**
+ * Explains why a listed file cannot be found. Either it is a broken symlink, or its name is not
+ * UTF-8 and was decoded with U+FFFD.
+ */
 function nothingThere(file: string): FilesProblem {
   return new FilesProblem(
     `names ${quote(file)}, ${path.basename(file).includes('\ufffd') ? 'whose name is not UTF-8: rename it' : 'which is a link to nothing'}`,
@@ -275,7 +294,7 @@ function checkName(file: string, where: string): void {
     );
 }
 
-/** @throws FilesProblem when the file is not what it was when it was found. */
+/** @throws FilesProblem if the file has changed since it was found. */
 export async function stillTheSame(
   { file, size, modifiedNs }: FoundFile,
   sizeRead: number,

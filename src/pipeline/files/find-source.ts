@@ -1,4 +1,4 @@
-/** Finds the files that `source` of a pipeline names: all that lies beside it but for what ignore files leave out. */
+/** Finds the files that a pipeline's `source` selects, applying ignore files. */
 import { accessSync, constants, lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import type { Dirent } from 'node:fs';
 import path from 'node:path';
@@ -13,36 +13,43 @@ import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
 import { heaviestFolder } from './source-weight.ts';
 
-/** A file as it was when it was found. */
+/** A file's state when it was found. */
 export interface LocalFile {
-  /** Absolute. */
+  /** The absolute path. */
   readonly file: string;
-  /** Below the sources, with `/`. */
+  /** The path relative to the source root, separated by `/`. */
   readonly path: string;
   readonly size: number;
   readonly executable: boolean;
   readonly marks: FileMarks;
   readonly modifiedMs: number;
-  /** When anything about it changed last, which nobody can set. */
+  /** The time of the last change to content or metadata (ctime), which programs cannot set. */
   readonly changedMs: number;
   readonly inode: number;
 }
 
 export interface FoundSource {
-  /** Absolute: its paths are those of the work folder. */
+  /** The absolute path of the directory that becomes the working directory. */
   readonly root: string;
   readonly files: ReadonlyMap<string, LocalFile>;
   readonly folders: ReadonlyMap<string, FileMarks>;
-  /** Where each leads, below the sources: to what comes along. */
+  /** The target of each symlink, relative to `root`. Every target is itself included. */
   readonly links: ReadonlyMap<string, string>;
   readonly bytes: number;
-  /** What no other machine could use: sockets, pipes, links to what does not come along. */
+  /**
+   * Paths that other nodes could not use: sockets, pipes, and symlinks to files that are not
+   * included.
+   */
   readonly leftOut: readonly string[];
-  /** @param where below the sources. @returns what keeps it away, '' when nothing but the pipeline does; undefined when it comes along. */
+  /**
+   * Returns the ignore file that excludes a path, '' if it is only not selected, or undefined if it
+   * is included.
+   * @param where The path relative to `root`.
+   */
   readonly awayBy: (where: string) => string | undefined;
 }
 
-/** The rest of a sentence that begins with `source`. */
+/** An error whose message continues a sentence that starts with "`source`". */
 export class SourceProblem extends Error {
   readonly hint: string;
 
@@ -54,15 +61,19 @@ export class SourceProblem extends Error {
 
 const isWindows = process.platform === 'win32';
 
-/** What else this thread has to do comes after so much of looking at files. */
+/** The search yields to the event loop after this long. */
 const TURN_MS = 10;
-/** Past the limit files are still counted for so long: the message says what most of them are. */
+/**
+ * Counting continues for this long after a limit is exceeded, so that the error can name the
+ * largest directory.
+ */
 const COUNTING_MS = 1500;
-/** Named one by one in a message. */
+/** The maximum number of files that a message lists. */
 const NAMED_MAX = 3;
 
 /**
- * @param patterns as written, checked. @param directory of the pipeline.
+ * @param patterns The validated patterns of `source`.
+ * @param directory The directory of the pipeline file.
  * @throws SourceProblem
  */
 export async function findSource(
@@ -73,7 +84,7 @@ export async function findSource(
   const excluded = patterns
     .filter((pattern) => pattern.startsWith('!'))
     .map((pattern) => plainPath(pattern.slice(1)));
-  // What lies above the pipeline can come along, too: the work folder is then the highest one that is named.
+  // Patterns may start with `../`. The highest directory that they reach becomes the root.
   const climbs = Math.max(0, ...wanted.map((pattern) => /^(?:\.\.\/?)*/.exec(pattern)![0].length));
   const root = path.resolve(directory, '../'.repeat(Math.ceil(climbs / 3)));
   const search = new Search(root, path.resolve(directory), excluded);
@@ -85,7 +96,7 @@ class Search {
   readonly #root: string;
   readonly #realRoot: string;
   readonly #directory: string;
-  /** Where the ignore files begin that hold for the sources. */
+  /** The highest directory whose ignore files apply: the repository root, if there is one. */
   readonly #top: string;
   readonly #excluded: readonly string[];
   readonly #files = new Map<string, LocalFile>();
@@ -145,12 +156,15 @@ class Search {
       );
   }
 
-  /** @param place absolute. @returns it as the rules know it, '' for where they begin. */
+  /**
+   * Converts an absolute path to one relative to `#top`, as ignore rules expect. The top itself is
+   * ''.
+   */
   #below(place: string): string {
     return toSlashes(path.relative(this.#top, place));
   }
 
-  /** Those that hold in the folder above. */
+  /** Returns the ignore rules that apply in the parent directory of `where`. */
   #rulesFor(where: string): IgnoreRules {
     let rules = IgnoreRules.of(this.#top, this.#below(this.#directory), this.#excluded);
     const parts = where === '' ? [] : where.split('/');
@@ -175,7 +189,7 @@ class Search {
     }
   }
 
-  /** @param fits only those files are wanted. */
+  /** @param fits If given, only the files that it accepts are added. */
   async #walk(where: string, above: IgnoreRules, fits?: (where: string) => boolean): Promise<void> {
     const folder = path.join(this.#top, where);
     const entries = this.#readable(where, () => readdirSync(folder, { withFileTypes: true }));
@@ -229,7 +243,7 @@ class Search {
       );
     if (isLink) return void this.#links.set(where, file);
     const there = lstatSync(file, { throwIfNoEntry: false, bigint: true });
-    // Gone since its folder was read.
+    // The file was deleted after its directory was listed.
     if (there === undefined) return;
     if (!there.isFile()) return void this.#leftOut.push(where);
     try {
@@ -321,7 +335,7 @@ class Search {
   }
 }
 
-/** @returns undefined for a link to nothing. */
+/** Resolves symlinks. Returns undefined for a broken link. */
 function realOf(file: string): string | undefined {
   try {
     return realpathSync(file);

@@ -1,26 +1,27 @@
 /**
- * What stays away of a folder: `.gitignore` files as git reads them, those above the folder in its repository included, and
- * `.skeinignore` files, which have the last word. Paths are relative to where the rules begin, with `/`.
+ * Decides which source files are ignored. `.gitignore` files apply as in Git, including those in
+ * parent directories of the repository, and `.skeinignore` files override them. Paths are relative
+ * to the top directory and separated by `/`.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 
-/** Never wanted, and secret. Whoever wants them names them. */
+/** These may contain secrets, so they are ignored unless `source` names them explicitly. */
 const AWAY = ['.git', '.env'];
-/** Git tells names apart by case where the file system does. */
+/** Like Git, ignore case on systems whose file systems usually do. */
 const options = { ignorecase: process.platform === 'darwin' || process.platform === 'win32' };
 
 interface Rule {
   readonly pattern: string;
-  /** The file that has it, for messages. */
+  /** The file that contains the rule, for messages. */
   readonly mark: string;
 }
 
 export class IgnoreRules {
   readonly #git: readonly Rule[];
   readonly #own: readonly Rule[];
-  /** Of the pipeline itself: they come last. */
+  /** The `!` patterns of the pipeline's `source`. They override all other rules. */
   readonly #excluded: readonly Rule[];
   readonly #matcher: Ignore;
 
@@ -32,8 +33,9 @@ export class IgnoreRules {
   }
 
   /**
-   * What holds in all of a repository, or of a folder that lies in none.
-   * @param folder of the pipeline. @param excluded patterns that the pipeline has, relative to `folder`.
+   * Returns the rules that apply to a whole repository, or to a directory outside any repository.
+   * @param folder The pipeline's directory.
+   * @param excluded The pipeline's `!` patterns, relative to `folder`.
    */
   static of(top: string, folder: string, excluded: readonly string[]): IgnoreRules {
     const file = path.join(top, '.git', 'info', 'exclude');
@@ -44,7 +46,10 @@ export class IgnoreRules {
     );
   }
 
-  /** With those of the ignore files that lie in a folder. @param names all that is in it. */
+  /**
+   * Returns these rules plus those of the ignore files in a directory.
+   * @param names The directory's entries.
+   */
   in(top: string, folder: string, names: ReadonlySet<string>): IgnoreRules {
     const read = (name: string): Rule[] =>
       names.has(name)
@@ -57,7 +62,10 @@ export class IgnoreRules {
       : new IgnoreRules([...this.#git, ...git], [...this.#own, ...own], this.#excluded);
   }
 
-  /** For what lies in a folder that comes along since it was named, though these rules leave it out. */
+  /**
+   * Returns the rules for an ignored directory that is included because `source` names it
+   * explicitly.
+   */
   below(folder: string): IgnoreRules {
     return new IgnoreRules(
       [],
@@ -66,7 +74,10 @@ export class IgnoreRules {
     );
   }
 
-  /** @returns what says so, '' for what only comes along when it is named; undefined when it comes along. */
+  /**
+   * Returns the file whose rule ignores the path, '' for a built-in rule, or undefined if the path
+   * is not ignored.
+   */
   leavesOut(where: string, isFolder: boolean): string | undefined {
     const { ignored, rule } = this.#matcher.test(isFolder ? `${where}/` : where);
     return ignored ? (rule?.mark ?? '') : undefined;
@@ -81,23 +92,25 @@ function rulesOf(file: string, folder: string, mark: string): Rule[] {
     .map((line) => ({ pattern: rebased(line, folder), mark }));
 }
 
-/** A pattern of an ignore file in `folder`, for whoever matches paths from further above. */
+/**
+ * Rewrites a pattern from an ignore file in `folder` so that it is relative to the top directory.
+ */
 function rebased(line: string, folder: string): string {
   if (folder === '') return line;
   const isNegative = line.startsWith('!');
   const pattern = isNegative ? line.slice(1) : line;
-  // A slash that is not the last sign binds a pattern to its folder.
+  // A slash anywhere but at the end anchors a pattern to its directory.
   const isBound = /\/(?!\s*$)/.test(pattern);
   const rest = isBound ? pattern.replace(/^\//, '') : `**/${pattern}`;
   return `${isNegative ? '!' : ''}/${literal(folder)}/${rest}`;
 }
 
-/** A path as a pattern that fits nothing else. */
+/** Escapes a path so that, as a pattern, it matches only itself. */
 function literal(where: string): string {
   return where.replaceAll(/[\\*?[\]!# ]/g, String.raw`\$&`);
 }
 
-/** The folder of the repository that a folder lies in; the folder itself when it lies in none. */
+/** Returns the root of the enclosing Git repository, or the directory itself if there is none. */
 export function repositoryOf(folder: string): string {
   for (let at = folder; ; at = path.dirname(at)) {
     if (existsSync(path.join(at, '.git'))) return at;
@@ -105,7 +118,10 @@ export function repositoryOf(folder: string): string {
   }
 }
 
-/** Paths that a pattern of the pipeline fits: as in ignore files, bound to a folder, and with `{a,b}`. */
+/**
+ * Returns a matcher for a `source` pattern. The syntax is that of ignore files plus `{a,b}`,
+ * anchored to `folder`.
+ */
 export function patternFrom(pattern: string, folder: string): (where: string) => boolean {
   const matcher = ignore({ ...options, allowRelativePaths: true }).add(
     withoutBraces(pattern).map((each) => rebased(`/${each}`, folder)),
@@ -113,7 +129,7 @@ export function patternFrom(pattern: string, folder: string): (where: string) =>
   return (where) => matcher.ignores(where);
 }
 
-/** `*.{c,h}` → `*.c`, `*.h`. */
+/** Expands braces: `*.{c,h}` becomes `*.c` and `*.h`. */
 function withoutBraces(pattern: string): string[] {
   const braces = /\{([^{}]*,[^{}]*)\}/.exec(pattern);
   if (braces === null) return [pattern];

@@ -1,8 +1,8 @@
-/** Symbolic links within a folder, whose other places nobody may be led to. */
+/** Resolves symlinks inside a directory without pointing outside it. */
 import { readlink, realpath } from 'node:fs/promises';
 import path from 'node:path';
 
-/** @param place behind all links, as `folder` is. */
+/** Whether `place` is `folder` or lies inside it. Both paths must have their symlinks resolved. */
 export function isWithin(folder: string, place: string): boolean {
   return (
     place === folder || place.startsWith(folder.endsWith(path.sep) ? folder : folder + path.sep)
@@ -10,8 +10,9 @@ export function isWithin(folder: string, place: string): boolean {
 }
 
 /**
- * Where a link leads, as a path below `root` with `/`: its next step, so that a link to a link stays one, unless only what
- * is behind both lies there.
+ * Returns a symlink's target relative to `root`, separated by `/`. It uses the direct target, so
+ * that chains of links are preserved. If that is outside `root`, it uses the final target,
+ * `behind`.
  */
 export async function linkTarget(root: string, file: string, behind: string): Promise<string> {
   const next = path.resolve(await realpath(path.dirname(file)), await readlink(file));

@@ -1,6 +1,7 @@
 /**
- * Finds commands that cannot work: the first thing they do is to read a file that lies beside the pipeline, and that is not
- * in the work folder. Only what is certain is told: whatever comes later in a command may have been made before.
+ * Detects commands that start by reading a file which exists next to the pipeline but is not among
+ * the source files. Only the first command is examined, because later ones may read files that
+ * earlier ones created.
  */
 import { lstatSync } from 'node:fs';
 import path from 'node:path';
@@ -11,14 +12,14 @@ import type { Pipeline, PipelineModule } from '../model.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 
-/** Programs whose first argument that is no option is the file that they execute. */
+/** Programs that run the file named by their first non-option argument. */
 const interpreters =
   /^(?:(?:ba|da|z|k|fi)?sh|source|\.|python[\d.]*|node|ruby|perl|php|Rscript|julia|lua|tclsh|pwsh)$/;
-/** With these the program is not in a file. */
+/** Interpreter options after which the next argument is not a script file. */
 const inline = /^-(?:[a-z]*[cemprs]|-eval|-print|-import|-require|-test)$/i;
-/** Programs that read all of their arguments that are files. */
+/** Programs that read every file argument. */
 const readers = /^(?:cat|head|tail|wc|sort|sha256sum|md5sum)$/;
-/** Stand before the program. */
+/** Words that can precede the actual program. */
 const wrappers = /^(?:exec|time|command|nohup|env|sudo|[A-Za-z_]\w*=.*)$/;
 
 /** @throws SkeinError PIPELINE_INVALID */
@@ -47,7 +48,7 @@ export function checkBeside(pipeline: Pipeline, source: FoundSource | undefined)
   problems.throwIfAny();
 }
 
-/** @returns the line to add; undefined when the file comes along. */
+/** Returns a hint on how to include the file, or undefined if it is already included. */
 function hintFor(
   module: PipelineModule,
   where: string,
@@ -70,7 +71,7 @@ function isFile(file: string): boolean {
   return lstatSync(file, { throwIfNoEntry: false })?.isFile() === true;
 }
 
-/** Relative paths that a command reads before it has done anything else. */
+/** Returns the relative paths that a command reads before it does anything else. */
 export function filesReadFirst(command: string): string[] {
   const words = firstWords(command);
   while (words[0] !== undefined && wrappers.test(words[0])) words.shift();
@@ -83,7 +84,9 @@ export function filesReadFirst(command: string): string[] {
   return [given[at]!].filter(isRelative);
 }
 
-/** Of its first simple command; none when it may not be executed, or may fail. */
+/**
+ * Returns the words of the first simple command, or none if it is conditional or allowed to fail.
+ */
 function firstWords(command: string): string[] {
   const lines = command
     .replaceAll(/\$\{\{[^]*?\}\}/g, '$X')
@@ -93,7 +96,7 @@ function firstWords(command: string): string[] {
   const line = lines.find((each) => !/^(?:#|set\s|$)/.test(each)) ?? '';
   const simple = /^(?:"[^"]*"|'[^']*'|[^"'\s;&|<>()`]+|[ \t]+)*/.exec(line)?.[0] ?? '';
   const rest = line.slice(simple.length).trimStart();
-  // What follows may bring the file, or do without.
+  // The rest of the line may supply the file or tolerate its absence.
   if (rest !== '' && !/^(?:;|&&|\||\d?>)/.test(rest)) return [];
   if (line.includes('||')) return [];
   if (/^(?:if|while|until|for|case|function|test|!|\[\[?|\{)(?:\s|$)/.test(simple)) return [];

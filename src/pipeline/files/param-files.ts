@@ -8,13 +8,18 @@ export interface NamedBlob {
   readonly size: number;
 }
 
-/** Where the files of a run are put before it is submitted: a node. */
+/** The node to which a run's files are uploaded before it is submitted. */
 export interface BlobPlace {
-  /** Reads each file once. @returns what each became, in order. @throws SkeinError BLOB_… */
+  /**
+   * Uploads files, reading each once, and returns their blobs in order.
+   * @throws SkeinError BLOB_…
+   */
   putFiles(files: readonly string[]): Promise<readonly NamedBlob[]>;
   /**
-   * The same for files that are sent again and again: those that are there and have not changed are neither read nor sent.
-   * @param folder that they lie in. @param tell how many are there. @returns undefined for a file that is gone.
+   * Like `putFiles`, for files that are uploaded repeatedly. Unchanged files that the node already
+   * has are neither read nor sent. The result is undefined for a file that has been deleted.
+   * @param folder The directory that contains the files.
+   * @param tell Receives the number of files done so far.
    * @default `putFiles`
    */
   putKnown?(
@@ -22,17 +27,30 @@ export interface BlobPlace {
     files: readonly LocalFile[],
     tell: (done: number) => void,
   ): Promise<readonly (NamedBlob | undefined)[]>;
-  /** A list of files that are there already. @throws SkeinError BLOB_… */
+  /**
+   * Stores a list of files that have already been uploaded.
+   * @throws SkeinError BLOB_…
+   */
   putTree(files: readonly BlobFile[]): Promise<NamedBlob>;
   /**
-   * What is known of these files besides a list of them: marks, links, folders. @returns undefined when nothing is.
-   * @default nothing of that is kept. @throws SkeinError BLOB_…
+   * Stores a tree's metadata, symlinks and directories. Returns undefined if it has none. Without
+   * this method, they are not kept.
+   * @throws SkeinError BLOB_…
    */
   putDetails?(tree: FileTree): Promise<TreeDetails | undefined>;
-  /** What is in memory. @throws SkeinError BLOB_… */
+  /**
+   * Uploads bytes from memory.
+   * @throws SkeinError BLOB_…
+   */
   putBytes(bytes: Uint8Array): Promise<NamedBlob>;
-  /** Waits until a blob that was put before is there. @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND */
+  /**
+   * Waits until the node has a blob that was uploaded earlier.
+   * @throws SkeinError BLOB_INVALID, BLOB_NOT_FOUND
+   */
   fetch(cid: string): Promise<NamedBlob>;
-  /** What a blob lists. @throws SkeinError as `fetch`; BLOB_INVALID when it is no list of files */
+  /**
+   * Returns the files that a tree blob lists.
+   * @throws SkeinError as `fetch` does, and BLOB_INVALID if the blob is not a file list.
+   */
   files(cid: string): Promise<readonly BlobFile[]>;
 }

@@ -1,16 +1,19 @@
-/** The files beside a pipeline as a module gets them: all, or those of one folder. */
+/** Builds the tree of source files that a module receives: all of them, or one subdirectory. */
 import type { BlobFile, BlobFolder, FileTree } from '../../core/cell/spec/types.ts';
 import type { FoundSource } from './find-source.ts';
 import type { NamedBlob } from './param-files.ts';
 
-/** Links that lead to links; more of them go round in a circle. */
+/** A longer chain of symlinks is treated as a loop. */
 const STEPS_MAX = 40;
 
 export function isIn(where: string, folder: string): boolean {
   return folder === '' || where.startsWith(`${folder}/`);
 }
 
-/** @param folder below the sources, '' for all of them. @param named what the files became, by path. */
+/**
+ * @param folder A subdirectory of the source root, or '' for all files.
+ * @param named The blob of each uploaded file, by path.
+ */
 export function sourceTree(
   folder: string,
   found: FoundSource,
@@ -22,7 +25,7 @@ export function sourceTree(
   const addFile = (path: string, from: string, link?: string): void => {
     const blob = named.get(from);
     const { executable, marks } = found.files.get(from)!;
-    // Gone since it was found.
+    // A file that was deleted after it was found has no blob.
     if (blob !== undefined)
       files.push({ path, ...blob, executable, marks, ...(link === undefined ? {} : { link }) });
   };
@@ -33,7 +36,7 @@ export function sourceTree(
     const target = isIn(path, folder) ? behind(to, found) : undefined;
     if (target === undefined) continue;
     const own = path.slice(start);
-    // One that leads out of the folder is as good as what it leads to.
+    // A symlink that points outside the subdirectory is replaced with its target.
     const link = isIn(to, folder) ? to.slice(start) : undefined;
     if (found.files.has(target)) {
       addFile(own, target, link);
@@ -44,7 +47,8 @@ export function sourceTree(
       marks: found.folders.get(target)!,
       ...(link === undefined ? {} : { link }),
     });
-    // For whoever makes no links. What it lies in itself has no end.
+    // Also list the contents for nodes that do not create symlinks. Skip a link to its own
+    // ancestor, which would never end.
     if (!isIn(path, target))
       for (const from of found.files.keys())
         if (isIn(from, target)) addFile(`${own}${from.slice(target.length)}`, from);
@@ -52,7 +56,7 @@ export function sourceTree(
   return { files, folders };
 }
 
-/** @returns the file or folder that a link leads to in the end; undefined for a circle. */
+/** Follows a chain of symlinks to its file or directory. Returns undefined for a loop. */
 function behind(to: string, { files, folders, links }: FoundSource): string | undefined {
   let at = to;
   for (let steps = 0; steps < STEPS_MAX; steps++) {

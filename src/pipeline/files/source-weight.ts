@@ -1,14 +1,21 @@
-/** Which folder makes sources large: mostly one that nobody meant to send. */
+/**
+ * Finds the directory that makes the source files too large. It is usually included by accident.
+ */
 
 interface Weighed {
   readonly path: string;
   readonly size: number;
 }
 
-/** What tools make and fill: nobody wants to hear of a folder further down. */
+/**
+ * Matches directories that tools generate. A message names these and not one of their
+ * subdirectories.
+ */
 const MADE = /^(?:.*?\/)??(?:node_modules|venv|target|vendor|\.[^/]+)(?=\/|$)/;
 
-/** @returns the deepest folder that has more than half of the files, or of their bytes; '' when there is none. */
+/**
+ * Returns the deepest directory with more than half of the files or bytes, or '' if there is none.
+ */
 export function heaviestFolder(files: Iterable<Weighed>): string {
   const folders = new Map<string, { count: number; bytes: number }>();
   let count = 0;

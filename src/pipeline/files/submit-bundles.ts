@@ -1,4 +1,6 @@
-/** Bundles of a run: small ones travel in it, larger ones are put on a node first, and the run names them. */
+/**
+ * Attaches bundles to a run. Small ones are embedded, and larger ones are uploaded as blobs first.
+ */
 import type { FilesRef } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -8,16 +10,17 @@ import { quote } from '../text/problems.ts';
 import type { Bundle } from './bundle.ts';
 import type { BlobPlace } from './param-files.ts';
 
-/** As a run has it. */
+/** A bundle as a run specification contains it. */
 export interface PutBundle {
-  /** Of what it holds: its sha256 in hex, or the name of its blob. */
+  /** The content's SHA-256 in hex, or the CID of its blob. */
   readonly name: string;
   readonly carried: string | FilesRef;
 }
 
 /**
- * @param bundles by path as written; one that several modules use is put once.
- * @throws SkeinError BUNDLE_FAILED without a place; what `place` throws, with the file in front.
+ * @param bundles The bundles by path as written. Identical bundles are uploaded once.
+ * @throws SkeinError BUNDLE_FAILED if an upload is needed but `place` is absent, or an error from
+ * `place` prefixed with the file name.
  */
 export async function putBundles(
   bundles: ReadonlyMap<string, Bundle>,

@@ -1,4 +1,7 @@
-/** File parameters of a run: found on this machine, put on a node, and from then on known by what they hold. */
+/**
+ * Finds the local files of a run's file parameters, uploads them, and replaces them with references
+ * to their content.
+ */
 import { access, constants, open } from 'node:fs/promises';
 import path from 'node:path';
 import { fileNames } from '../../core/cell/spec/file-names.ts';
@@ -15,13 +18,16 @@ import { quote } from '../text/problems.ts';
 import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
 import type { BlobPlace } from './param-files.ts';
 
-/** How files get from where `compileRun` is called to a node. */
+/** Controls how `compileRun` uploads files to a node. */
 export interface FileOptions {
-  /** Absent: only what was put before, as the parameters of another run say it. */
+  /** Where to upload files. Without it, only file references from an earlier run are accepted. */
   readonly place?: BlobPlace;
-  /** Where relative paths start; null when paths would be those of another machine. @default the working directory */
+  /**
+   * The base of relative paths, or null if paths would refer to another machine.
+   * @default the current directory
+   */
   readonly directory?: string | null;
-  /** Told while the files beside the pipeline (`source`) are sent. */
+  /** Receives progress while the source files are uploaded. */
   readonly onSource?: (progress: SourceProgress) => void;
 }
 
@@ -44,8 +50,10 @@ export interface WantedFiles {
 }
 
 /**
- * Finds everything before anything is sent. @param params resolved. @param given as they came: the others are defaults.
- * @throws SkeinError PARAM_INVALID with all that is wrong
+ * Finds the files of all parameters before anything is uploaded.
+ * @param params The resolved parameters.
+ * @param given The values that the user gave. Any other parameter has its default.
+ * @throws SkeinError PARAM_INVALID, listing every problem.
  */
 export async function wantedFiles(
   pipeline: Pick<Pipeline, 'params' | 'origin'>,
@@ -108,7 +116,7 @@ async function located(
   return { from: 'found', found };
 }
 
-/** What is made up as it is read, as in `/proc`, has no size. */
+/** Detects files that are generated on read, as in `/proc`, and so report a size of 0. */
 async function hasBytes(file: string): Promise<boolean> {
   const handle = await open(file);
   try {
@@ -122,7 +130,10 @@ function refuseUnreadable(file: string): never {
   throw new FilesProblem(`names ${quote(file)}, which may not be read: permission denied`);
 }
 
-/** Puts them. @returns the values of their parameters. @throws SkeinError PARAM_INVALID, and what `place` throws, with the parameter in front */
+/**
+ * Uploads the files and returns the values of their parameters.
+ * @throws SkeinError PARAM_INVALID, or an error from `place` prefixed with the parameter name.
+ */
 export async function putFiles(
   wanted: readonly WantedFiles[],
   place: BlobPlace | undefined,
@@ -149,7 +160,10 @@ export async function putFiles(
   return values;
 }
 
-/** What the files of one of them are called, as a list has them; undefined where nobody here can tell. */
+/**
+ * Returns the encoded file names of one parameter for naming items, or undefined if they are
+ * unavailable.
+ */
 export async function namesOfFiles(
   { given }: WantedFiles,
   place: BlobPlace | undefined,
@@ -160,7 +174,7 @@ export async function namesOfFiles(
   }
   if (given.from === 'ref' && given.ref.kind !== 'tree') return fileNames([given.ref.name]);
   const { cid } = given.from === 'ref' ? given.ref : given;
-  // Names are for people: without them the items have numbers.
+  // Names are only for display. Without them, items are numbered.
   const files = await place?.files(cid).catch(() => undefined);
   return files && fileNames(files.map(({ path: where }) => where));
 }
@@ -218,7 +232,7 @@ async function refOfFound(
   return putTree({ files, folders }, place);
 }
 
-/** Files that are there already, in one list. */
+/** Stores a tree whose files have already been uploaded. */
 export async function putTree(tree: FileTree, place: BlobPlace): Promise<FilesRef> {
   const ref = treeRef(tree.files, await place.putTree(tree.files));
   const details = await place.putDetails?.(tree);

@@ -1,4 +1,4 @@
-/** The files beside a pipeline, from where it lies to a node: found before anything is sent, and put there once. */
+/** Finds a pipeline's source files before anything is uploaded, then uploads each of them once. */
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -12,7 +12,10 @@ import { putTree, type SourceProgress } from './submit-files.ts';
 
 export type { SourceProgress };
 
-/** @returns undefined when nothing comes along. @throws SkeinError PIPELINE_INVALID */
+/**
+ * Returns undefined if no module uses source files.
+ * @throws SkeinError PIPELINE_INVALID
+ */
 export async function foundSource(pipeline: Pipeline): Promise<FoundSource | undefined> {
   const { source, origin, modules, generate } = pipeline;
   const isTaken = generate !== undefined || modules.some((module) => module.source !== null);
@@ -33,8 +36,9 @@ function refuse({ origin }: Pipeline, message: string, hint = ''): never {
 }
 
 /**
- * @param pipeline expanded. @returns a parameter for each folder that modules take.
- * @throws SkeinError PIPELINE_INVALID; what `place` throws
+ * Uploads the source files and returns one parameter for each directory that modules use.
+ * @param pipeline The expanded pipeline.
+ * @throws SkeinError PIPELINE_INVALID, or an error from `place`.
  */
 export async function putSource(
   pipeline: Pipeline,
@@ -53,7 +57,7 @@ export async function putSource(
       pipeline,
       `is taken by modules in ${folders.size} different folders, at most ${SOURCE_FOLDERS_MAX} are allowed`,
     );
-  // Links may lead out of the folder that a module takes.
+  // Symlinks may point outside a module's directory, so upload everything if there are any.
   const wanted = [...found.files.values()].filter(
     ({ path }) => found.links.size > 0 || [...folders].some((folder) => isIn(path, folder)),
   );

@@ -1,6 +1,7 @@
 /**
- * Parameters of type `number` as they were written: `3.10` computes as 3.1, and is `3.10` in a command. What the run carries
- * of them is numbers, so expressions that name such a one get its text in place of the name.
+ * Preserves the spelling of `number` parameters: `3.10` equals 3.1 in comparisons but stays `3.10`
+ * in a command. A run stores only the number, so references to such a parameter are replaced with
+ * its original text.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isAsWritten } from '../../core/lib/spelled-numbers.ts';
@@ -15,7 +16,10 @@ import type { ParamSpec } from './spec.ts';
 
 type Texts = ReadonlyMap<string, string>;
 
-/** @param given as for `resolveParams`. @returns by name, without those that look as JavaScript writes them. */
+/**
+ * Returns the text of each number that JavaScript would print differently, by parameter name.
+ * @param given The parameter values, as for `resolveParams`.
+ */
 export function writtenNumbers(
   params: Readonly<Record<string, ParamSpec>>,
   given: Readonly<Record<string, Json>>,
@@ -25,13 +29,13 @@ export function writtenNumbers(
     if (type !== 'number') continue;
     const value = (Object.hasOwn(given, name) ? given[name] : undefined) ?? written;
     const text = typeof value === 'string' ? value.trim() : '';
-    // Other forms, such as 1e3, are for computers: commands get them as digits.
+    // Only plain decimals keep their spelling. Forms such as 1e3 reach commands as digits.
     if (/^-?(?:0|[1-9]\d*)\.\d+$/.test(text) && !isAsWritten(text)) texts.set(name, text);
   }
   return texts;
 }
 
-/** The same record where no template names one of them. */
+/** Substitutes the original text of these numbers into the templates that refer to them. */
 export function withWrittenNumbers(
   templates: Readonly<Record<string, string>>,
   texts: Texts,

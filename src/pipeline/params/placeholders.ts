@@ -1,12 +1,14 @@
-/** Values in place of those that nobody gave, for whoever looks at a pipeline and runs nothing. */
+/**
+ * Supplies placeholders for missing parameters, so that a pipeline can be previewed without them.
+ */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { parseCondition, referencesOf } from '../expressions/syntax.ts';
 import { isFileType } from './given-files.ts';
 import type { ParamSpec, ParamSpecs } from './spec.ts';
 
 /**
- * By name, for the required parameters that are not given. None for a pipeline that makes its modules from them: those
- * would be the modules of another run.
+ * Returns a placeholder for each missing required parameter. A pipeline with a `modules` function
+ * gets none, because placeholders would generate the wrong modules.
  */
 export function standInsFor(
   { params, generate }: { readonly params: ParamSpecs; readonly generate?: unknown },

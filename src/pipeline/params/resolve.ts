@@ -1,4 +1,4 @@
-/** Turns what a person or a program gave into the parameters of one run. */
+/** Validates the values that a user or program gave and turns them into the parameters of a run. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { valueFault } from '../text/map-reader.ts';
@@ -8,10 +8,12 @@ import { filesForm, isFileType, readGivenFiles } from './given-files.ts';
 import { paramFault, type ParamSpec, type ParamSpecs, type ParamValue } from './spec.ts';
 
 /**
- * Checks names, converts text (`-p crf=23`) to the declared types, fills in defaults.
- * A parameter that is neither given nor required and has no default becomes null. Of files only the form is looked at.
+ * Checks parameter names, converts text such as `-p crf=23` to the declared types, and fills in
+ * defaults. A missing optional parameter without a default becomes null. File parameters are
+ * checked only for their form.
  *
- * @throws SkeinError PARAM_INVALID; `data.problems` lists `{ param, message, hint }` for every one.
+ * @throws SkeinError PARAM_INVALID. `data.problems` lists `{ param, message, hint }` for each
+ * problem.
  */
 export function resolveParams(
   pipeline: { readonly name: string; readonly params: ParamSpecs },
@@ -70,7 +72,7 @@ function convert(given: Json, spec: ParamSpec): Converted {
   return fault === undefined ? { value } : { fault };
 }
 
-/** Decimal, or as YAML has them: `0x1F`, `0o17`. */
+/** Matches decimal numbers and YAML's hex and octal forms, such as `0x1F` and `0o17`. */
 const numeral = /^(?:[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|0x[\da-f]+|0o[0-7]+)$/i;
 
 function toType(given: Json, { type }: ParamSpec): ParamValue | undefined {

@@ -1,4 +1,4 @@
-/** A run's modules and needs as a picture: Mermaid and Graphviz text, JSON for programs, indented text for terminals. */
+/** Prints a run's dependency graph as Mermaid, Graphviz, JSON or indented text. */
 import { unreachable } from '../../core/lib/assert.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { planWaves } from '../../core/plan/preview/waves.ts';
@@ -7,7 +7,7 @@ export type GraphFormat = 'mermaid' | 'dot' | 'json' | 'text';
 
 type Graph = Pick<RunSpec, 'name' | 'modules'>;
 
-/** Ends without a newline. */
+/** Returns the graph as text without a trailing newline. */
 export function formatGraph(spec: Graph, format: GraphFormat): string {
   switch (format) {
     case 'mermaid':
@@ -23,7 +23,7 @@ export function formatGraph(spec: Graph, format: GraphFormat): string {
   }
 }
 
-/** Nodes get their position as id, since names hold characters that Mermaid reads as syntax. */
+/** Uses each module's position as its ID, because names can contain Mermaid syntax. */
 function mermaid({ modules }: Graph): string {
   const nodes = modules.map(
     ({ name, effectful }, position) =>
@@ -75,7 +75,7 @@ function json({ name, modules }: Graph): string {
   return JSON.stringify({ name, modules: nodes }, null, 2);
 }
 
-/** One line a module in the order of waves, indented by its wave, with what it waits for. */
+/** Prints one line for each module with its dependencies, ordered and indented by wave. */
 function text({ name, modules }: Graph): string {
   const lines = planWaves(modules).flatMap((wave, level) =>
     wave.map((position) => {
@@ -88,7 +88,7 @@ function text({ name, modules }: Graph): string {
   return [name, ...lines].join('\n');
 }
 
-/** From 1, by module position. */
+/** Returns each module's wave number, starting at 1, indexed by module position. */
 function waveNumbers(modules: readonly ModuleSpec[]): number[] {
   const numbers: number[] = [];
   planWaves(modules).forEach((wave, index) =>

@@ -1,4 +1,7 @@
-/** What `pipeline plan` prints: the waves, who waits for whom, the chain that nothing can shorten, and how long so many workers take. */
+/**
+ * Formats the output of `pipeline plan`: the waves, their dependencies, the critical path, and the
+ * estimated duration on a given number of workers.
+ */
 import { conditionText } from '../../core/cell/state/conditions.ts';
 import { modulePolicy, ordinaryRun } from '../../core/cell/spec/policy.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
@@ -12,19 +15,25 @@ import {
 import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { formatDuration } from '../text/units.ts';
 
-/** Names written out in one wave, one list of needs, one path. */
+/** The maximum number of names shown for one wave, dependency list or path. */
 const NAMES_SHOWN_MAX = 8;
 
 type Planned = Pick<RunSpec, 'name' | 'modules' | 'policy' | 'concurrency'>;
 
 export interface PlanTextOptions {
-  /** Write out every name. @default false */
+  /**
+   * Shows all names instead of truncating long lists.
+   * @default false
+   */
   readonly all?: boolean;
-  /** Play the run through on these. @default not played */
+  /**
+   * Simulates the run on these workers to estimate its duration.
+   * @default no simulation
+   */
   readonly workers?: Workers | undefined;
 }
 
-/** Ends without a newline. */
+/** Returns the plan as text without a trailing newline. */
 export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOptions = {}): string {
   const { name, modules } = spec;
   const shownMax = all ? Infinity : NAMES_SHOWN_MAX;
@@ -70,7 +79,7 @@ export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOpti
   return lines.join('\n');
 }
 
-/** What else decides when a module starts. */
+/** Describes the limits and policies that also affect when a module starts. */
 function policyLines(spec: Planned, shownMax: number): string[] {
   const { parallelMax, barrier } = spec.policy ?? ordinaryRun;
   const holders = new Map<string, { readonly max: number; readonly positions: number[] }>();
@@ -127,7 +136,10 @@ function scheduleLines(
   ];
 }
 
-/** The same as data. Times are ms from the start of the run; `schedule` is null without workers. */
+/**
+ * Returns the plan as data. Times are milliseconds from the start of the run. `schedule` is null
+ * without `workers`.
+ */
 export function planData(spec: Planned, workers?: Workers): Readonly<Record<string, unknown>> {
   const plan: Outline & Partial<Schedule> =
     workers === undefined
@@ -157,7 +169,7 @@ function scheduleData(
     slots,
     memory: memory ?? null,
     lowerBoundMs,
-    // Of a run that never ends there is no makespan.
+    // A run that cannot finish has no makespan.
     makespanMs: unplaced.length === 0 ? makespanMs : null,
     unplaced: namesOf(spec, unplaced),
     starts: spec.modules.map(({ name }, i) => ({
@@ -173,7 +185,7 @@ function namesOf({ modules }: Planned, positions: Iterable<number>): string[] {
   return Array.from(positions, (position) => modules[position]?.name ?? `#${position}`);
 }
 
-/** `a`, `a and b`, `a, b and c`, `a, b, c and 97 more`. */
+/** Formats a list as `a`, `a and b`, `a, b and c` or `a, b, c and 97 more`. */
 function listNames(names: readonly string[], shownMax: number): string {
   const cut = names.length > shownMax;
   const shown = cut ? names.slice(0, shownMax) : names.slice(0, -1);

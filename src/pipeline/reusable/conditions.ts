@@ -1,29 +1,38 @@
 /**
- * Conditions in a part of a pipeline. `success()` and its kind look at all that came before a module; in a part they mean
- * what is in it, as in a workflow that another one calls at GitHub, and nothing of it is executed when the part is not.
+ * Rewrites the conditions in a reusable pipeline. Status functions such as `success()` normally
+ * cover everything upstream of a module. In a reusable pipeline they cover only its own modules, as
+ * in a reusable workflow of GitHub Actions. If the including module is skipped, all of its modules
+ * are skipped.
  */
 import { literal, withCalls } from '../expressions/renaming.ts';
 
 export interface PartCondition {
-  /** Of the module that stands for the part; null: when all that it needs has succeeded. */
+  /**
+   * The condition of the including module, or null if it runs when its dependencies have succeeded.
+   */
   readonly outer: string | null;
-  /** Something else than that condition may keep it from being executed: what it needs, or another copy that fails. */
+  /**
+   * Whether the reusable pipeline can also be skipped because a dependency or another copy fails.
+   */
   readonly mayBeLeftOut: boolean;
-  /** Of the module in the part. */
+  /** The condition of the module inside the reusable pipeline. */
   readonly inner: string | null;
   readonly innerNeeds: readonly string[];
-  /** All modules of the part that come before it. */
+  /** All modules of the reusable pipeline that are upstream of this one. */
   readonly innerBefore: readonly string[];
-  /** Those of them that need nothing in it. */
+  /** The modules in `innerBefore` that have no dependencies inside the reusable pipeline. */
   readonly innerFirst: readonly string[];
 }
 
-/** @returns the condition that the module has in the whole, where it needs what is named in it, too. */
+/**
+ * Returns the module's condition in the expanded pipeline. The module must depend on every module
+ * that the condition names.
+ */
 export function conditionInPart(condition: PartCondition): string | null {
   return condition.innerNeeds.length === 0 ? ofFirst(condition) : ofLater(condition);
 }
 
-/** Needs what its part needs. */
+/** Handles a module without inner dependencies, which inherits those of the including module. */
 function ofFirst({ outer, inner }: PartCondition): string | null {
   if (inner === null) return outer;
   const own = withStanding(inner, [], []);
@@ -35,7 +44,8 @@ function ofLater(condition: PartCondition): string | null {
   const { outer, mayBeLeftOut, inner, innerNeeds, innerBefore, innerFirst } = condition;
   const isAsked = inner !== null && asksForStanding(inner);
   const isOrdinary = outer === null || calledIn(outer).every((name) => name === 'success');
-  // What comes before it in the part is skipped with the part, and takes it along.
+  // If the reusable pipeline is skipped, so are this module's dependencies, and that already skips
+  // this module.
   if (isOrdinary && (!isAsked || (outer === null && !mayBeLeftOut))) return inner;
   if (!isAsked)
     return [
@@ -49,7 +59,9 @@ function ofLater(condition: PartCondition): string | null {
   return `always() && (${isCalled}) && (${own})`;
 }
 
-/** None but the four functions can be called without an argument. */
+/**
+ * Returns the status functions that the text calls. They are the only functions without arguments.
+ */
 function calledIn(text: string): string[] {
   const names: string[] = [];
   withCalls(text, (name) => {
@@ -63,7 +75,7 @@ function asksForStanding(text: string): boolean {
   return calledIn(text).length > 0;
 }
 
-/** The functions, over these modules alone. */
+/** Replaces the status functions with tests of only the given modules. */
 function withStanding(text: string, needs: readonly string[], before: readonly string[]): string {
   return withCalls(text, (name) => {
     if (name === 'success')

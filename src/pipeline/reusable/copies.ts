@@ -1,6 +1,6 @@
 /**
- * A pipeline that is used once for each item of a list: its modules are put in so many times, as `deploy (eu)/push`. How many
- * there are has to be known when the run is submitted.
+ * Makes one copy of a reusable pipeline for each item of a list, with module names such as `deploy
+ * (eu)/push`. The list must be known when the run is submitted.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { valueName } from '../../core/cell/state/item-names.ts';
@@ -35,24 +35,24 @@ export interface UsedPart extends PartDraft {
 }
 
 export interface PartCopy extends UsedPart {
-  /** The name of the module that stands for it and all its copies. */
+  /** The name of the including module, which all copies share. */
   readonly of: string;
-  /** The same with that of the item. */
+  /** The name of this copy, including its item, such as `deploy (eu)`. */
   readonly name: string;
   readonly condition: string | null;
 }
 
 const ITEM_NAME_MAX = 60;
-/** Room for the number that tells those apart that begin alike. */
+/** This leaves space for the number that distinguishes items with the same prefix. */
 const ITEM_NAME_MIN = 12;
 
-/** Before a run is submitted: defaults, and something in place of what has none. */
+/** Returns the parameters to use before submission: defaults, and placeholders for the rest. */
 export function seenParams(pipeline: Pick<Pipeline, 'name' | 'params' | 'generate'>): KnownParams {
   const standIns = standInsFor({ params: pipeline.params }, {});
   return { params: resolveParams(pipeline, standIns), standIns, left: {}, isOnlySeen: true };
 }
 
-/** Whether parameters say which modules a pipeline with this one has. */
+/** Whether the modules that this reusable pipeline expands to depend on parameters. */
 export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: UsedPart): boolean {
   const type = foreach?.source.type;
   return type === 'expression' || type === 'matrix' || pipeline.settle !== undefined;
@@ -79,7 +79,10 @@ export class ModuleCount {
   }
 }
 
-/** One, or one for each item. Adds a problem where the items are not known. */
+/**
+ * Returns one copy, or one for each item of the module's list. Reports a problem if the items are
+ * unknown at submission.
+ */
 export function copiesOf(
   module: PipelineModule,
   part: UsedPart,
@@ -162,13 +165,17 @@ function itemsOf(
     if (list.type !== 'list') return refuse('file');
     return list.values.map((value, at) => ({ value, written: list.written?.[at] ?? value }));
   } catch (error) {
-    // The defaults need not be a list: what is given counts.
+    // A default that gives no valid list is not an error, because the submitted value may replace
+    // it.
     if (!isSkeinError(error) || !known.isOnlySeen) throw error;
     return [{ value: null }];
   }
 }
 
-/** Names are read by people and typed into commands: no two are the same, and none is longer than those of modules may be. */
+/**
+ * Names the copies. Users type these names, so they are unique and short enough for the module name
+ * limit.
+ */
 function namesOfCopies(
   module: string,
   { modules }: Pipeline,
@@ -191,7 +198,10 @@ function namesOfCopies(
   });
 }
 
-/** `item` and its fields, as `expressions.ts` has them, with their values in their place. */
+/**
+ * Replaces references to `item` and its fields with their values. The fields match those in
+ * `expressions.ts`.
+ */
 function itemAsValue({ value, written = value }: SpelledValue, index: number): Rename {
   const own = typeof value === 'object' && value !== null ? Object.keys(value) : [];
   const fields = new Map<string, SpelledValue>([
@@ -213,7 +223,10 @@ function itemAsValue({ value, written = value }: SpelledValue, index: number): R
   };
 }
 
-/** @param isRead fields of it follow. */
+/**
+ * Returns the value as an expression.
+ * @param isRead Whether a field access follows it.
+ */
 function valueText({ value, written = value }: SpelledValue, isRead: boolean): string {
   if (typeof value === 'string' && typeof written === 'string' && !isRead) return literal(value);
   const isPlain = typeof value !== 'object' && value === written;
@@ -233,13 +246,13 @@ function jsonOf(value: Json, written: Json): unknown {
   return Array.isArray(value) ? entries.map(([, each]) => each) : Object.fromEntries(entries);
 }
 
-/** Without expressions where they read nothing. */
+/** Evaluates the template now if its expressions contain no references. */
 function settledText(template: string): string {
   if (!hasExpression(template) || namesOf(template).length > 0) return template;
   return asTemplate(evaluateEnv({ text: template }, { params: {}, needs: {} })['text']!);
 }
 
-/** The pipeline that is used, where its own modules depend on what it is given. */
+/** Expands the copy's pipeline for the values of `with`, if its modules depend on them. */
 function withOwnParams(
   copy: PartCopy,
   known: KnownParams,

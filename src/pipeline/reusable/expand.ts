@@ -1,7 +1,7 @@
 /**
- * Puts the modules of other pipelines where a module named them with `uses: ./other.yaml`. `compile` of a part that is `build`
- * becomes `build/compile`; what the part reads of its parameters is replaced with what was given for them, so that nodes see
- * modules like all others.
+ * Replaces each module that has `uses: ./other.yaml` with the modules of that reusable pipeline. If
+ * `build` includes a module `compile`, it becomes `build/compile`. References to the reusable
+ * pipeline's parameters are replaced with the values of `with`, so nodes see only ordinary modules.
  */
 import path from 'node:path';
 import { NEEDS_PER_RUN_MAX } from '../../core/cell/spec/limits.ts';
@@ -45,16 +45,16 @@ import {
 import { amongCopies, beforeOf, lastOf, listOfValues, resultOf, withoutItems } from './results.ts';
 import { rewrittenModule } from './rewrite-module.ts';
 
-/** The package reads no more, and some text may stand around it. */
+/** This stays below the expression library's length limit, with space for surrounding text. */
 const EXPRESSION_LENGTH_MAX = 18_000;
 
-/** What stands for a parameter of a part. */
+/** The replacement for a parameter of a reusable pipeline. */
 type Bound =
-  /** An expression. */
+  /** The parameter is replaced with an expression. */
   | { readonly type: 'value'; readonly text: string }
-  /** A file parameter of the whole. */
+  /** The parameter refers to a file parameter of the including pipeline. */
   | { readonly type: 'param'; readonly param: string }
-  /** Files that a module left, or several: the copies of one part. */
+  /** The parameter refers to an artifact, or to one from each copy of a reusable pipeline. */
   | { readonly type: 'output'; readonly from: readonly FilesFrom[] };
 
 interface FilesFrom {
@@ -62,7 +62,10 @@ interface FilesFrom {
   readonly output: string;
 }
 
-/** @param parts by the name of the module that stands for each. Adds a problem for what cannot be put together. */
+/**
+ * Expands the reusable pipelines and reports any problems.
+ * @param parts The reusable pipelines, by the name of the including module.
+ */
 export function putParts(
   pipeline: Pipeline,
   parts: ReadonlyMap<string, UsedPart>,
@@ -107,10 +110,10 @@ function assemble(
 
 class Assembly {
   readonly #pipeline: Pipeline;
-  /** By the name of the module that stands for them: one, or one for each item of its list. */
+  /** The copies of each reusable pipeline, by the name of the including module. */
   readonly #parts: ReadonlyMap<string, readonly PartCopy[]>;
   readonly #problems: Problems;
-  /** With the file parameters that parts have for themselves. */
+  /** The pipeline's parameters, plus those added for the file parameters of reusable pipelines. */
   readonly #params: Record<string, ParamSpec>;
   readonly #bound = new Map<string, ReadonlyMap<string, Bound>>();
   readonly #ends = new Map<string, readonly string[]>();
@@ -142,7 +145,7 @@ class Assembly {
     const spans = new Map(origin.actionSpans);
     const all = modules.flatMap((module) => {
       const copies = this.#parts.get(module.name);
-      // Variables of a pipeline are not those of its parts, as in GitHub Actions.
+      // As in GitHub Actions, reusable pipelines do not inherit the top-level `env`.
       if (copies === undefined)
         return [this.#ownModule({ ...module, env: { ...env, ...module.env } })];
       if (copies.length === 0) return [this.#ownModule(withoutItems(module))];
@@ -183,7 +186,7 @@ class Assembly {
     const inputs = module.files.inputs.flatMap((input) =>
       'param' in input ? [input] : inputsFrom(input.variable, this.#filesOf(input)),
     );
-    // Of a part that is there for no item there are no files.
+    // A reusable pipeline with an empty list produces no artifacts, so these inputs are empty.
     const absent = module.files.inputs.filter(
       ({ variable }) => !inputs.some((input) => input.variable === variable),
     );
@@ -244,7 +247,10 @@ class Assembly {
     );
   }
 
-  /** What a module reads by values that were given to its part is needed, too. */
+  /**
+   * Sets the module's dependencies, including every module that it refers to through values of
+   * `with`.
+   */
   #withNeeds(module: PipelineModule, needs: readonly string[]): PipelineModule {
     const read: string[] = [];
     for (const field of templateOrder)
@@ -266,14 +272,20 @@ class Assembly {
     return { ...module, needs: unique };
   }
 
-  /** Of a part within a part they are among the needs already. */
+  /**
+   * Returns all modules of a reusable pipeline. For a nested one it returns none, because they are
+   * already dependencies.
+   */
   #allOf(part: string): readonly string[] {
     return (this.#parts.get(part) ?? []).flatMap(({ name, pipeline }) =>
       pipeline.modules.map((module) => `${name}/${module.name}`),
     );
   }
 
-  /** The last modules of a part: when they have ended all of it has. */
+  /**
+   * Resolves a dependency on a reusable pipeline to its final modules. Once they have finished, all
+   * of its modules have.
+   */
   #endsOf(need: string): readonly string[] {
     const copies = this.#parts.get(need) ?? [];
     if (copies.length === 0) return [need];
@@ -282,7 +294,9 @@ class Assembly {
     return ends;
   }
 
-  /** What modules of the pipeline itself say of its parts. */
+  /**
+   * Rewrites the including pipeline's references to the results and outputs of reusable pipelines.
+   */
   readonly #outside: Rename = (context, [module = '', section, output = '']) => {
     const copies = context === 'needs' ? this.#parts.get(module) : undefined;
     if (copies === undefined) return undefined;
@@ -313,7 +327,7 @@ class Assembly {
     return `''`;
   }
 
-  /** What modules of a part say of each other, and of its parameters. */
+  /** Rewrites a reusable pipeline's references to its own modules and parameters. */
   #insideOf(part: PartCopy): Rename {
     const { name } = part;
     return (context, [first, property]) => {
@@ -382,7 +396,10 @@ class Assembly {
     return { type: 'param', param: this.#ownParam(part, param, spec, given?.value) };
   }
 
-  /** A file parameter of a part that is given by a path, or not at all, is one of the whole. */
+  /**
+   * Adds a parameter to the including pipeline for a file parameter that `with` omits or gives as a
+   * path.
+   */
   #ownParam(
     { name, pipeline }: PartCopy,
     param: string,
@@ -405,7 +422,7 @@ class Assembly {
     return own;
   }
 
-  /** Where the files of an output of the whole come from. */
+  /** Resolves an output to the modules that produce its files in the expanded pipeline. */
   #filesOf(named: FilesFrom): readonly FilesFrom[] {
     const copies = this.#parts.get(named.module);
     return (
@@ -427,7 +444,7 @@ class Assembly {
       : [{ variable, param: bound.type === 'param' ? bound.param : input.param }];
   }
 
-  /** Its function lies beside the part. */
+  /** Rebases the path in `uses`, which is relative to the reusable pipeline's file. */
   #actionOf(module: PipelineModule, { pipeline }: PartCopy): PipelineModule['action'] {
     const action = fileActionOf(module.action);
     if (action === undefined) return module.action;
@@ -511,7 +528,7 @@ class Assembly {
   }
 }
 
-/** What people wrote in both places. */
+/** Combines the conditions of these modules as the user wrote them, for display. */
 function writtenOf(modules: readonly PipelineModule[]): string {
   const texts = modules
     .map(({ condition, writtenCondition }) => writtenCondition ?? condition ?? '')
@@ -522,12 +539,12 @@ function writtenOf(modules: readonly PipelineModule[]): string {
     : texts.map((text) => (text.includes('||') ? `(${text})` : text)).join(' && ');
 }
 
-/** Those of several modules are put into one folder. */
+/** The files of several modules share one variable, and so one directory. */
 function inputsFrom(variable: string, from: readonly FilesFrom[]): PipelineInput[] {
   return from.map((files) => ({ variable, ...files }));
 }
 
-/** As numbers are written in expressions. */
+/** Returns a number or boolean as an expression, keeping the spelling of a number. */
 function numberText(value: string | number | boolean | null): string {
   if (typeof value !== 'string') return literal(value);
   if (value === 'true' || value === 'false' || isAsWritten(value)) return value;

@@ -1,4 +1,7 @@
-/** Pipelines that modules of another one name with `uses: ./other.yaml`: finds and reads them, before anything is checked. */
+/**
+ * Finds and loads the reusable pipelines that modules name with `uses: ./other.yaml`, before
+ * validation starts.
+ */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { isPart } from '../fields/module/action/action.ts';
@@ -9,21 +12,24 @@ import { entryOf, type InputMap, type InputNode } from '../text/input.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
 import { nearFile } from './suggest-file.ts';
 
-/** By path as written. */
+/** The reusable pipelines, by their path as written in `uses`. */
 export type Parts = ReadonlyMap<string, Pipeline>;
 
 export const NO_PARTS: Parts = new Map();
 
 export interface PartPlace {
-  /** What comes along with the whole, when this is a part already. */
+  /** The source files of the outermost pipeline, if this one is itself a reusable pipeline. */
   readonly common?: CommonSource | undefined;
-  /** Null: there are no files, and `checkPart` says so. */
+  /** Null if only the pipeline's text is available. Validation then refuses `uses` with a file. */
   readonly directory: string | null;
-  /** Absolute paths of the files that led here, this one last. */
+  /** The absolute paths of the files that led here, with this one last. */
   readonly within: readonly string[];
 }
 
-/** Adds a problem for what is not there. @param read gives the pipeline of an absolute path, named as people would from where they are. */
+/**
+ * Loads the reusable pipelines and reports missing files and cycles.
+ * @param read Loads the pipeline at an absolute path.
+ */
 export async function loadParts(
   root: InputNode | undefined,
   { directory, within, common = sourceOf(root, directory) }: PartPlace,

@@ -1,23 +1,26 @@
-/** What others see of a part whose modules stand in place of one: how it has ended, what it gives, what comes last in it. */
+/**
+ * Describes an expanded reusable pipeline to the modules around it: its result, its outputs and its
+ * final modules.
+ */
 import type { PipelineModule } from '../model.ts';
 import { chargeParts, type PartCopy } from './copies.ts';
 import type { PartCondition } from './conditions.ts';
 import { literal } from '../expressions/renaming.ts';
 
-/** An `if` has room for some forty names. One name for all of a part is known from level 3 on. */
+/** An `if` can list about forty modules. Longer results use `NAME/*`, which requires level 3. */
 const NAMED_LENGTH_MAX = 3_000;
 /** The cost of writing the name of one module into an expression. */
 const STEPS_PER_NAME = 10;
 
 const modulesByName = new WeakMap<readonly PipelineModule[], ReadonlyMap<string, PipelineModule>>();
 
-/** The last modules of a part: when they have ended all of it has. */
+/** Returns the final modules of a copy. Once they have finished, all of its modules have. */
 export function lastOf({ name, pipeline: { modules } }: PartCopy): string[] {
   const inner = new Set(modules.flatMap(({ needs, after }) => [...needs, ...after]));
   return modules.filter((each) => !inner.has(each.name)).map((each) => `${name}/${each.name}`);
 }
 
-/** How all of them have ended, as one word. */
+/** Returns an expression for the combined result of all copies. */
 export function resultOf(copies: readonly PartCopy[]): string {
   const results = copies.flatMap(({ name, pipeline }) =>
     pipeline.modules.map((module) => `needs[${literal(`${name}/${module.name}`)}].result`),
@@ -31,7 +34,10 @@ export function resultOf(copies: readonly PartCopy[]): string {
     : `needs[${literal(`${copies[0]!.of}/*`)}].result`;
 }
 
-/** A list of what these expressions give, as a module with `foreach` has it; null where one gives nothing. */
+/**
+ * Returns an expression for the list of these values, like the output of a module with `foreach`. A
+ * missing value is null.
+ */
 export function listOfValues(values: readonly string[]): string {
   const form = `[${values.map((_, at) => `{${at}}`).join(', ')}]`;
   return values.length === 0
@@ -39,7 +45,7 @@ export function listOfValues(values: readonly string[]): string {
     : `fromJSON(format('${form}', ${values.map((value) => `toJSON(${value})`).join(', ')}))`;
 }
 
-/** The modules of a part that come before one that asks how they ended. */
+/** Returns the modules of a reusable pipeline that are upstream of a module with a condition. */
 export function beforeOf(
   part: string,
   { needs, condition }: PipelineModule,
@@ -61,7 +67,10 @@ export function beforeOf(
   };
 }
 
-/** Stands for a part that is used for no item: it is done at once when its turn comes, so that the order around it holds. */
+/**
+ * Returns a no-op module that replaces a reusable pipeline with an empty list. It keeps its
+ * dependents ordered after its dependencies.
+ */
 export function withoutItems(module: PipelineModule): PipelineModule {
   return {
     ...module,
@@ -71,7 +80,10 @@ export function withoutItems(module: PipelineModule): PipelineModule {
   };
 }
 
-/** The module that stands for a part, with what one copy has to do with the others. */
+/**
+ * Returns the including module with `fail-fast` and `max-parallel` applied to one copy, as
+ * `together` and `after`.
+ */
 export function amongCopies(
   module: PipelineModule,
   copies: readonly PartCopy[],
@@ -80,7 +92,7 @@ export function amongCopies(
   const { foreach, together, after, name } = module;
   if (foreach === null) return module;
   const { failFast, parallelMax } = foreach;
-  // It begins when the one has ended that stands as many places before it.
+  // Each copy waits for the copy that is `parallelMax` positions before it.
   const before = parallelMax === 0 ? undefined : copies[at - parallelMax];
   return {
     ...module,

@@ -1,10 +1,13 @@
-/** For a file that `uses` names and that is not there: the one beside it that was probably meant. */
+/** Suggests a similarly named file when the one in `uses` does not exist. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { didYouMean } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
-/** @param kind matches the names that could stand there. @returns a hint, with the path as it was written. */
+/**
+ * Returns a hint that keeps the directory as it was written.
+ * @param kind Matches the file names that are candidates.
+ */
 export async function nearFile(
   file: string,
   written: string,

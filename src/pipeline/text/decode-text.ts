@@ -1,29 +1,32 @@
-/** Bytes of whatever people saved, to text. What cannot be told for certain is refused by name, never guessed. */
+/** Decodes a user's file to text. An ambiguous encoding is reported and never guessed. */
 
 export type Decoded =
   | { readonly text: string }
   | {
-      /** What is wrong, as the rest of a sentence about the file. */
+      /** The error, as the rest of a sentence that starts with the file. */
       readonly fault: string;
     };
 
 /**
- * Understands UTF-8 and UTF-16, with a byte-order mark or without. Old code pages look alike, so their letters cannot be
- * told: the fault names the first of them.
+ * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Legacy code pages cannot be told
+ * apart, so the error names the first invalid byte.
  */
 export function decodeText(bytes: Uint8Array): Decoded {
   const encoding = encodingOf(bytes);
   if (encoding === 'utf-32') return { fault: 'is UTF-32 text: save it as UTF-8' };
   try {
     const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-    // Old Macs ended lines with a carriage return alone.
+    // Classic Mac OS ended lines with a carriage return alone.
     return { text: text.includes('\n') ? text : text.replaceAll('\r', '\n') };
   } catch {
     return { fault: encoding === 'utf-8' ? notUtf8(bytes) : 'is broken UTF-16 text' };
   }
 }
 
-/** JSON, YAML and code begin with ASCII, whose other half is zero in UTF-16. */
+/**
+ * Detects the encoding. JSON, YAML and code start with an ASCII character, which has a zero byte in
+ * UTF-16.
+ */
 function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32' {
   const [first, second, third, fourth] = bytes;
   if (first === 0xff && second === 0xfe) return third === 0 && fourth === 0 ? 'utf-32' : 'utf-16le';
@@ -43,20 +46,21 @@ function notUtf8(bytes: Uint8Array): string {
   return `is not UTF-8 text (line ${line} has the byte 0x${bytes[at]!.toString(16).toUpperCase()}, perhaps in ${JSON.stringify(perhaps)}): save it as UTF-8`;
 }
 
-/** @returns where the longest part from the beginning ends that is UTF-8. */
+/** Returns the offset at which the longest valid UTF-8 prefix ends. */
 function firstOdd(bytes: Uint8Array): number {
   let [good, bad] = [0, bytes.length];
   while (bad - good > 1) {
     const middle = (good + bad) >> 1;
     try {
-      // A sign may be cut in two there, which is no fault of the text.
+      // Streaming mode tolerates a character that is split at the end of the prefix.
       new TextDecoder('utf-8', { fatal: true }).decode(bytes.subarray(0, middle), { stream: true });
       good = middle;
     } catch {
       bad = middle;
     }
   }
-  // What follows the beginning of a sign shows that it was none.
+  // The decoder fails at the ASCII byte after an incomplete sequence, so step back to that
+  // sequence.
   while (good > 0 && bytes[good]! < 0x80) good--;
   return good;
 }

@@ -1,6 +1,6 @@
 /**
- * One shape for what people write, wherever it comes from: YAML and JSON text (with places), or the values of a
- * builder (without). The checker walks only this, so all of them get the same rules and the same messages.
+ * Parses YAML, JSON and the values of a TypeScript definition into one tree format. Only text has
+ * positions. Validation uses only this tree, so every format gets the same rules and messages.
  */
 import {
   isAlias,
@@ -27,7 +27,7 @@ export type InputNode = InputMap | InputList | InputScalar | InputOther;
 export interface InputMap {
   readonly kind: 'map';
   readonly span: Span;
-  /** In file order, keys unique. */
+  /** The entries in file order, with unique keys. */
   readonly entries: readonly InputEntry[];
 }
 
@@ -47,11 +47,14 @@ export interface InputScalar {
   readonly kind: 'scalar';
   readonly span: Span;
   readonly value: Scalar;
-  /** As written, so that `1.10` in an env stays `1.10`. */
+  /** The text as written, so that `1.10` in `env` stays `1.10`. */
   readonly source: string;
 }
 
-/** What a builder may hand over by mistake: a function, a symbol, a class instance. */
+/**
+ * An unsupported value in a TypeScript definition, such as a function, a symbol or a class
+ * instance.
+ */
 export interface InputOther {
   readonly kind: 'other';
   readonly span: Span;
@@ -62,7 +65,9 @@ export function entryOf(map: InputMap, key: string): InputNode | undefined {
   return map.entries.find((entry) => entry.key === key)?.value;
 }
 
-/** Reads YAML 1.2 or JSON (its subset). Adds problems and returns what could be read, or undefined when nothing could. */
+/**
+ * Parses YAML 1.2 or JSON and reports any problems. Returns undefined if the text cannot be read.
+ */
 export function readText(
   text: string,
   problems: Problems,
@@ -79,12 +84,12 @@ export function readText(
   const unexplained: YAMLError[] = [];
   for (const error of [...document.errors, ...document.warnings]) {
     const [start] = error.pos;
-    // A file that is nothing but brackets gives this error at each level.
+    // A file that consists only of brackets causes this error at every level, so report it once.
     if (error.code === 'RESOURCE_EXHAUSTION') {
       problems.add({ start, end: start + 1 }, `nested deeper than ${NESTING_MAX} levels`);
       break;
     }
-    // After a slip the end of a list is often not seen.
+    // After a syntax error, the parser often misses the end of a list and reports bad indentation.
     const isSequel = explained.size > 0 && error.code === 'BAD_INDENT';
     const slip = isSequel ? undefined : explainSyntax(error, yaml);
     const { line } = problems.position((slip?.span ?? { start }).start);
@@ -94,7 +99,8 @@ export function readText(
     }
     if (explained.size === 0) unexplained.push(error);
   }
-  // The parser also tells what follows from a slip, some of it before the slip itself.
+  // The parser also reports follow-on errors. Keep only those on lines before the first explained
+  // one.
   const firstSlip = Math.min(...explained);
   for (const error of unexplained) {
     const [start, end] = error.pos;
@@ -120,11 +126,11 @@ class YamlReader {
   >();
   #size = 0;
   #aliased = 0;
-  /** Characters that aliases have added so far. */
+  /** The number of characters that aliases have added so far. */
   #aliasedLength = 0;
-  /** Under which the value stands that is read. */
+  /** The key of the value that is being read. */
   #key = '';
-  /** Something could not be read, so that what follows from it would be blamed on the wrong place. */
+  /** Whether a value was unreadable. Validating the rest would then report misleading errors. */
   #incomplete = false;
 
   constructor(document: Document, text: string, problems: Problems) {
@@ -235,7 +241,7 @@ class YamlReader {
     return { kind: 'map', span, entries };
   }
 
-  /** Of a value or a key that stands first on its line. */
+  /** Detects an unusual space character in a key or value that starts its line. */
   #oddSpace(at: number): Slip | undefined {
     const line = this.#text.lastIndexOf('\n', at - 1) + 1;
     return /^[ \t]*(?:- +)*$/.test(this.#text.slice(line, at))
@@ -243,7 +249,10 @@ class YamlReader {
       : undefined;
   }
 
-  /** An alias shares the node that it names; what it would weigh when written out is counted against a bound. */
+  /**
+   * Resolves an alias by sharing its target. The size that it would have if expanded counts against
+   * the limits.
+   */
   #alias(node: Alias): InputNode {
     const span = spanOf(node);
     const target = this.#anchors.get(node.source);
@@ -295,7 +304,10 @@ function nothing(span: Span): InputScalar {
   return { kind: 'scalar', span, value: null, source: '' };
 }
 
-/** Takes what a builder was given. Keys with the value undefined count as absent. */
+/**
+ * Converts a value from a TypeScript definition. Keys whose value is undefined are treated as
+ * absent.
+ */
 export function readValue(value: unknown): InputNode {
   return new ValueReader().read(value, 0);
 }
@@ -346,7 +358,10 @@ class ValueReader {
   }
 }
 
-/** `Object.prototype` of this realm or of another one (a pipeline loaded in a vm). */
+/**
+ * Whether this is `Object.prototype` of any realm, such as that of a pipeline loaded in a `vm`
+ * context.
+ */
 function isPlainPrototype(prototype: unknown): boolean {
   return prototype === Object.prototype || Object.getPrototypeOf(prototype) === null;
 }

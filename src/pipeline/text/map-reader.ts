@@ -1,4 +1,7 @@
-/** Reads the keys of one map: unknown ones, wrong types and bounds become problems that name the place and the key. */
+/**
+ * Reads the keys of one map. It reports unknown keys, wrong types and out-of-range values with
+ * their position and key.
+ */
 import { unreachable } from '../../core/lib/assert.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { InputEntry, InputList, InputMap, InputNode } from './input.ts';
@@ -28,7 +31,7 @@ export class Fields {
   readonly #vocabulary: Vocabulary;
   readonly #entries = new Map<string, InputEntry>();
 
-  /** @param where `module x` or '' for the pipeline itself; begins each message. */
+  /** @param where The prefix for messages, such as "module `x`", or '' at the top level. */
   constructor(map: InputMap, where: string, vocabulary: Vocabulary, problems: Problems) {
     this.#problems = problems;
     this.#where = where;
@@ -39,7 +42,7 @@ export class Fields {
     }
   }
 
-  /** "module `x`", '' for the pipeline itself. */
+  /** The prefix for messages, such as "module `x`", or '' at the top level. */
   get where(): string {
     return this.#where;
   }
@@ -62,7 +65,7 @@ export class Fields {
     return this.#entries.get(key)?.keySpan ?? NOWHERE;
   }
 
-  /** "module `x`: `key`", as messages begin. */
+  /** Returns the prefix for a message about a key, such as "module `x`: `key`". */
   label(key: string): string {
     return this.#where === '' ? quote(key) : `${this.#where}: ${quote(key)}`;
   }
@@ -109,7 +112,7 @@ export class Fields {
     return typeof value === 'number' && value >= min && value <= max ? value : undefined;
   }
 
-  /** @returns milliseconds. */
+  /** Reads a duration, in milliseconds. */
   duration(key: string, { min, max }: IntegerBounds): number | undefined {
     const node = this.get(key);
     if (node === undefined) return undefined;
@@ -130,7 +133,7 @@ export class Fields {
     });
   }
 
-  /** @returns bytes. */
+  /** Reads a size, in bytes. */
   size(key: string): number | undefined {
     const node = this.get(key);
     if (node === undefined) return undefined;
@@ -139,7 +142,7 @@ export class Fields {
     return value ?? this.wrong(node, key, 'must be a size', { allowed: SIZE_FORM });
   }
 
-  /** A list of strings, or one string for a list of one. Items keep their places. */
+  /** Reads a string or a list of strings, with the position of each. */
   texts(key: string, max: number): { readonly text: string; readonly span: Span }[] | undefined {
     const node = this.get(key);
     if (node === undefined) return undefined;
@@ -167,7 +170,10 @@ export class Fields {
     return this.wrong(node, key, `must be a list of ${of}`);
   }
 
-  /** Adds "label(key) + says" at the node; returns undefined, so that readers can return it. */
+  /**
+   * Reports `says` at the node, prefixed with the key's label. Returns undefined so that a reader
+   * can return the call.
+   */
   wrong(
     node: InputNode,
     key: string,
@@ -203,7 +209,7 @@ export class Fields {
   }
 }
 
-/** What stands there, in words. */
+/** Describes a value for the "found" line of a message. */
 export function describe(node: InputNode): string {
   switch (node.kind) {
     case 'map':
@@ -220,7 +226,10 @@ export function describe(node: InputNode): string {
   }
 }
 
-/** Names that mean something to JavaScript objects; refused everywhere so that no code needs to care. */
+/**
+ * Names with a special meaning on JavaScript objects. They are refused everywhere, so other code
+ * need not guard against them.
+ */
 const reservedNames = new Set(['__proto__', 'constructor', 'prototype']);
 
 export function isReserved(name: string): boolean {
@@ -233,7 +242,10 @@ export function bytesOf(text: string): number {
   return encoder.encode(text).length;
 }
 
-/** @returns what is wrong with a value that becomes an environment variable or a parameter, or undefined. */
+/**
+ * Returns why the text cannot be the value of an environment variable or parameter, or undefined if
+ * it can.
+ */
 export function valueFault(text: string): string | undefined {
   if (text.includes('\0')) return 'holds a NUL character, which no variable can';
   if (!text.isWellFormed()) return 'holds half of a surrogate pair';

@@ -1,10 +1,13 @@
-/** Parameters in a YAML or JSON file: the same as when each is given on its own, as text. */
+/**
+ * Reads parameters from a YAML or JSON file. Each value behaves as if it had been given as text
+ * with `-p`.
+ */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { readText, type InputNode } from './input.ts';
 import { Problems, quote } from './problems.ts';
 
-/** @throws SkeinError PARAM_INVALID with every problem and its place */
+/** @throws SkeinError PARAM_INVALID, listing every problem with its position. */
 export function readParamsText(text: string, file: string): Record<string, Json> {
   const problems = new Problems(file, text);
   try {
@@ -19,7 +22,10 @@ export function readParamsText(text: string, file: string): Record<string, Json>
   throw unusable(file, `it must hold a map of names to values${hintFor(text)}`);
 }
 
-/** Env files have `=` in each line, and people leave out the space behind `:`. */
+/**
+ * Returns a hint for two common mistakes: `NAME=value` as in env files, and a missing space after
+ * `:`.
+ */
 function hintFor(text: string): string {
   const [, name = '', value = ''] =
     /^(?:\s*(?:#.*)?\n)*(?:export )?([A-Za-z_][\w-]*)(?:=|:(?=\S))(.*)/.exec(text) ?? [];
@@ -37,7 +43,7 @@ function unusable(file: string, why: string, cause?: unknown): SkeinError {
   );
 }
 
-/** Numbers as written: the pipeline says whether `3.10` is one. */
+/** Keeps numbers as text, because the parameter's type decides whether `3.10` is a number. */
 function givenBy(node: InputNode): Json {
   switch (node.kind) {
     case 'map':
@@ -46,7 +52,7 @@ function givenBy(node: InputNode): Json {
       return node.items.map(givenBy);
     case 'scalar':
       if (typeof node.value === 'number') return node.source;
-      // YAML has `True`, too.
+      // Keep other YAML spellings, such as `True`, as written.
       return typeof node.value !== 'boolean' || String(node.value) === node.source
         ? node.value
         : node.source;

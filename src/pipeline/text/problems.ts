@@ -1,24 +1,27 @@
-/** What is wrong with a pipeline file: every place at once, each with what was found and what would be right. */
+/**
+ * Collects all problems in a pipeline file, each with its position, the value found and the values
+ * allowed.
+ */
 import { SkeinError } from '../../errors.ts';
 import { PROBLEMS_MAX } from '../limits.ts';
 
 export interface Problem {
   readonly file: string;
-  /** From 1; 0 when the pipeline comes from a builder and has no text. */
+  /** The line, starting at 1. It is 0 for a TypeScript pipeline, which has no positions. */
   readonly line: number;
-  /** From 1, in UTF-16 units; 0 like `line`. */
+  /** The column in UTF-16 code units, starting at 1. It is 0 if `line` is 0. */
   readonly column: number;
-  /** One clause that names the module and the key. */
+  /** A short description that names the module and the key. */
   readonly message: string;
-  /** What stands there, '' when the message says it. */
+  /** The value that was found, or '' if the message already includes it. */
   readonly found: string;
-  /** What may stand there, '' when nothing can. */
+  /** The values that are allowed, or '' if that does not apply. */
   readonly allowed: string;
-  /** `did you mean …` or what to do instead, '' if nothing is near. */
+  /** A suggestion such as "did you mean …", or '' if there is none. */
   readonly hint: string;
 }
 
-/** Offsets in the text of a file; both -1 when there is no text. */
+/** A range of offsets in a file's text. Both are -1 if there is no text. */
 export interface Span {
   readonly start: number;
   readonly end: number;
@@ -32,7 +35,7 @@ export interface ProblemDetail {
   readonly hint?: string | undefined;
 }
 
-/** Width of a source excerpt in characters. */
+/** The maximum width of a source excerpt, in characters. */
 const EXCERPT_MAX = 100;
 const SHOWN_VALUE_MAX = 60;
 
@@ -70,12 +73,12 @@ export class Problems {
     });
   }
 
-  /** What is valid and hardly meant, each a line that begins with its place. */
+  /** The warnings, each as one line that starts with its position. */
   get doubts(): readonly string[] {
     return this.#doubts;
   }
 
-  /** Notes what is worth a warning. It is no problem, and does not count as one. */
+  /** Records a warning. It does not count as a problem. */
   doubt(span: Span, message: string): void {
     if (this.#doubts.length < PROBLEMS_MAX)
       this.#doubts.push(
@@ -83,7 +86,7 @@ export class Problems {
       );
   }
 
-  /** Line and column, from 1, of an offset; 0 and 0 when there is no text. */
+  /** Returns the line and column of an offset, starting at 1. Both are 0 if there is no text. */
   position(offset: number): { line: number; column: number } {
     if (offset < 0 || this.#text === '') return { line: 0, column: 0 };
     const starts = (this.#lineStarts ??= lineStartsOf(this.#text));
@@ -97,7 +100,7 @@ export class Problems {
     return { line: low + 1, column: offset - (starts[low] ?? 0) + 1 };
   }
 
-  /** Throws PIPELINE_INVALID with every problem, in the order of the file; returns when there is none. */
+  /** Throws PIPELINE_INVALID with all problems in file order, if there are any. */
   throwIfAny(): void {
     if (this.#list.length === 0) return;
     const sorted = this.#list.toSorted((a, b) => a.span.start - b.span.start);
@@ -149,12 +152,12 @@ function lineStartsOf(text: string): number[] {
   return starts;
 }
 
-/** Control characters would move the caret or the cursor of the terminal. */
+/** Replaces control characters, which would misalign the caret or move the terminal's cursor. */
 function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, ' ');
 }
 
-/** A piece of the file inside backquotes, short and on one line. */
+/** Formats text for a message: in backticks, on one line, and truncated if it is long. */
 export function quote(text: string): string {
   const line = printable(text);
   return `\`${line.length > SHOWN_VALUE_MAX ? `${line.slice(0, SHOWN_VALUE_MAX - 1)}…` : line}\``;

@@ -1,11 +1,12 @@
-/** "Did you mean": the nearest of the names that would have been right. */
+/** Finds the closest valid name for "did you mean" hints. */
 import { SUGGEST_CANDIDATES_MAX } from '../limits.ts';
 
 const COMPARED_LENGTH_MAX = 64;
 
 /**
- * @param aliases words of other tools → what they are called here, e.g. `macos` → `darwin`; looked up first.
- * @returns the nearest candidate, or undefined when none is near enough to be a slip of the pen.
+ * Returns the closest candidate, or undefined if none is close enough to suggest a typo.
+ * @param aliases Maps names from other tools to Skein's, such as `macos` to `darwin`. They are
+ * tried first.
  */
 export function suggest(
   found: string,
@@ -32,17 +33,20 @@ export function suggest(
   return best;
 }
 
-/** One slip in three letters or four, two in six; none in a name of two, where anything would be near. */
+/**
+ * Allows one typo for every three characters. A name of two characters allows none, because
+ * anything would be close.
+ */
 function slipsMax(name: string): number {
   return Math.floor(Math.min(name.length, COMPARED_LENGTH_MAX) / 3);
 }
 
-/** `dependsOn`, `depends-on` and `depends_on` are one word written three ways. */
+/** Normalises a name so that `dependsOn`, `depends-on` and `depends_on` are equal. */
 function plain(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/g, '');
 }
 
-/** Insertions, deletions, substitutions and swaps of neighbours; stops counting at `limit`. */
+/** Counts insertions, deletions, substitutions and swaps of adjacent characters, up to `limit`. */
 export function editDistance(left: string, right: string, limit: number): number {
   const a = left.slice(0, COMPARED_LENGTH_MAX);
   const b = right.slice(0, COMPARED_LENGTH_MAX);

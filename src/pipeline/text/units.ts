@@ -1,4 +1,4 @@
-/** Durations such as `500ms 10s 5m 2h 7d` and sizes such as `4MiB`. */
+/** Parses durations such as `500ms` or `2h`, and sizes such as `4MiB`. */
 
 const durationUnitsMs: Readonly<Record<string, number>> = {
   ms: 1,
@@ -23,12 +23,12 @@ const sizeUnitsBytes: Readonly<Record<string, number>> = {
 export const DURATION_FORM = 'a number with ms, s, m, h or d, such as 500ms, 10s, 5m or 7d';
 export const SIZE_FORM = 'a number with B, KiB, MiB, GiB, TiB (or KB, MB, GB, TB), such as 512MiB';
 
-/** @returns whole milliseconds, or undefined when `text` is no duration. */
+/** Returns whole milliseconds, or undefined if `text` is not a duration. */
 export function parseDuration(text: string): number | undefined {
   return parseQuantity(text, durationUnitsMs);
 }
 
-/** @returns whole bytes, or undefined when `text` is no size. */
+/** Returns whole bytes, or undefined if `text` is not a size. */
 export function parseSize(text: string): number | undefined {
   return parseQuantity(text, sizeUnitsBytes);
 }
@@ -42,7 +42,7 @@ function parseQuantity(text: string, units: Readonly<Record<string, number>>): n
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-/** For people: `0 ms`, `250 ms`, `2.5 s`, `5 min`, `1 h 30 min`. */
+/** Formats a duration for display, such as `250 ms`, `2.5 s` or `1 h 30 min`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs < 1000) return `${Math.round(durationMs)} ms`;
   if (durationMs < 60_000) return `${trimZeros((durationMs / 1000).toFixed(2))} s`;

@@ -1,6 +1,6 @@
 /**
- * Text that means something else to YAML than to who wrote it. Where the parser gives up, its words are replaced by what to
- * do about it; where it goes on with less than was written, the file is refused.
+ * Detects common YAML mistakes. If parsing fails, the parser's message is replaced with one that
+ * explains the fix. If parsing succeeds but silently drops text, the file is refused.
  */
 import type { Scalar as YamlScalar, YAMLError } from 'yaml';
 import { quote, type ProblemDetail, type Span } from './problems.ts';
@@ -11,10 +11,10 @@ export interface Slip {
   readonly detail: ProblemDetail;
 }
 
-/** Spaces that look like one and are none to YAML. */
+/** Characters that look like a space but are not whitespace in YAML. */
 const oddSpace = /[\u00a0\u1680\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff]/;
 const keyAndValue = /^([ \t]*(?:- +)*)("[^"]*"|'[^']*'|[^\s"'#][^\s:]*):([ \t]+)(\S.*?)[ \t\r]*$/;
-/** Signs that begin something else than text. */
+/** The characters that start something other than a plain string in YAML. */
 const indicators: Readonly<Record<string, string>> = {
   '[': 'a list',
   '{': 'a map',
@@ -25,7 +25,7 @@ const indicators: Readonly<Record<string, string>> = {
   '>': 'a block of lines',
 };
 
-/** @returns undefined where the parser's own words have to do. */
+/** Explains a syntax error, or returns undefined if the parser's own message must be used. */
 export function explainSyntax(error: YAMLError, text: string): Slip | undefined {
   const start = text.lastIndexOf('\n', error.pos[0] - 1) + 1;
   const line = text.slice(start, lineEnd(text, error.pos[0]));
@@ -43,7 +43,7 @@ export function explainSyntax(error: YAMLError, text: string): Slip | undefined 
   );
 }
 
-/** Slips that the parser finds where they are. */
+/** Explains the errors whose position the parser reports correctly. */
 function explainPlace({ code, pos, message }: YAMLError, text: string): Slip | undefined {
   const span = { start: pos[0], end: pos[1] };
   const missing = /end with a (.)$/.exec(message)?.[1];
@@ -69,7 +69,7 @@ function explainPlace({ code, pos, message }: YAMLError, text: string): Slip | u
       message: '`#` begins a comment',
       detail: { hint: 'put quotes around text that begins with it' },
     };
-  // Where nothing is written, a value above it did not end as its author thought.
+  // At the end of the file, this error means that an earlier value was not closed as intended.
   if (message.startsWith('Implicit map keys need') && pos[0] < text.trimEnd().length)
     return {
       span,
@@ -81,7 +81,10 @@ function explainPlace({ code, pos, message }: YAMLError, text: string): Slip | u
     : undefined;
 }
 
-/** `{ run: echo "a # b" }`: the comment has the end of the map. @param before where it is missing */
+/**
+ * Detects a closing bracket that became part of a comment, as in `{ run: echo "a # b" }`.
+ * @param before The offset at which the parser expected the bracket.
+ */
 function endInComment(text: string, before: number, missing: string): Slip | undefined {
   const line = text.slice(0, before).trimEnd().split('\n').at(-1)!;
   const comment = /[ \t](#.*)$/.exec(line)?.[1];
@@ -94,7 +97,7 @@ function endInComment(text: string, before: number, missing: string): Slip | und
   };
 }
 
-/** `run: echo a: b`, or a line that is indented as if it belonged to the value above it. */
+/** Explains `run: echo a: b`, or a line that is indented as if it continued the previous value. */
 function nestedMap(text: string, start: number): Slip | undefined {
   const key = /([^\s{[,"']+|"[^"\n]*"|'[^'\n]*'):[ \t]+$/.exec(
     text.slice(Math.max(0, start - 200), start),
@@ -155,7 +158,10 @@ function explainValue({ code, message }: YAMLError, line: string, start: number)
     : undefined;
 }
 
-/** Keys that begin with one, and `run:` with one behind it. @param at where the line begins, its indentation aside */
+/**
+ * Detects an unusual space character at the start of a key or directly after its colon.
+ * @param at The offset of the line's first character after the indentation.
+ */
 export function oddSpaceAt(text: string, at: number): Slip | undefined {
   const found = /(?:[\w-]+:)?(?=([^\w\s]|\s))/y;
   found.lastIndex = at;
@@ -171,13 +177,16 @@ export function oddSpaceAt(text: string, at: number): Slip | undefined {
   };
 }
 
-/** Ready to be copied where it is short. */
+/** Returns a hint to quote the value. A short value is shown quoted, ready to copy. */
 function quotesHint(value: string): string {
   if (!value.includes("'") && value.length <= 60) return `put quotes around it: '${value}'`;
   return 'put quotes around it, or write `|` and the text on the lines below';
 }
 
-/** @returns what a scalar lost of its line, though the file is valid. @param isCommand for the shell ` #` begins a comment, too */
+/**
+ * Detects text that valid YAML silently drops from a scalar.
+ * @param isCommand Whether the value is a shell command, in which ` #` starts a comment anyway.
+ */
 export function lossOf(node: YamlScalar, text: string, isCommand: boolean): Slip | undefined {
   const [start, end] = node.range ?? [0, 0];
   const lost = (from: number, until: number, what: string): Slip => {
@@ -228,7 +237,10 @@ function lineEnd(text: string, from: number): number {
   return end === -1 ? text.length : end;
 }
 
-/** `grep "a #b"`: the quotes are the shell's, and no quotes to YAML. */
+/**
+ * Detects a comment that starts inside shell quotes, as in `grep "a #b"`. YAML does not treat those
+ * as quotes.
+ */
 function endsInQuotes(kept: string, comment: string): boolean {
   const open =
     /^(?:[^"'\\]|\\[^]|"(?:[^"\\]|\\[^])*"|'[^']*')*(?:(")(?:[^"\\]|\\[^])*|(')[^']*)$/.exec(kept);

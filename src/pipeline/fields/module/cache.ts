@@ -1,6 +1,6 @@
 /**
- * Reads `cache`: `true` for results that stand for executions, or what GitHub's action and GitLab say of files that later
- * runs find again.
+ * Reads `cache`. `true` enables result caching, and a map declares a dependency cache like those of
+ * GitHub Actions and GitLab.
  */
 import {
   CACHE_KEY_WRITTEN_MAX,
@@ -23,7 +23,7 @@ import { defineField } from './field.ts';
 import { homeCache } from './home-caches.ts';
 import { plainPath } from './source.ts';
 
-/** Text with expressions, and where it stands. */
+/** A template and its position in the file. */
 interface Written {
   readonly text: string;
   readonly span: Span;
@@ -245,14 +245,14 @@ function checkKey(fields: Fields, span: Span, problems: Problems): Written {
   return { text, span: node.span };
 }
 
-/** A number or a word that YAML takes for a value is as good a key as any other. */
+/** Also accepts a key that YAML parses as a number or a boolean. */
 function textOf(node: InputNode, fields: Fields): string {
   if (node.kind === 'scalar' && node.value !== null && typeof node.value !== 'string')
     return node.source;
   return fields.text('key') ?? '-';
 }
 
-/** GitLab's `key: { files: [package-lock.json], prefix: npm }`. */
+/** Converts GitLab's form, `key: { files: [package-lock.json], prefix: npm }`, into a template. */
 function keyOfFiles(map: InputMap, cache: Fields, problems: Problems): string {
   const fields = new Fields(map, cache.label('key'), { known: cacheKeyKeys }, problems);
   const files = fields.texts('files', FILES_PER_MODULE_MAX) ?? [];
@@ -267,7 +267,7 @@ function keyOfFiles(map: InputMap, cache: Fields, problems: Problems): string {
   return `${prefix === undefined ? '' : `${prefix}-`}\${{ hashFiles(${named}) || 'default' }}`;
 }
 
-/** A list, or a text with a line for each, as GitHub has them. */
+/** Reads a list, or a string with one entry per line as in GitHub Actions. */
 function linesOf(fields: Fields, key: string, max: number): readonly Written[] {
   const given = fields.texts(key, max) ?? [];
   const lines = given.flatMap(({ text, span }) =>

@@ -1,4 +1,4 @@
-/** Reads `checkpoint: FOLDER [every DURATION]`. */
+/** Reads `checkpoint: DIRECTORY [every DURATION]`. */
 import {
   CHECKPOINT_EVERY_MS_MAX,
   CHECKPOINT_EVERY_MS_MIN,
@@ -70,7 +70,7 @@ function checkCheckpoint(
   return { folder, everyMs };
 }
 
-/** @returns what is wrong with it, or ''. */
+/** Returns why the checkpoint directory is invalid, or '' if it is valid. */
 export function folderFault(folder: string, expressionFault = NO_EXPRESSION): string {
   if (folder.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
   if (/[\p{Cc}\\]/u.test(folder) || !folder.isWellFormed())

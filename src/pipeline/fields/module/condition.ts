@@ -17,7 +17,7 @@ import { defineField } from './field.ts';
 export interface ConditionDraft {
   /** The expression, without `${{ }}`. */
   readonly text: string;
-  /** Where it begins in what was written. */
+  /** The offset of `text` in `written`. */
   readonly at: number;
   readonly written: string;
   readonly span: Span;
@@ -122,7 +122,7 @@ function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined
   return { text, at, written, span };
 }
 
-/** @returns undefined where there are several, or text besides. */
+/** Returns undefined if there are several expressions, or text outside the braces. */
 function onlyExpression(written: string): { text: string; at: number } | undefined {
   try {
     const parts = parseTemplate(written).filter(
@@ -138,7 +138,7 @@ function onlyExpression(written: string): { text: string; at: number } | undefin
   }
 }
 
-/** Adds a problem when it cannot be evaluated, or would never be true. */
+/** Reports a condition that cannot be evaluated or can never be true. */
 function checkConditionOf(
   module: string,
   draft: ConditionDraft,

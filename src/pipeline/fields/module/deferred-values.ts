@@ -1,6 +1,6 @@
 /**
- * Words of a module that may be an expression, as at GitHub: `continue-on-error: ${{ matrix.experimental }}`. They are settled
- * when a run is submitted, so that nodes get plain values.
+ * Supports module keys whose value may be an expression, as in `continue-on-error: ${{
+ * matrix.experimental }}`. They are evaluated at submission, so nodes receive plain values.
  */
 import type { ForeachSource } from '../../../core/cell/spec/foreach-spec.ts';
 import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
@@ -21,7 +21,7 @@ import { defineField, type OpenDraft, type OpenWord } from './field.ts';
 import type { PipelineForeach } from './items/foreach.ts';
 import { itemsField } from './items/items.ts';
 
-/** What stands in place of the expression while the rest of the module is checked. */
+/** The values that replace the expressions while the rest of the module is checked. */
 const placeholders: Readonly<Record<OpenWord, boolean | number>> = {
   'continue-on-error': false,
   'timeout-minutes': 30,
@@ -57,7 +57,10 @@ export const deferredField = defineField({
     open === undefined ? {} : evaluateOpenWords(new Values(name, open, context), open, foreach),
 });
 
-/** @returns the module with plain values in place of these expressions, also under `strategy`. */
+/**
+ * Replaces the expressions in these keys with placeholders, including under `strategy`. Returns the
+ * new map and the expressions.
+ */
 export function takeOpenWords(map: InputMap): { plain: InputMap; open: readonly OpenDraft[] } {
   const open: OpenDraft[] = [];
   const entries = map.entries.map((entry): InputEntry => {
@@ -77,7 +80,7 @@ export function takeOpenWords(map: InputMap): { plain: InputMap; open: readonly 
   return open.length === 0 ? { plain: map, open } : { plain: { ...map, entries }, open };
 }
 
-/** Adds a problem for each that reads what is not known when a run is submitted. */
+/** Reports each expression that reads something unknown at submission. */
 function checkOpenWords(
   {
     module,
@@ -159,7 +162,10 @@ export function withOpen(json: Readonly<Record<string, Json>>, { open }: Deferre
   };
 }
 
-/** Where all items agree it is said of the module, which nodes of earlier versions understand, too. */
+/**
+ * Evaluates `continue-on-error` for each item. If all items agree, it is set on the module, which
+ * older nodes also understand.
+ */
 function excuses(
   values: Values,
   source: ForeachSource | undefined,
@@ -174,7 +180,10 @@ function excuses(
 
 type Item = Parameters<typeof evaluateOverParams>[2];
 
-/** Undefined is as if the word were left out: so it is where a parameter was not given. */
+/**
+ * Evaluates the deferred keys of one module. Undefined, as for a missing parameter, means that the
+ * key's default applies.
+ */
 class Values {
   readonly #module: string;
   readonly #open: OpenWords;
@@ -213,7 +222,7 @@ class Values {
   #of(word: OpenWord, item?: Item): Json | undefined {
     const text = this.#open[word];
     if (text === undefined || readsAny(text, this.#given.standIns)) return undefined;
-    // A parameter of a part may be given what a module leaves.
+    // In a reusable pipeline, a parameter may have been replaced with another module's output.
     if (
       namesIn(text).some(
         ({ context }) => context !== 'params' && (context !== 'item' || item === undefined),

@@ -87,7 +87,10 @@ export const envField = defineField({
   toJson: ({ env }) => ({ env }),
 });
 
-/** @param files what `env-file` names; `env` has the last word. */
+/**
+ * Reads `env` and `env-file`, of which `env` takes precedence.
+ * @param files The contents of the files that `env-file` names.
+ */
 export function checkEnv(fields: Fields, files: EnvFiles, problems: Problems): WrittenValues {
   const draft = new Map<string, { value: string; span: Span }>(envOfFiles(fields, files));
   const map = fields.map('env');

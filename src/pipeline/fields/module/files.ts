@@ -1,4 +1,7 @@
-/** Reads the files of a module: `outputs` (patterns) and `inputs` (outputs of modules that it needs, and file parameters). */
+/**
+ * Reads a module's `outputs`, which are file patterns, and its `inputs`, which are artifacts of
+ * dependencies or file parameters.
+ */
 import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { Json } from '../../../records/json.ts';
@@ -41,7 +44,7 @@ export interface FilesDraft {
   readonly outputs: readonly OutputSpec[];
 }
 
-/** Of an input: a variable, and a folder. */
+/** The name of an input is used for both an environment variable and a directory. */
 export const variablePattern = /^[A-Za-z_][A-Za-z0-9_]*$/;
 export const outputPattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const FORM = '${{ needs.MODULE.outputs.NAME }} or ${{ params.NAME }}';
@@ -192,7 +195,10 @@ function checkFiles(fields: Fields, problems: Problems): FilesDraft {
   return { inputs, outputs };
 }
 
-/** What makes the module a function that runs in the process of the node itself, where it has no folder of its own. */
+/**
+ * Returns the key that makes the module a registered function, if any. Such a function runs in the
+ * node's process and has no working directory.
+ */
 function registered(fields: Fields): string | undefined {
   if (fields.get('call') !== undefined) return 'call';
   const uses = fields.get('uses');
@@ -269,7 +275,7 @@ function patternFault(pattern: string, fields: Fields): string | undefined {
   return pattern.split('/').includes('..') ? 'leads out of the work folder' : undefined;
 }
 
-/** One, or for a list one for each of its items. */
+/** Reads one entry of `inputs`. A list gives one input for each item. */
 function readInputs(entry: InputEntry, fields: Fields, problems: Problems): InputDraft[] {
   const { key, value } = entry;
   if (value.kind !== 'list') return [readInput(entry, fields, problems) ?? []].flat();
@@ -316,7 +322,9 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
   return undefined;
 }
 
-/** @returns undefined for anything but the two forms that there are. */
+/**
+ * Returns undefined unless the text is `${{ needs.MODULE.outputs.NAME }}` or `${{ params.NAME }}`.
+ */
 function sourceOf(
   text: string,
 ): { readonly module: string; readonly output: string } | { readonly param: string } | undefined {
@@ -349,7 +357,10 @@ export interface FilesOfModule {
   readonly files: FilesDraft;
 }
 
-/** What only the whole file can tell: that what an input names is there. */
+/**
+ * Checks that every input names an existing artifact or file parameter. It runs after all modules
+ * have been read.
+ */
 export function checkInputs(
   modules: readonly FilesOfModule[],
   params: Readonly<Record<string, ParamSpec>>,

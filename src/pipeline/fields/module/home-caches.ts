@@ -1,6 +1,7 @@
 /**
- * Folders in the home of a user in which programs keep what they fetch or make, and the variable that gives each program
- * another one. Modules of several runs share the home of their node, so a cache is put into the work folder only.
+ * The cache directories that common tools keep in the home directory, with the environment variable
+ * that moves each one. Modules of different runs share their node's home directory, so caches are
+ * restored only into the working directory.
  */
 const homes: readonly (readonly [path: string, variable: string])[] = [
   ['~/.npm', 'npm_config_cache'],
@@ -34,13 +35,15 @@ const homes: readonly (readonly [path: string, variable: string])[] = [
 ];
 
 export interface HomeCache {
-  /** Where the command keeps it instead, below the work folder. */
+  /** The replacement path, inside the working directory. */
   readonly path: string;
-  /** A line for the command: some programs want a whole path. */
+  /**
+   * A shell line that points the tool there. The path is absolute because some tools require that.
+   */
   readonly setting: string;
 }
 
-/** @returns undefined for a path of which no variable is known. */
+/** Returns undefined if no environment variable is known to move this path. */
 export function homeCache(path: string): HomeCache | undefined {
   const found = homes.find(([home]) => path === home || path.startsWith(`${home}/`));
   if (found === undefined) return undefined;

@@ -16,7 +16,10 @@ export interface After {
 }
 
 export interface Together {
-  /** Group names. When a module fails for good, the other modules of its groups are cancelled. */
+  /**
+   * Group names. When a module fails its last attempt, the other modules in its groups are
+   * cancelled.
+   */
   readonly together: readonly string[];
 }
 

@@ -18,7 +18,7 @@ import { defineField } from './field.ts';
 
 export const priorities = { min: PRIORITY_MIN, max: PRIORITY_MAX };
 export const parallel = { min: 1, max: PARALLEL_MAX };
-/** What `hedge: true` means. */
+/** The factor that `hedge: true` selects. */
 const HEDGE_FACTOR_DEFAULT = 2;
 
 export const priorityType = types.integer(PRIORITY_MIN, PRIORITY_MAX);
@@ -118,7 +118,9 @@ function refuseHedge(fields: Fields, against: string, problems: Problems): void 
   );
 }
 
-/** Mutexes first, each a limit of 1, in the order written. */
+/**
+ * Returns the mutexes, each as a limit of 1, followed by the limits. Both keep their written order.
+ */
 function checkLimits(fields: Fields, where: string, problems: Problems): readonly Limit[] {
   const found = [...readMutexes(fields), ...readLimits(fields, where, problems)];
   if (found.length === 0) return ordinaryModule.limits;
@@ -208,7 +210,10 @@ const foreignLimitKeys = {
   value: 'use `max`',
 };
 
-/** Names that all runs of the cell share, so they hold no expressions: what is locked can be read in the file. */
+/**
+ * Reads the name of a mutex or limit. All runs share these names, so expressions are refused and
+ * the file shows exactly what is locked.
+ */
 function keyOf(node: InputNode, word: string, fields: Fields): string | undefined {
   const text = node.kind === 'scalar' && typeof node.value === 'string' ? node.value : undefined;
   const allowed = `a name of 1 to ${NAME_LENGTH_MAX} characters on one line`;

@@ -147,7 +147,7 @@ function checkLabels(fields: Fields, problems: Problems): string[] {
 
 const RANGE_LENGTH_MAX = 128;
 const toolPattern = /^[A-Za-z0-9_][A-Za-z0-9_.+-]{0,62}$/;
-/** A map of tool → version range; a list of names, or one name, asks for any version. */
+/** Reads a map from tool to version range. A name or a list of names accepts any version. */
 function checkTools(fields: Fields, problems: Problems): Record<string, string> {
   const node = fields.get('tools');
   const tools: Record<string, string> = {};

@@ -145,7 +145,7 @@ function checkRetry(fields: Fields, problems: Problems): RetrySpec {
 
 const MEMORY_FORM = 'x2, x1.5 and the like, up to x100';
 
-/** How many times as much memory the next attempt asks for. */
+/** Reads the factor by which the memory reservation grows for the next attempt. */
 function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFactor'> {
   const node = retry.get('memory');
   if (node === undefined) return {};
@@ -171,7 +171,7 @@ function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFact
   return { memoryFactor: factor };
 }
 
-/** One exit code or error, or a list of them, each as text. */
+/** Reads one exit code or error code, or a list of them, and returns them as strings. */
 function checkEnds(retry: Fields, key: 'only' | 'never'): readonly string[] | undefined {
   const node = retry.get(key);
   if (node === undefined) return undefined;
@@ -205,7 +205,7 @@ function hintFor(node: InputNode): string | undefined {
   if (node.kind !== 'scalar' || typeof node.value !== 'string') return undefined;
   if (/^\d+$/.test(node.value)) return 'write exit codes without quotes';
   const word = node.value.toUpperCase();
-  // `timeout` is MODULE_TIMEOUT.
+  // For example, suggest MODULE_TIMEOUT for `timeout`.
   const meant = retryErrors.find((error) => error.endsWith(`_${word}`));
   return didYouMean(meant ?? suggest(word, retryErrors));
 }

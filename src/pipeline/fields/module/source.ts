@@ -42,8 +42,9 @@ export const sourceField = defineField({
 });
 
 /**
- * @param common what comes along with the run.
- * @returns the folder of the sources that becomes the work folder, '' for all of them; null = the work folder is empty.
+ * Returns the source directory that becomes the working directory: '' for the root, or null if the
+ * module starts empty.
+ * @param common The pipeline's `source` patterns.
  */
 function checkModuleSource(
   fields: Fields,
@@ -52,7 +53,7 @@ function checkModuleSource(
 ): string | null {
   const node = fields.get('source');
   const inputs = fields.get('inputs');
-  // The files beside the pipeline travel as one more of them.
+  // The source files count as one more input.
   if (
     common.length > 0 &&
     !(node?.kind === 'scalar' && node.value === false) &&
@@ -119,7 +120,7 @@ export function pathFault(text: string, fields: Fields): string | undefined {
   return undefined;
 }
 
-/** `./web/` → `web`; `.` → ''. */
+/** Normalises a relative path: `./web/` becomes `web`, and `.` becomes ''. */
 export function plainPath(text: string): string {
   return text
     .split('/')

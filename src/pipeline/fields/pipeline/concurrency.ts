@@ -1,4 +1,4 @@
-/** Reads `concurrency`: a name, or a map with the name of the group. Both as in GitHub Actions. */
+/** Reads `concurrency`, which is a group name or a map, as in GitHub Actions. */
 import type { Concurrency } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { evaluateEnv } from '../../expressions/expressions.ts';
@@ -177,7 +177,7 @@ class Reader {
     return word ?? 'single';
   }
 
-  /** It is made when a run is submitted, of what is known then. */
+  /** The expressions are evaluated at submission, so they may use only `params` and `run`. */
   #checkExpressions(template: string, span: Span): void {
     const unknown = unknownYet(template);
     if (unknown === undefined)
@@ -202,7 +202,7 @@ function unknownYet(template: string): string | undefined {
       .filter(({ context }) => context !== 'run' && context !== 'params')
       .map(({ context, path }) => [context, ...path.slice(0, 1)].join('.'))[0];
   } catch (error) {
-    // `checkTemplate` says it better.
+    // `checkTemplate` reports syntax errors with a better message.
     if (error instanceof ExpressionProblem) return undefined;
     throw error;
   }

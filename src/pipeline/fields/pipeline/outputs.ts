@@ -1,4 +1,6 @@
-/** Reads `outputs` of a pipeline: what another one gets of it that uses it as a part. */
+/**
+ * Reads the top-level `outputs`, which a pipeline exposes when another one includes it with `uses`.
+ */
 import { renamedTemplate } from '../../expressions/renaming.ts';
 import { ExpressionProblem, isOneName } from '../../expressions/syntax.ts';
 import { KEY_LENGTH_MAX } from '../../limits.ts';
@@ -76,7 +78,7 @@ function readOutput(
     problems.add(keySpan, `\`outputs\`: ${quote(key)} cannot name an output`, {
       allowed: `letters, digits, _ and -, not a digit first, at most ${KEY_LENGTH_MAX}`,
     });
-  // GitHub Actions has a map, with a description beside the value.
+  // Also accept the form of GitHub Actions, a map with `value` and `description`.
   const inner =
     value.kind === 'map' ? value.entries.find((entry) => entry.key === 'value')?.value : value;
   if (inner?.kind !== 'scalar' || inner.value === null) {

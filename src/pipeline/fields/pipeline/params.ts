@@ -1,4 +1,4 @@
-/** Reads `params`: the typed inputs of a pipeline, checked before any value is given. */
+/** Reads `params`, the declarations of a pipeline's typed parameters. */
 import { isAsWritten, rawNumber } from '../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../records/json.ts';
 import { KEY_LENGTH_MAX, PARAMS_MAX } from '../../limits.ts';
@@ -232,7 +232,10 @@ function checkDefault(fields: Fields, spec: ParamSpec): ParamValue | null {
   return value;
 }
 
-/** A number is text where text is asked for, and where it would lose something as a number: `3.10` is a version. */
+/**
+ * Reads a YAML number as a string if the type is declared as `string`, or if conversion would
+ * change it, as with the version `3.10`.
+ */
 function valueOf(node: InputNode, fields: Fields, type: ParamType): Scalar {
   if (node.kind !== 'scalar') return null;
   const isString = type === 'string' && typeof node.value === 'number';

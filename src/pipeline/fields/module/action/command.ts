@@ -1,12 +1,13 @@
-/** What a person wrote as a command, as the shell of a node gets it. */
+/** Compiles the command of `run` into the text that a node's shell receives. */
 import { hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
 import type { RunAction } from './run-action.ts';
 import { startOf } from './services.ts';
 import { asScriptFile, interpreterOf } from './shebang.ts';
 
 /**
- * `echo ${{ params.x }}` becomes `echo ${SKEIN_EXPR_1}` with the expression as the value of that variable: whatever the
- * parameter holds, the shell reads it as data. Quotes are the author's, as with any variable.
+ * Replaces each expression with an environment variable: `echo ${{ params.x }}` becomes `echo
+ * ${SKEIN_EXPR_1}`. The shell therefore treats any value as data. Quoting is up to the author, as
+ * with any variable.
  */
 export function compileCommand({ command, shell, folder, services = [] }: RunAction): {
   readonly command: string;
@@ -23,7 +24,8 @@ export function compileCommand({ command, shell, folder, services = [] }: RunAct
         return `\${${name}}`;
       })
       .join('');
-  // On the line of the command, so that the shell names the lines that people see.
+  // The `cd` shares the command's first line, so that line numbers in shell errors match the user's
+  // text.
   const enter =
     folder === undefined
       ? ''

@@ -1,6 +1,7 @@
 /**
- * `services` of a module: programs that are started before its command, in the same place, and end with it. They become a
- * part of the command, so that nodes know nothing of them: what a command leaves in the background ends with it anyway.
+ * Reads `services`: programs that start before a module's command and stop with it. They are
+ * compiled into the command, so nodes need no support for them. A command's background processes
+ * are killed when it ends anyway.
  */
 import type { Json } from '../../../../records/json.ts';
 import { STORED_SERVICE_PRELUDE } from '../../../../records/stored-services.ts';

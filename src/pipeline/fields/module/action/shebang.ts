@@ -1,14 +1,20 @@
-/** A command that begins with `#!` and another language than that of the shell: it is written into a file, which is executed. */
+/**
+ * Supports commands whose `#!` line names an interpreter other than a shell. Such a command is
+ * written to a file, which is then executed.
+ */
 
 /**
- * The first line counts as people see it: the system would not find `#!` behind an empty line or the invisible mark with
- * which some editors begin a file (U+FEFF).
+ * Removes whitespace before `#!`. The operating system would not find it after an empty line or a
+ * byte-order mark (U+FEFF).
  */
 function fromFirstLine(command: string): string {
   return command.replace(/^\s+(?=#!)/, '');
 }
 
-/** They read a command as the usual shell does, to which the line is a comment. */
+/**
+ * Shells that are compatible with the default shell. A `#!` line that names one is treated as a
+ * comment.
+ */
 export const shells: ReadonlySet<string> = new Set([
   'ash',
   'bash',
@@ -19,7 +25,7 @@ export const shells: ReadonlySet<string> = new Set([
   'zsh',
 ]);
 
-/** @returns the name of the program that reads the command, undefined for the usual shell. */
+/** Returns the interpreter that the `#!` line names, or undefined for the default shell. */
 export function interpreterOf(command: string): string | undefined {
   const [, line] = /^#![ \t]*(.+)/.exec(fromFirstLine(command)) ?? [];
   if (line === undefined) return undefined;
@@ -27,14 +33,15 @@ export function interpreterOf(command: string): string | undefined {
     .trim()
     .split(/\s+/)
     .map((word) => word.replace(/^.*\//, ''));
-  // `env -S A=b python3 -u`
+  // Skip the options and assignments of `env`, as in `env -S A=b python3 -u`.
   const name = program === 'env' ? rest.find((word) => !/^-|=/.test(word)) : program;
   return name === undefined || shells.has(name) ? undefined : name;
 }
 
 /**
- * Lies beside the work folder, so that it is none of the outputs.
- * @param program with `{0}` where the file stands.
+ * Returns shell code that writes the command to a script file and runs it. The file is outside the
+ * working directory, so it cannot become an artifact.
+ * @param program A command line with `{0}` in place of the script file.
  */
 export function asScriptFile(command: string, program = '{0}'): string {
   let end = 'SKEIN_SCRIPT';

@@ -10,7 +10,9 @@ import { interpreterOf, shells } from './shebang.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 
-/** The words of GitHub Actions, with what they execute. The usual shell needs no file of its own. */
+/**
+ * The command line for each shell name of GitHub Actions. The default shell needs no script file.
+ */
 const named: Readonly<Record<string, string | undefined>> = {
   bash: undefined,
   sh: 'sh -e {0}',
@@ -46,7 +48,7 @@ export function checkRunSettings(fields: Fields): RunSettings {
   };
 }
 
-/** @returns '' for the usual shell. */
+/** Returns the command line for `shell`, or '' for the default shell. */
 function readShell(fields: Fields): string | undefined {
   const node = fields.get('shell');
   const text = fields.text('shell')?.trim();
@@ -83,7 +85,10 @@ function readFolder(fields: Fields): string | undefined {
   return text;
 }
 
-/** @returns the name of the program that reads a command, undefined for one that reads variables as the shell does. */
+/**
+ * Returns the name of the program that runs the command, or undefined if it expands variables as a
+ * shell does.
+ */
 export function programOf({ command, shell }: RunAction): string | undefined {
   if (shell === undefined) return interpreterOf(command);
   const name = shell.split(/\s/)[0]!.replace(/^.*\//, '');

@@ -50,7 +50,7 @@ export const withField = defineField({
   },
 });
 
-/** What may stand beside it; all else is said of each module on its own. */
+/** The keys that are allowed with a reusable pipeline. Other keys belong on its own modules. */
 const keys: readonly string[] = [
   'name',
   'uses',
@@ -67,7 +67,9 @@ const keys: readonly string[] = [
   'description',
 ];
 
-/** @returns undefined for any other module, and where there is nothing to read. */
+/**
+ * Returns undefined if the module uses no reusable pipeline, or if that pipeline was not loaded.
+ */
 function checkPart(
   fields: Fields,
   parts: Surroundings['parts'],
@@ -108,7 +110,7 @@ function checkPart(
   return { file, pipeline, given };
 }
 
-/** Outputs of a part that are the files of one of its modules; they are found where that one leaves them. */
+/** Returns the outputs of a reusable pipeline that pass on an artifact of one of its modules. */
 function filesOfPart({ outputs, modules }: ReusablePipeline): OutputSpec[] {
   const files = new Map(modules.map((module) => [module.name, module.files.outputs]));
   return Object.entries(outputs).flatMap(([name, value]) => {
@@ -151,7 +153,10 @@ function readGiven(
   return [[key, { value: value.source, span: value.span }]];
 }
 
-/** Of what is known already: expressions get their values later. */
+/**
+ * Returns the error for an invalid literal value. Expressions are skipped because they have no
+ * value yet.
+ */
 export function faultOf(name: string, spec: ParamSpec, value: string): string | undefined {
   if (hasExpression(value) || isFileType(spec.type)) return undefined;
   try {

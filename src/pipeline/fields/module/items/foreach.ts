@@ -1,4 +1,7 @@
-/** Reads `foreach`, `fail-fast` and `max-parallel` of a module: a list in the file, one made of parameters, or what a needed module left. */
+/**
+ * Reads a module's `foreach`, `fail-fast` and `max-parallel`. The list is a literal, an expression
+ * over parameters, or an output of a dependency.
+ */
 import { FunctionCall } from '@actions/expressions/ast';
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { Matrix } from '../../../../core/lib/matrix.ts';
@@ -144,7 +147,10 @@ function listSource(
   return problems.count > before ? undefined : { type: 'list', ...list };
 }
 
-/** @param key under which it stands. */
+/**
+ * Converts an item to JSON and keeps the spelling of its numbers.
+ * @param key The key that contains the item, for messages.
+ */
 export function notedOf(
   node: InputNode,
   fields: Fields,
@@ -189,7 +195,7 @@ export function notedOf(
   }
 }
 
-/** Adds a problem. */
+/** Reports a problem with the list. */
 type Refuse = (says: string, hint?: string) => undefined;
 
 function textSource(node: InputNode, refuse: Refuse): PipelineForeach['source'] | undefined {
@@ -207,7 +213,10 @@ function textSource(node: InputNode, refuse: Refuse): PipelineForeach['source'] 
   }
 }
 
-/** @param text without `${{ }}`. */
+/**
+ * Classifies the expression that gives a list.
+ * @param text The expression without `${{ }}`.
+ */
 export function expressionSource(
   text: string,
   refuse: Refuse,
@@ -216,7 +225,7 @@ export function expressionSource(
   const references = referencesOf(expression, text);
   const [reference] = references;
   if (reference?.context === 'needs' && references.length === 1) {
-    // Text is read as JSON anyway.
+    // `fromJSON` around the output is redundant, because a text output is parsed as JSON anyway.
     const [inner] =
       expression instanceof FunctionCall &&
       expression.functionName.lexeme.toLowerCase() === 'fromjson'
@@ -240,7 +249,7 @@ export function expressionSource(
   return { type: 'expression', text: text.trim() };
 }
 
-/** Files are gone over as they are. */
+/** Checks a `foreach` over a file parameter, which must be referenced directly. */
 function checkFiles(
   text: string,
   name: string,
@@ -256,7 +265,7 @@ function checkFiles(
     add('registered functions take no files', 'use `run`, or `uses: ./file.ts#name`');
 }
 
-/** @returns the parameter that is all of the expression. */
+/** Returns the parameter's name if the expression is only `params.NAME`. */
 export function fileParam(text: string): string | undefined {
   const expression = parseExpression(text);
   const [reference, ...more] = referencesOf(expression, text);
@@ -282,7 +291,10 @@ export interface ForeachOfModule {
   readonly foreach: ForeachDraft | undefined;
 }
 
-/** What only all modules together can tell: that what `foreach` names is there. */
+/**
+ * Checks that the modules and parameters that each `foreach` names exist. It runs after all modules
+ * have been read.
+ */
 export function checkForeachSources(
   modules: readonly ForeachOfModule[],
   params: ParamSpecs,

@@ -1,4 +1,7 @@
-/** `requires` that differs between the items of a `foreach` or a matrix: `os: ${{ matrix.os }}`. */
+/**
+ * Supports `requires` that differs between the items of a list or matrix, as in `os: ${{ matrix.os
+ * }}`.
+ */
 import type { Json, Requires } from '../../../../core/cell/spec/types.ts';
 import type { SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
@@ -16,7 +19,10 @@ import { NOWHERE, Problems, quote, type Span } from '../../../text/problems.ts';
 import { checkRequires, DEFAULT_REQUIRES } from '../requirements.ts';
 import { matrixAsItem, type ForeachDraft } from './foreach.ts';
 
-/** Notes what is written where it depends on the item, and checks it for the items that are known. */
+/**
+ * Stores `requires` in the draft if it contains expressions, and checks it for the items that are
+ * already known.
+ */
 export function withRequires(
   draft: ForeachDraft | undefined,
   fields: Fields,
@@ -67,7 +73,7 @@ export function requiresOfItems(
 interface Given {
   readonly params: Readonly<Record<string, Json>>;
   readonly item: SpelledValue;
-  /** The parameters have no values yet: what depends on them is left out. */
+  /** Whether the parameters have no values yet. Entries that depend on them are then skipped. */
   readonly isSeen: boolean;
   readonly where: string;
 }
@@ -159,7 +165,7 @@ function textsIn(node: InputNode): string[] {
   return node.kind === 'scalar' && typeof node.value === 'string' ? [node.value] : [];
 }
 
-/** What was written, with other names in its expressions. */
+/** Renames the references in all expressions of a parsed value. */
 export function renamedNode(node: InputNode, rename: Rename): InputNode {
   if (node.kind === 'map')
     return {

@@ -1,4 +1,4 @@
-/** Lists that are made of the parameters when a run is submitted: of a `foreach`, or the combinations of a matrix. */
+/** Computes `foreach` lists and matrix combinations from the parameters when a run is submitted. */
 import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
 import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { Json } from '../../../../core/cell/spec/types.ts';
@@ -20,7 +20,10 @@ import { suggest } from '../../../text/suggest.ts';
 import { chargeMatrix } from '../../../work-limit.ts';
 import { fileParam, type PipelineForeach } from './foreach.ts';
 
-/** @param matrix or the expression that gives all of it. @throws SkeinError PARAM_INVALID */
+/**
+ * @param matrix The matrix, or an expression that gives the whole matrix.
+ * @throws SkeinError PARAM_INVALID
+ */
 export function combinations(
   module: string,
   matrix: Matrix | string,
@@ -50,7 +53,7 @@ export function combinations(
   }
 }
 
-/** The list is made of a parameter that nobody gave, so that one item stands for all. */
+/** Whether the list depends on a missing parameter, so that one placeholder item represents it. */
 export function isStoodFor({ source }: PipelineForeach, standIns: Params): boolean {
   if (source.type === 'matrix') return readsStandIns(source.matrix, standIns);
   return source.type === 'expression' && readsAny(source.text, standIns);
@@ -74,7 +77,10 @@ export function strayExclude(key: string, names: readonly string[]): string {
   return `\`exclude\` names ${quote(key)}, which is no list of the matrix, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
 }
 
-/** Of a matrix whose combinations could be made. An `exclude` that stands in the file was looked at there. */
+/**
+ * Returns warnings about an `exclude` that comes from an expression. A literal `exclude` was
+ * checked when the file was read. The matrix must already have been expanded without error.
+ */
 function strayExcludes(matrix: Matrix | string, parsed: (text: string) => SpelledValue): string[] {
   const told = (names: readonly string[], exclude: Json = []): string[] =>
     [...new Set((exclude as readonly object[]).flatMap((entry) => Object.keys(entry)))]
@@ -89,7 +95,10 @@ function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Spelle
   return typeof matrix.exclude === 'string' ? told(names, parsed(matrix.exclude).value) : [];
 }
 
-/** A list of maps says in which order their fields were written, so that `test (linux, 22)` does not become `test (22, linux)`. */
+/**
+ * Records the order in which the fields of map items were written, so that `test (linux, 22)` does
+ * not become `test (22, linux)`.
+ */
 export function withFields(source: ForeachSource): ForeachSource {
   if (source.type !== 'list') return source;
   const maps = source.values.filter(
@@ -104,7 +113,10 @@ export function withFields(source: ForeachSource): ForeachSource {
     : source;
 }
 
-/** Files that were not given are a list without items. @throws SkeinError PARAM_INVALID */
+/**
+ * Evaluates a `foreach` over parameters. An omitted file parameter gives an empty list.
+ * @throws SkeinError PARAM_INVALID
+ */
 export function sourceOfParams(
   module: string,
   text: string,
@@ -115,7 +127,7 @@ export function sourceOfParams(
   if (param === undefined || !isFileType(specs[param]!.type))
     return {
       type: 'list',
-      // Of a list that is not given, one item stands for all.
+      // If the parameter is missing, one placeholder item represents the list.
       ...(readsAny(text, standIns) ? { values: [null] } : listOfParams(module, text, params)),
     };
   return params[param] === null ? { type: 'list', values: [] } : { type: 'param', param };
@@ -139,7 +151,7 @@ function listOfParams(
     );
   }
   const { value, written } = list;
-  // Text is read as JSON, as that of an output is.
+  // A string is parsed as JSON, just like the output of a module.
   if (typeof value === 'string') return listOfParams(module, `fromJSON(${text})`, params);
   if (!Array.isArray(value)) throw new SkeinError('PARAM_INVALID', `${what} is not a list`);
   if (value.length > FOREACH_ITEMS_MAX)

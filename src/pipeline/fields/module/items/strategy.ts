@@ -1,4 +1,7 @@
-/** Reads `strategy` of a module: once for each combination of a matrix, in the words of GitHub Actions. */
+/**
+ * Reads a module's `strategy`, which runs it once for each combination of a matrix, as in GitHub
+ * Actions.
+ */
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
 import {
   combinationsOf,
@@ -144,7 +147,10 @@ function literalCombinations(matrix: Matrix): readonly SpelledValue[] | string {
   }
 }
 
-/** What a needed module left can be the only list, since nobody knows the combinations before. */
+/**
+ * Reads a matrix with expressions. A list from a dependency's output must be the only list, because
+ * the combinations cannot be computed at submission.
+ */
 function sourceOfTexts(
   node: InputNode,
   matrix: Matrix,
