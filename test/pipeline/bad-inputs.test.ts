@@ -1,4 +1,7 @@
-/** Goal: whatever is wrong with a file, the message names the place, what was found and what is allowed, word for word. */
+/**
+ * Goal: every error in a file reports its position, the value found and the values allowed, with
+ * the exact text in bad-inputs.txt.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

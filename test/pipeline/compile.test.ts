@@ -1,4 +1,7 @@
-/** Goal: a run carries its TypeScript, once per file, the same on every machine, within bounds; what is missing is told at submit. */
+/**
+ * Goal: a run has one reproducible, size-limited bundle for each TypeScript file, and missing files
+ * or exports are reported at submission.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import path from 'node:path';
@@ -31,7 +34,7 @@ const files = {
     'name: p\nmodules:\n  a: { uses: "./steps.ts#fetchAll" }\n  b: { uses: "./steps.ts#report", needs: [a] }\n  c: { uses: "./lib/../steps.ts", needs: [a] }\n  d: { call: own.fn }\n  e: { run: "true" }\n',
 };
 
-/** The one bundle of a run that carries it. */
+/** Returns the text of a run's only embedded bundle. */
 function onlyText({ bundles }: RunSpec): string {
   const [source, ...more] = Object.values(bundles);
   assert.ok(typeof source === 'string' && more.length === 0);
@@ -116,7 +119,7 @@ test('code that cannot be bundled: the place and the line', async (t) => {
   assert.match(error.message, /^broken\.ts could not be bundled\nbroken\.ts:3:1 /);
 });
 
-/** A table of so many bytes, and a function that knows its length. */
+/** Returns a module file with a string of this size and a function that returns its length. */
 function tableOf(bytes: number): string {
   return `export const data = ${JSON.stringify('x'.repeat(bytes))};\nexport const length = () => ({ length: data.length });\n`;
 }

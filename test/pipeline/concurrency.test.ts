@@ -1,4 +1,7 @@
-/** Goal: the group of a run is what its file and its parameters make of it, and a group that cannot be is refused. */
+/**
+ * Goal: a run's concurrency group follows from its file and parameters, and an invalid group is
+ * refused.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Concurrency, Json } from '../../src/core/cell/spec/types.ts';

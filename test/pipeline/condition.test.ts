@@ -1,4 +1,7 @@
-/** `if`: what is settled at submit, and what is evaluated when the needs have ended. */
+/**
+ * Goal: `if` is evaluated at submission where possible, and otherwise after the dependencies have
+ * finished.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/state/conditions.ts';
@@ -15,7 +18,7 @@ test('what reads parameters only is settled for each way in which the needs may 
     ['!cancelled()', SUCCESS | FAILURE | SKIPPED],
     ['failure() || cancelled()', FAILURE | CANCELLED],
     ['Failure() && params.go', FAILURE],
-    // success() is meant where nothing else is said.
+    // success() is implied if the condition calls no status function.
     ['params.go', SUCCESS],
     ['params.count', 0],
     ['false', 0],

@@ -1,4 +1,6 @@
-/** Goal: a slip that leaves a pipeline valid, and makes it do something else without a word, is told. */
+/**
+ * Goal: a mistake that leaves a pipeline valid but silently changes its behaviour causes a warning.
+ */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';

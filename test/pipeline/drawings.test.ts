@@ -1,4 +1,7 @@
-/** Goal: what `pipeline plan` and `pipeline graph` print, word for word; units and suggestions as people write them. */
+/**
+ * Goal: `pipeline plan` and `pipeline graph` print exactly the expected text, and units and
+ * suggestions work as users expect.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** Goal: who misspells the name of a value hears of it, and who counts on a missing one does not. */
+/** Goal: a misspelt output name is reported, but an output that has a fallback is not. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { emptyReads } from '../../src/pipeline/check/unset-values.ts';

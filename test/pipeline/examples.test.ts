@@ -1,4 +1,4 @@
-/** Goal: the examples are what the documentation says of them, and do what they promise. */
+/** Goal: the examples load and behave as their documentation describes. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ async function compileFile(file: string, params: Record<string, Json> = {}): Pro
 
 type Outputs = Record<string, Json>;
 
-/** Executes a run in this process, module by module, as a cluster does on many machines. */
+/** Runs each module of a run in this process, in place of a cluster. */
 async function execute(
   spec: RunSpec,
   one: (
@@ -113,13 +113,13 @@ test('four-modules: the commands pass data on', async (t) => {
   );
 });
 
-/** Of a bundle that lies in the log. */
+/** Returns the text of an embedded bundle. */
 function textOf(source: RunSpec['bundles'][string] | undefined): string {
   assert.ok(typeof source === 'string');
   return source;
 }
 
-/** Calls the functions of the bundles that travel with a run. */
+/** Calls the functions in a run's bundles. */
 async function callBundles(t: TestContext, spec: RunSpec): Promise<Map<string, Outputs>> {
   const folder = await folderWith(
     t,

@@ -1,4 +1,4 @@
-/** Goal: expressions give what the grammar says, and whatever values hold, they arrive as data. */
+/** Goal: expressions follow the grammar, and their values always reach a command as data. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import test from 'node:test';
@@ -188,7 +188,7 @@ test('expressions in a command become variables; equal ones share one', async ()
   });
 });
 
-/** Executes a module's command as the executor does: sh with the evaluated variables. */
+/** Runs a module's command as the executor does: in a shell, with the evaluated variables. */
 async function shell(yaml: string, params: Record<string, Json>): Promise<string> {
   const spec = await compileRun(await load(yaml), params);
   const [module] = spec.modules;

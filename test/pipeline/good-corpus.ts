@@ -1,4 +1,4 @@
-/** Pipelines that are right, each using other parts of the format. */
+/** Valid pipelines that each use different features of the format. */
 export const goodCorpus: Readonly<Record<string, string>> = {
   smallest: 'modules: { a: { run: "true" } }',
   everything: `

@@ -1,4 +1,4 @@
-/** Shared by the tests of this folder. */
+/** Helpers for the tests in this directory. */
 import assert from 'node:assert/strict';
 import { mkdtemp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ export function load(text: string, file = 'pipeline.yaml'): Promise<Pipeline> {
   return loadPipeline({ text, file });
 }
 
-/** The error of something that must fail with this code. */
+/** Asserts that the work fails with this code, and returns the error. */
 export async function failure(
   work: Promise<unknown> | (() => unknown),
   code: string,
@@ -35,7 +35,7 @@ export async function problemsOf(text: string, file?: string): Promise<Problem[]
   return error.data['problems'] as Problem[];
 }
 
-/** `line:column message | found | allowed | hint`, empty parts left out. */
+/** Formats problems as `line:column message | found | allowed | hint`, omitting empty parts. */
 export function brief({ line, column, message, found, allowed, hint }: Problem): string {
   const rest = [
     found === '' ? '' : `found ${found}`,
@@ -45,7 +45,7 @@ export function brief({ line, column, message, found, allowed, hint }: Problem):
   return [`${line}:${column} ${message}`, ...rest].join(' | ');
 }
 
-/** A folder with these files, removed after the test. */
+/** Creates a directory with these files and removes it after the test. */
 export async function folderWith(
   context: TestContext,
   files: Readonly<Record<string, string>>,

@@ -1,4 +1,7 @@
-/** Goal: no file can do more than be refused: never another error than a SkeinError, never much time or memory. */
+/**
+ * Goal: a malicious file is refused with a SkeinError, and never causes another error or uses much
+ * time or memory.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
@@ -11,7 +14,7 @@ import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
 import { goodCorpus } from './good-corpus.ts';
 import { load, problemsOf } from './helpers.ts';
 
-/** Loads, and compiles what was loaded; passes if it works or says why not. */
+/** Loads and compiles a pipeline. Passes if that succeeds or fails with a SkeinError. */
 async function survives(work: () => Promise<Parameters<typeof compileRun>[0]>): Promise<void> {
   try {
     const spec = await compileRun(await work(), { src: 'x' });

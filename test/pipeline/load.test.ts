@@ -1,4 +1,7 @@
-/** Goal: YAML, JSON and the builder give one model with every default in place; files, folders and text are found. */
+/**
+ * Goal: YAML, JSON and the builder produce the same model with all defaults, from a file, a
+ * directory or text.
+ */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
@@ -12,7 +15,7 @@ import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { goodCorpus } from './good-corpus.ts';
 import { failure, folderWith, load } from './helpers.ts';
 
-/** What two pipelines must agree in: all but where they come from. */
+/** Returns the parts of a pipeline to compare, which is everything except its origin. */
 function model({ name, params, env, policy, modules }: Pipeline): unknown {
   return { name, params, env, policy, modules };
 }

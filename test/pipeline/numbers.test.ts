@@ -1,4 +1,7 @@
-/** Goal: a number in a command is what was written, through whatever door it came; to functions and comparisons it is a number. */
+/**
+ * Goal: a number keeps its spelling in commands, however it was given, and is a number in functions
+ * and comparisons.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
@@ -9,7 +12,7 @@ import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { DryRunUploads } from '../../src/io/blobs/uploads.ts';
 import { load, problemsOf } from './helpers.ts';
 
-/** The first variable of the first module, for each item. */
+/** Returns the value of the first module's first variable for each item. */
 function told(spec: RunSpec): string[] {
   const [module] = spec.modules;
   const source = module?.foreach?.source;

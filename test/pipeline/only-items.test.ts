@@ -1,4 +1,4 @@
-/** Goal: `--only` names one combination of a matrix, which then does what it does among all of them. */
+/** Goal: a matrix combination that `--only` selects behaves as it does in a full run. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';

@@ -1,4 +1,7 @@
-/** Goal: words that may be expressions at GitHub may be so here, and are plain values when the run is submitted. */
+/**
+ * Goal: keys that accept expressions in GitHub Actions do so here, and are plain values after
+ * submission.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';

@@ -1,4 +1,7 @@
-/** The text of a pipeline goes with its run, and makes the same run again, also without the folder that it lay in. */
+/**
+ * Goal: a run stores its pipeline's text, which reproduces the run even without the original
+ * directory.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { specProblem } from '../../src/core/cell/spec/run-spec.ts';
@@ -58,7 +61,7 @@ test('the text, as it was written, and numbers as they were given', async (t) =>
   assert.equal(specProblem(spec), undefined);
   assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
   assert.deepEqual(withoutOrigin(spec), plain);
-  // For nodes that do not know it.
+  // Level 1 nodes do not support `origin`.
   assert.equal(specAtLevel<RunSpec>(spec, 1).origin, undefined);
 });
 

@@ -1,4 +1,7 @@
-/** Goal: in a cluster of two versions no node gets a module that it would execute in another way than its pipeline says. */
+/**
+ * Goal: in a mixed-version cluster, no node receives a module that it would run differently than
+ * specified.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { requiresOf } from '../../src/core/cell/spec/foreach-spec.ts';

@@ -1,4 +1,7 @@
-/** Goal: files of whoever submits become blobs with their names and rights, or a message says which parameter is wrong, and how. */
+/**
+ * Goal: file parameters are uploaded with their names and permissions, or an error names the
+ * parameter and the cause.
+ */
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -47,9 +50,9 @@ interface Bed {
   readonly folder: string;
   readonly place: NodeBlobs;
   readonly compile: (given: Readonly<Record<string, Json>>, place?: BlobPlace) => Promise<RunSpec>;
-  /** Paths of the tree of a parameter, `x` behind those that can be executed. */
+  /** Returns the paths in a parameter's tree, with `x` after executable files. */
   readonly tree: (spec: RunSpec, param: string) => Promise<string[]>;
-  /** All that is known of the parameter `all`. */
+  /** Returns the full tree of the parameter `all`. */
   readonly all: (spec: RunSpec) => Promise<FileTree>;
 }
 
@@ -313,7 +316,7 @@ test('a link that is named is followed, and so is one that leads out of its fold
   for (const [all, paths] of Object.entries(trees)) {
     const spec = await compile({ all });
     assert.deepEqual(await tree(spec, 'all'), paths);
-    // A byte each, and what the link leads to.
+    // Each file has one byte, and the symlink counts as its target.
     assert.equal(filesOfParam(spec.params, 'all')?.size, paths.length - 1 + 'film'.length);
   }
 });

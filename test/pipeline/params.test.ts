@@ -1,4 +1,7 @@
-/** Goal: parameters from a command line or a program get their declared types, or a message that helps. */
+/**
+ * Goal: parameters from a command line or a program are converted to their declared types, or
+ * refused with a helpful message.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../src/core/cell/spec/types.ts';

@@ -1,4 +1,6 @@
-/** Goal: a pipeline that another one uses once for each item is there so many times, each with its own values. */
+/**
+ * Goal: a reusable pipeline with a list is expanded once for each item, with that item's values.
+ */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';

@@ -1,4 +1,4 @@
-/** Goal: a pipeline that another one uses is executed there as it is by itself, with the values that it is given. */
+/** Goal: a reusable pipeline behaves as it does on its own, with the values that it is given. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
@@ -93,7 +93,7 @@ test('its modules stand in place of the one that names it, with values for its p
   assert.deepEqual(called(pipeline, 'use').files.inputs, [
     { variable: 'F', module: 'build/pack', output: 'gz' },
   ]);
-  // Variables of a workflow are not those of one that it calls.
+  // A called workflow does not inherit the caller's environment variables.
   assert.deepEqual(called(pipeline, 'use').env, { TOP: '1' });
 });
 

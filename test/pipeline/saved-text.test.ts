@@ -1,4 +1,6 @@
-/** Goal: files as editors save them are read as their author sees them, or refused by name. */
+/**
+ * Goal: files in the encodings that editors produce are read correctly, or refused with the reason.
+ */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -1,4 +1,7 @@
-/** Goal: pipelines in TypeScript load like any other, and what is wrong in them names the module, the key and the line. */
+/**
+ * Goal: TypeScript pipelines load like any other, and their errors name the module, the key and the
+ * line.
+ */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';

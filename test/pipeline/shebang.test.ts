@@ -1,4 +1,4 @@
-/** Goal: the first line of a command says which program reads it, as that of a script file does. */
+/** Goal: a `#!` line selects the interpreter of a command, as it does in a script file. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';

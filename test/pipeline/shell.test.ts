@@ -1,4 +1,7 @@
-/** Goal: `shell`, `working-directory`, `defaults` and `env-file` say what executes a command, where, and with which variables. */
+/**
+ * Goal: `shell`, `working-directory`, `defaults` and `env-file` select a command's interpreter,
+ * directory and variables.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { symlink } from 'node:fs/promises';
@@ -10,7 +13,7 @@ import { loadPipeline } from '../../src/pipeline/load.ts';
 import { failure, folderWith } from './helpers.ts';
 import { withServiceScript } from '../../src/core/lib/service-script.ts';
 
-/** What each module prints, by its name. */
+/** Returns the output of each module, by name. */
 async function printed(
   context: TestContext,
   text: string,
@@ -89,7 +92,7 @@ server.listen(Number(port), '127.0.0.1');`;
     JSON.stringify({
       env: { WORD: "it's $HOME" },
       modules: {
-        // Nobody else ends it here, as a node would.
+        // The command kills the service itself, because no node does so in this test.
         a: {
           services: { api: { run: serve, port: 'API_PORT' }, none: { run: 'true', ready: 'true' } },
           run: 'exec 3<>/dev/tcp/127.0.0.1/$API_PORT; printf "GET / HTTP/1.0\\r\\n\\r\\n" >&3; tail -n 1 <&3; kill %1',
@@ -135,7 +138,7 @@ test('services need no bash', async (t) => {
   const tools = await folderWith(t, {});
   for (const tool of ['date', 'grep', 'od', 'sleep', 'timeout'])
     await symlink(execFileSync('which', [tool], { encoding: 'utf8' }).trim(), `${tools}/${tool}`);
-  // Where `sh` is bash it behaves as a plain one by this name.
+  // If `sh` is bash, this name makes it behave as a plain POSIX shell.
   await symlink('/bin/sh', `${tools}/sh`);
   const serve = `require('node:http').createServer((_, answer) => answer.end('here')).listen(Number(process.argv[2]), '127.0.0.1')`;
   const get = `fetch('http://127.0.0.1:' + process.argv[2]).then((answer) => answer.text()).then(console.log)`;

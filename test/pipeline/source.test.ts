@@ -1,4 +1,7 @@
-/** Goal: what lies beside a pipeline comes along as git would have it, or a message says what does not, and what to write. */
+/**
+ * Goal: source files are selected by Git's ignore rules, and an error explains how to include a
+ * missing one.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
@@ -21,9 +24,9 @@ interface Bed {
   readonly folder: string;
   readonly place: BlobPlace;
   readonly trees: FileTree[];
-  /** @param source and `more`: of the pipeline, as YAML. */
+  /** Compiles a pipeline. `source` is the value of that key and `more` is further YAML. */
   readonly compile: (source: string, more?: string, file?: string) => Promise<RunSpec>;
-  /** Paths that come along, in order. */
+  /** Returns the included paths, in order. */
   readonly along: (source: string, file?: string) => Promise<string[]>;
 }
 

@@ -1,4 +1,7 @@
-/** Goal: a matrix gives the combinations that it gives in GitHub Actions, and each may ask for another node. */
+/**
+ * Goal: a matrix has the same combinations as in GitHub Actions, and each can have its own
+ * requirements.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleTitle } from '../../src/core/cell/state/item-names.ts';
@@ -24,7 +27,7 @@ async function itemsOf(
 }
 
 test('include adds to combinations whose own values it leaves, and is one itself where there is none', async () => {
-  // The example of GitHub's manual.
+  // This is the example from GitHub's documentation.
   const items = await itemsOf({
     fruit: ['apple', 'pear'],
     animal: ['cat', 'dog'],

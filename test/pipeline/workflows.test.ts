@@ -1,4 +1,6 @@
-/** Goal: somebody tries a GitHub Actions workflow: each part that does not fit is named, with what to write here. */
+/**
+ * Goal: loading a GitHub Actions workflow reports each unsupported key with its Skein equivalent.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -42,7 +44,7 @@ test('the workflows of three projects', { skip }, async (t) => {
           messages.some((message) => pattern.test(message)),
           `${pattern} among\n${messages.join('\n')}`,
         );
-      // What is said of a key of Actions says what to do instead.
+      // Every error about a GitHub Actions key must have a hint.
       for (const { message, hint } of problems)
         if (/`(runs-on|steps|permissions|services|container)`/.test(message))
           assert.notEqual(hint, '', message);
