@@ -12,7 +12,7 @@ test('this Node.js takes the flag, or is not given it', () => {
     [
       '--input-type=module',
       '--eval',
-      `import { weighBuffersWithHeap } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}'; weighBuffersWithHeap();`,
+      `import { tuneGcForBuffers } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}'; tuneGcForBuffers();`,
     ],
     { encoding: 'utf8' },
   );

@@ -16,8 +16,6 @@ import { Notes, oneLine, type ImportNote } from './notes.ts';
 import type { ImportContext, ImportReusable } from './import-context.ts';
 import { Sources, type ReadRepositoryFile } from './sources.ts';
 
-export type { ReadRepositoryFile as ReadBeside } from './sources.ts';
-
 interface Format {
   readonly name: string;
   readonly is: (root: InputNode) => boolean;

@@ -120,8 +120,7 @@ function ofModules(usage: (module: ModuleSpec) => unknown): VersionedFeature['us
  * undefined.
  */
 export function unknownAt(level: number, spec: RunSpec): string | undefined {
-  return features.find(({ since, usage: usage }) => since > level && usage(spec) !== undefined)
-    ?.name;
+  return features.find(({ since, usage }) => since > level && usage(spec) !== undefined)?.name;
 }
 
 /**
@@ -162,6 +161,6 @@ export function versionedFingerprint(spec: RunSpec): string {
   // Subfields added after a feature's own level may have been dropped on submission, so ignore
   // them.
   return jsonText(
-    features.map(({ since, usage: usage }) => (usage(specAtLevel(own, since)) ?? null) as never),
+    features.map(({ since, usage }) => (usage(specAtLevel(own, since)) ?? null) as never),
   );
 }
