@@ -199,9 +199,9 @@ export interface ConcurrencyDefinition {
  */
 export interface CacheDefinition {
   /**
-   * The key under which the cache is saved and found. It may contain expressions such as `${{
-   * hashFiles('package-lock.json') }}`, which hashes source files. The `files` form builds the key
-   * from the hash of those files.
+   * The key under which the cache is saved and found. It may contain expressions such as
+   * `${{ hashFiles('package-lock.json') }}`, which hashes source files. The `files` form builds the
+   * key from the hash of those files.
    */
   readonly key: string | { readonly files: string | readonly string[]; readonly prefix?: string };
   /** Key prefixes that are tried in order if no cache matches `key`. */
@@ -364,8 +364,8 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly source?: boolean | { readonly folder: string };
   /**
    * The files to fetch before the module starts. Each key names an environment variable that
-   * receives their path; a function finds it in `context.inputs`. Each value is `${{
-   * needs.MODULE.outputs.NAME }}`, a list of those, or `${{ params.NAME }}`. Not allowed with
+   * receives their path; a function finds it in `context.inputs`. Each value is
+   * `${{ needs.MODULE.outputs.NAME }}`, a list of those, or `${{ params.NAME }}`. Not allowed with
    * `call`.
    */
   readonly inputs?: Readonly<Record<string, string | readonly string[]>>;
@@ -376,8 +376,8 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly outputs?: Readonly<Record<string, string | OutputDefinition>>;
   /**
    * Runs the module once for each item, available as `${{ item }}`. The items come from a list,
-   * from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from `${{ fromJSON(params.NAME)
-   * }}`.
+   * from `${{ needs.MODULE.outputs.NAME }}` (files or a list), or from
+   * `${{ fromJSON(params.NAME) }}`.
    */
   readonly foreach?: string | readonly Json[];
   /**
@@ -469,8 +469,8 @@ export interface PipelineDefinition<
    */
   readonly barrier?: 'none' | 'wave';
   /**
-   * Allows one run at a time in the named group, across the cluster. The name may contain `${{
-   * params.NAME }}`.
+   * Allows one run at a time in the named group, across the cluster. The name may contain
+   * `${{ params.NAME }}`.
    * @default runs do not wait for each other
    */
   readonly concurrency?: string | ConcurrencyDefinition;

@@ -103,7 +103,7 @@ async function importMapped(target: string, file: string): Promise<unknown> {
   } catch (error) {
     return refuse(
       file,
-      `the file threw when it was loaded: ${errorText(error)}${frameOf(error, file)}`,
+      `the file threw an error while loading: ${errorText(error)}${frameOf(error, file)}`,
     );
   } finally {
     process.setSourceMapsEnabled(before);
@@ -115,7 +115,7 @@ function errorText(error: unknown): string {
   const missing = /does not provide an export named '(\w+)'/.exec(text)?.[1];
   return missing === undefined
     ? text
-    : `a pipeline file can import definePipeline, defineModule and types from skein, not ${missing}`;
+    : `a pipeline file can import only definePipeline, defineModule and types from skein, not ${missing}`;
 }
 
 /**
@@ -139,7 +139,7 @@ async function findDefinition(
   const hint = names.length === 0 ? 'the file exports nothing' : `it exports ${names.join(', ')}`;
   return refuse(
     file,
-    `the file has no pipeline as its default export (${hint}): write export default definePipeline({ … })`,
+    `the file has no pipeline as its default export (${hint}); write export default definePipeline({ … })`,
   );
 }
 

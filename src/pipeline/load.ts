@@ -118,10 +118,7 @@ async function loadFile(name: string): Promise<Pipeline> {
 async function readPipelineText(file: string): Promise<string> {
   const bytes = await readFile(file).catch((error: unknown) => refuse(file, readFault(error)));
   if (bytes.length > PIPELINE_FILE_BYTES_MAX)
-    refuse(
-      file,
-      `the file is ${bytes.length} bytes; a pipeline has at most ${PIPELINE_FILE_BYTES_MAX}`,
-    );
+    refuse(file, `the file is ${bytes.length} bytes; the limit is ${PIPELINE_FILE_BYTES_MAX}`);
   return decode(bytes, file);
 }
 
@@ -135,7 +132,7 @@ async function findFile(name: string): Promise<string> {
   for (const candidate of FOLDER_FILES.map((file) => path.join(name, file))) {
     if ((await isFolder(candidate)) === false) return candidate;
   }
-  return refuse(name, `the folder has none of ${FOLDER_FILES.join(', ')}`);
+  return refuse(name, `the directory contains none of ${FOLDER_FILES.join(', ')}`);
 }
 
 function decode(bytes: Uint8Array, file: string): string {
@@ -147,7 +144,7 @@ function readFault(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'ENOENT') return 'no such file';
   return code === 'EACCES'
-    ? 'the file may not be read (permission denied)'
+    ? 'the file cannot be read: permission denied'
     : `the file cannot be read: ${message}`;
 }
 
@@ -166,7 +163,7 @@ interface Parsed {
 
 function parse(text: string, file: string): Parsed {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
-    refuse(file, `the text is over ${PIPELINE_FILE_BYTES_MAX} characters`);
+    refuse(file, `the text exceeds the limit of ${PIPELINE_FILE_BYTES_MAX} characters`);
   const problems = new Problems(file, text);
   const root = guarded(file, () => {
     const read = readText(text, problems, file.endsWith('.json') ? 'JSON' : 'YAML');
@@ -295,7 +292,7 @@ async function callModules(
     if (error instanceof SkeinError) throw error;
     return refuse(
       file,
-      `the \`modules\` function threw: ${error instanceof Error ? error.message : String(error)}`,
+      `the \`modules\` function threw an error: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
 }

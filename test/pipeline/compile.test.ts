@@ -102,7 +102,7 @@ test('a missing export and a missing file, with what was meant', async (t) => {
       '  allowed: default, fetchAll, report',
       '  did you mean `fetchAll`?',
       '',
-      'bad.yaml:3:14 module `b`: there is no file `./step.ts`',
+      'bad.yaml:3:14 module `b`: file `./step.ts` does not exist',
       '    3 |   b: { uses: ./step.ts }',
       '      |              ^^^^^^^^^',
       '  did you mean `./steps.ts`?',
@@ -170,7 +170,7 @@ test('a large bundle without a place to put it, and one that the place refuses: 
   const nowhere = await failure(compileRun(await loadPipeline(folder)), 'BUNDLE_FAILED');
   assert.match(
     nowhere.message,
-    /^the bundle of `\.\/large\.ts` is 29\d(\.\d)? KiB: over 32 KiB it travels as a blob, and nothing here puts it on a node$/,
+    /^the bundle of `\.\/large\.ts` is 29\d(\.\d)? KiB; a bundle over 32 KiB must be uploaded, but there is no node to upload it to$/,
   );
   const full: BlobPlace = Object.assign(new DryRunUploads(), {
     putBytes: () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'no room')),
@@ -190,7 +190,7 @@ test('a bundle over the limit names the module', async (t) => {
   );
   assert.match(
     error.message,
-    /^module `render`: the bundle of `\.\/huge\.ts` is 3 MiB; at most 1 MiB travel with a run\. Give data as a file/,
+    /^module `render`: the bundle of `\.\/huge\.ts` is 3 MiB; the limit is 1 MiB\. Pass data as a parameter/,
   );
   assert.equal(error.data['module'], 'render');
 });

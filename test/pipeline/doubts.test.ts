@@ -23,9 +23,12 @@ async function doubted(words: string, p = ''): Promise<string> {
 }
 
 test('a result that there is not, a retry without attempts, a list that was meant to be a word', async () => {
-  assert.match(await doubted(`if: "needs.a.result == 'failed'"`), /no module ends as `failed`/);
+  assert.match(
+    await doubted(`if: "needs.a.result == 'failed'"`),
+    /`failed` is not a module result/,
+  );
   assert.match(await doubted(`if: "contains(needs.*.result, 'succeeded')"`), /`succeeded`/);
-  assert.match(await doubted('retry: { only: [75] }'), /has one attempt/);
+  assert.match(await doubted('retry: { only: [75] }'), /allows just one attempt/);
   assert.match(
     await doubted('strategy: { matrix: { n: [1], includes: [{ n: 2 }] } }'),
     /`include`\?/,

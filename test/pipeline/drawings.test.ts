@@ -29,8 +29,8 @@ test('plan', () => {
       'Wave 3: ship after @app/test and build',
       '',
       'Critical path: lint → build → ship (3 modules, 4 min 30 s as declared)',
-      'On 2 workers with 1 cpu slot each: 4 min 30 s planned, 1.00 × the lower bound of 4 min 30 s, taking the 3 modules without a duration for the average of the others',
-      'A module starts when its own needs are done; waves are not barriers.',
+      'On 2 workers with 1 CPU slot each: 4 min 30 s planned, 1.00 × the lower bound of 4 min 30 s, assuming the average duration for the 3 modules without one',
+      'A module starts as soon as its dependencies have finished; waves are not barriers.',
     ].join('\n'),
   );
 });
@@ -60,7 +60,7 @@ test('plan of modules that fit on no worker', () => {
   };
   assert.match(
     formatPlan(greedy, { workers: { workers: 1, slots: 4 } }),
-    /^On 1 worker with 4 cpu slots: never done\. No worker has the cpu slots or the memory for build: not started, and so 1 module behind it$/m,
+    /^On 1 worker with 4 CPU slots: the run cannot finish\. No worker has enough CPU slots or memory for build, which blocks 1 more module$/m,
   );
   const { schedule } = planData(greedy, { workers: 1, slots: 4 }) as {
     schedule: { makespanMs: unknown; unplaced: unknown; starts: unknown[] };
@@ -88,7 +88,7 @@ test('plan of a run with a barrier, a width and keys', async () => {
     'Mutex nas: a and c',
     'Limit of 3, nas: b',
     'At most 2 modules at a time',
-    'Waves are barriers: a module starts when all modules of the waves before its own are done.',
+    'Waves are barriers: a module starts when all modules of earlier waves have finished.',
   ]);
 });
 

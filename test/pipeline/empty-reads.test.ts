@@ -17,7 +17,7 @@ const read = (...expressions: string[]): string =>
 test('a value that is taken as it is, and was not given, is named with those that were', () => {
   assert.equal(
     read('needs.a.outputs.verison', "format('{0}', (needs['b/c'].outputs.x))"),
-    'needs.a.outputs.verison was empty: a gave version, size; needs.b/c.outputs.x was empty: b/c gave no values',
+    'needs.a.outputs.verison was empty: a set only version, size; needs.b/c.outputs.x was empty: b/c set no outputs',
   );
 });
 

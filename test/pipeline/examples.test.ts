@@ -232,5 +232,8 @@ test('audit: the default is the repository itself, 100 to 250 modules', async ()
 test('audit: a folder without packages is refused with the reason', async (t) => {
   const folder = await folderWith(t, {});
   const error = await failure(compileFile(audit, { folder }), 'PIPELINE_INVALID');
-  assert.match(error.message, /the `modules` function threw: there are no packages under /);
+  assert.match(
+    error.message,
+    /the `modules` function threw an error: there are no packages under /,
+  );
 });

@@ -93,7 +93,7 @@ test('what cannot be evaluated says which variable', async () => {
         'MODULE_SPAWN',
       )
     ).message,
-    /^env X needs itself: X → Y → X$/,
+    /^env X refers to itself: X → Y → X$/,
   );
   assert.match(
     (await failure(() => evaluateEnv({ X: '${{ nope }}' }, context), 'MODULE_SPAWN')).message,

@@ -225,10 +225,10 @@ test('prototype keys are names like any other, and no names for anything here', 
     )
   ).map(({ message }) => message);
   assert.deepEqual(messages, [
-    '`env`: `__proto__` cannot name a variable',
-    '`constructor` cannot name a parameter',
-    '`__proto__` cannot name a module',
-    'module `b` does nothing',
+    '`env`: `__proto__` is not a valid environment variable name',
+    '`constructor` is not a valid parameter name',
+    '`__proto__` is not a valid module name',
+    'module `b` has nothing to run',
     'unknown key `__proto__` in module `b`',
   ]);
   assert.equal(({} as { run?: unknown }).run, undefined);
@@ -252,6 +252,6 @@ test('a chain of 4,000 modules, and the circle that it makes', async () => {
   const [problem] = await problemsOf(`modules:\n${chain.join('\n')}\n`);
   assert.match(
     problem?.message ?? '',
-    /^modules need each other in a circle: m0 → m3999 → m3998 → .* → … \(3989 more\) → m1 → m0$/,
+    /^dependency cycle: m0 → m3999 → m3998 → .* → … \(3989 more\) → m1 → m0$/,
   );
 });

@@ -242,7 +242,7 @@ test('a folder stands for the pipeline file in it', async (t) => {
   assert.equal(pipeline.name, 'ci');
   assert.equal(pipeline.origin.directory, path.join(folder, 'ci'));
   const error = await failure(loadPipeline(path.join(folder, 'none')), 'PIPELINE_INVALID');
-  assert.match(error.message, /the folder has none of pipeline\.yaml, /);
+  assert.match(error.message, /the directory contains none of pipeline\.yaml, /);
 });
 
 test('files that are not there, not text or too large', async (t) => {
@@ -266,7 +266,7 @@ test('files that are not there, not text or too large', async (t) => {
   );
   assert.match(
     (await failure(loadPipeline(path.join(folder, 'large.yaml')), 'PIPELINE_INVALID')).message,
-    /at most 16777216/,
+    /the limit is 16777216/,
   );
 });
 
@@ -275,7 +275,7 @@ test('text without a folder cannot use files', async () => {
     loadPipeline({ text: 'modules: { a: { uses: ./a.ts } }', directory: null }),
     'PIPELINE_INVALID',
   );
-  assert.match(error.message, /only the text of the pipeline is here/);
+  assert.match(error.message, /submitted as text without its files/);
 });
 
 test('problems carry data for programs', async () => {

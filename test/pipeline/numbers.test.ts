@@ -100,7 +100,7 @@ modules: { a: { run: x } }`);
   const [problem] = await problemsOf(
     'params: { version: { default: 3.9 } }\nmodules: { a: { run: x } }',
   );
-  assert.equal(problem?.hint, 'add `type: number`, or put quotes around it');
+  assert.equal(problem?.hint, 'add `type: number`, or quote the value');
 });
 
 test('over HTTP', async () => {

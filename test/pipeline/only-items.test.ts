@@ -111,7 +111,7 @@ test('a wrong name lists the right ones, as a run calls them', async () => {
   const titles = cell.state.runs.get(cell.submit(modules))!.modules.slice(1).map(moduleTitle);
   assert.deepEqual(titles, ['same (3.10)', 'same (a)', 'same (a #2)', 'same[3]']);
   assert.ok((await refusal('same (3.1)')).includes(`\`${titles.join('`, `')}\``));
-  assert.match(await refusal('left (a)'), /a list that a module leaves.*runs rerun/);
+  assert.match(await refusal('left (a)'), /another module's output.*runs rerun/);
 });
 
 test('a list whose parameter is not given yet is not judged', async () => {
@@ -141,7 +141,7 @@ modules: { use: { uses: ./part.yaml, foreach: "\${{ fromJSON(params.p) }}" } }`,
     compileRun(pipeline, { p: '[7, 8]' }, { only: ['use (9)'] }),
     'OPTION_INVALID',
   );
-  assert.match(JSON.stringify(data), /there are `use \(7\)`, `use \(8\)`/);
+  assert.match(JSON.stringify(data), /available modules: `use \(7\)`, `use \(8\)`/);
 });
 
 test('a cached command that does not ask for its place is the same work as in a whole run', async () => {
@@ -160,5 +160,5 @@ test('items of which only some have a field `index` are not chosen together wher
   );
   await compileRun(pipeline, {}, { only: ['t[1]'] });
   const both = compileRun(pipeline, {}, { only: ['t[1]', 't[2]'] });
-  assert.match((await failure(both, 'OPTION_INVALID')).message, /only some of these items/);
+  assert.match((await failure(both, 'OPTION_INVALID')).message, /only some of the selected items/);
 });

@@ -45,7 +45,7 @@ test('of parameters, and of the values of a matrix', async () => {
     );
   }
   const { message } = await failure(compileRun(pipeline, { jobs: 'many' }), 'PARAM_INVALID');
-  assert.match(message, /`max-parallel`: `params.jobs` is .*many.*, and must be a number/);
+  assert.match(message, /`max-parallel`: `params.jobs` is .*many.*, but must be a number/);
 });
 
 test('what is not known when the run is submitted is refused', async () => {
@@ -53,12 +53,12 @@ test('what is not known when the run is submitted is refused', async () => {
     (await problemsOf(`modules: { a: { run: x }, b: { needs: a, run: x, ${words} } }`))[0]?.message;
   assert.match(
     (await said('continue-on-error: "${{ needs.a.outputs.x }}"')) ?? '',
-    /made of `needs`/,
+    /cannot refer to `needs`/,
   );
   assert.match(
     (await said('foreach: [1], timeout-minutes: "${{ item }}"')) ?? '',
-    /made of `item`/,
+    /cannot refer to `item`/,
   );
   assert.match((await said('continue-on-error: "${{ params.x }}"')) ?? '', /unknown parameter/);
-  assert.match((await said('fail-fast: "${{ true }}"')) ?? '', /belongs to `foreach`/);
+  assert.match((await said('fail-fast: "${{ true }}"')) ?? '', /can only be used with `foreach`/);
 });

@@ -83,7 +83,7 @@ test('without its folder the same text makes the same run, with other parameters
       again(text.replaceAll('./steps.ts', './other.ts'), 'p.yaml', paramsAgain(spec), 'earlier'),
     'PIPELINE_INVALID',
   );
-  assert.match(error.message, /`\.\/other\.ts` did not come with the earlier run/);
+  assert.match(error.message, /`\.\/other\.ts` was not uploaded with the earlier run/);
 });
 
 test('files of the node are no defaults of what comes as text', async (t) => {
@@ -99,7 +99,7 @@ test('files of the node are no defaults of what comes as text', async (t) => {
       ),
     'PARAM_INVALID',
   );
-  assert.match(error.message, /not here/);
+  assert.match(error.message, /cannot read the client's files/);
 });
 
 test('a pipeline that a program made has no text', async (t) => {

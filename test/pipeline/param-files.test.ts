@@ -176,12 +176,12 @@ test('a blob that was put before is named by its CID, with a name of its own if 
 });
 
 const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?])[] = [
-  ['src', 'none.mkv', /^parameter `src` names `none.mkv`, and there is no such file in \//],
-  ['src', '/none/film.mkv', /names `\/none\/film.mkv`, and there is no such file$/],
+  ['src', 'none.mkv', /^parameter `src` refers to `none.mkv`, which does not exist in \//],
+  ['src', '/none/film.mkv', /refers to `\/none\/film.mkv`, which does not exist$/],
   [
     'src',
     'src',
-    /^parameter `src` must be a file, and `src` is a folder: pack it, or give the parameter `type: files`$/,
+    /^parameter `src` must be a file, but `src` is a directory; archive it, or declare the parameter with `type: files`$/,
   ],
   [
     'src',
@@ -195,30 +195,34 @@ const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?
   [
     'src',
     '/dev/null',
-    /^parameter `src` must be a file, and `\/dev\/null` is neither a file nor a folder/,
+    /^parameter `src` must be a file, but `\/dev\/null` is neither a file nor a directory/,
   ],
   ...(existsSync('/proc/self/status')
     ? [
         [
           'src',
           '/proc/self/status',
-          /^parameter `src` names `\/proc\/self\/status`, which says that it is empty and is not/,
+          /^parameter `src` refers to `\/proc\/self\/status`, which reports a size of 0 but has content/,
         ] as const,
       ]
     : []),
-  ['all', [], /^parameter `all` must be a folder, a file or a pattern/],
-  ['all', 'src/*.java', /^parameter `all` names `src\/\*\.java`, which fits no file/],
-  ['all', 'nowhere/*.c', /^parameter `all` names `nowhere\/\*\.c`, and there is no folder/],
+  ['all', [], /^parameter `all` must be a directory, a file or a pattern/],
+  ['all', 'src/*.java', /^parameter `all` refers to `src\/\*\.java`, which matches no files/],
+  [
+    'all',
+    'nowhere/*.c',
+    /^parameter `all` refers to `nowhere\/\*\.c`, but the directory .* does not exist/,
+  ],
   [
     'all',
     'empty',
-    /^parameter `all` names no files: `empty` has none/,
+    /^parameter `all` matches no files: `empty` has none/,
     (folder) => mkdirSync(path.join(folder, 'empty')),
   ],
   [
     'all',
     ['src', 'other'],
-    /^parameter `all` names two files that would both be `a\.c`/,
+    /^parameter `all` includes two files with the same path `a\.c`/,
     (folder) => (
       mkdirSync(path.join(folder, 'other')),
       writeFileSync(path.join(folder, 'other/a.c'), 'x')
@@ -227,33 +231,33 @@ const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?
   [
     'all',
     'src',
-    /^parameter `all` names `.*back.*`, a link to a folder that it lies in/,
+    /^parameter `all` refers to `.*back.*`, a symlink to one of its own parent directories/,
     (folder) => symlinkSync('..', path.join(folder, 'src/in/back')),
   ],
   [
     'all',
     'src',
-    /^parameter `all` names `.*dead`, which is a link to nothing/,
+    /^parameter `all` refers to `.*dead`, which is a broken symlink/,
     (folder) => symlinkSync('nothing', path.join(folder, 'src/dead')),
   ],
   [
     'all',
     'src',
-    /^parameter `all` names `.*a\ufffd`, whose name is not UTF-8: rename it/,
+    /^parameter `all` refers to `.*a\ufffd`, whose name is not UTF-8; rename it/,
     (folder) =>
       writeFileSync(Buffer.concat([Buffer.from(path.join(folder, 'src/a')), Buffer.of(0xff)]), ''),
   ],
   [
     'all',
     'src/*',
-    /^parameter `all` names `.*a\ufffd`, whose name is not UTF-8: rename it/,
+    /^parameter `all` refers to `.*a\ufffd`, whose name is not UTF-8; rename it/,
     (folder) =>
       writeFileSync(Buffer.concat([Buffer.from(path.join(folder, 'src/a')), Buffer.of(0xff)]), ''),
   ],
   [
     'all',
     'src',
-    /^parameter `all` names `.*back\\slash`, whose name is not one that a file can have on every node/,
+    /^parameter `all` refers to `.*back\\slash`, whose name is not valid on every platform/,
     (folder) => writeFileSync(path.join(folder, 'src/back\\slash'), ''),
   ],
 ];
@@ -383,7 +387,7 @@ test('a file that is written to meanwhile is refused', async (t) => {
   const error = await failure(compile({ src: 'film.mkv' }, writing), 'PARAM_INVALID');
   assert.match(
     error.message,
-    /^parameter `src` names `.*film\.mkv`, which changed while it was read/,
+    /^parameter `src` refers to `.*film\.mkv`, which changed while it was being read/,
   );
 });
 
@@ -394,11 +398,11 @@ test('without a folder paths mean nothing: a node reads none of its own files fo
     (await failure(compileRun(text, given, { place, directory: null }), 'PARAM_INVALID')).message;
   assert.match(
     await refused({ src: path.join(folder, 'film.mkv'), own: null }),
-    /^parameter `src` names `.*`, and the files of whoever sends this are not here: put them/,
+    /^parameter `src` refers to `.*`, but the node cannot read the client's files; upload them/,
   );
   assert.match(
     await refused({}),
-    /^parameter `own` names `lib`, and the files of whoever sends this are not here/,
+    /^parameter `own` refers to `lib`, but the node cannot read the client's files/,
   );
 });
 
@@ -410,7 +414,7 @@ test(
     chmodSync(path.join(folder, 'film.mkv'), 0);
     assert.match(
       (await failure(compile({ src: 'film.mkv' }), 'PARAM_INVALID')).message,
-      /may not be read: permission denied/,
+      /cannot be read: permission denied/,
     );
   },
 );

@@ -48,9 +48,12 @@ for (const [given, changed] of good) {
 }
 
 const bad: readonly (readonly [Record<string, Json>, string])[] = [
-  [{ src: null }, 'parameter `src` is missing (give it: -p src=TEXT)'],
+  [{ src: null }, 'parameter `src` is missing (set it with -p src=TEXT)'],
   [{ crff: '3' }, 'unknown parameter `crff` (did you mean `crf`?)'],
-  [{ zzz: '3' }, 'unknown parameter `zzz` (there are src, crf, ratio, fast, tier, level)'],
+  [
+    { zzz: '3' },
+    'unknown parameter `zzz` (available parameters: src, crf, ratio, fast, tier, level)',
+  ],
   [{ crf: '52' }, 'parameter `crf` must be at most 51 (given: `52`)'],
   [{ crf: '-1' }, 'parameter `crf` must be at least 0 (given: `-1`)'],
   [{ crf: '5.5' }, 'parameter `crf` must be a whole number from 0 to 51 (given: `5.5`)'],
@@ -67,8 +70,11 @@ const bad: readonly (readonly [Record<string, Json>, string])[] = [
   [{ tier: 'mid' }, 'parameter `tier` must be one of low, high (given: `mid`)'],
   [{ level: '3' }, 'parameter `level` must be one of 1, 2 (given: `3`)'],
   [{ src: ['a'] }, 'parameter `src` must be a string (given: `["a"]`)'],
-  [{ src: 'a\0b' }, 'parameter `src` holds a NUL character, which no variable can (given: `a b`)'],
-  [{ src: '\ud800' }, 'parameter `src` holds half of a surrogate pair (given: `\ud800`)'],
+  [
+    { src: 'a\0b' },
+    'parameter `src` contains a NUL character, which environment variables do not allow (given: `a b`)',
+  ],
+  [{ src: '\ud800' }, 'parameter `src` contains an unpaired surrogate (given: `\ud800`)'],
 ];
 
 for (const [given, message] of bad) {

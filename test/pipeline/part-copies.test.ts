@@ -229,7 +229,7 @@ test('what is not known when the run is submitted, or does not fit, is refused w
     await said(
       `  a: { run: a }\n  ship: { needs: a, uses: ./ship.yaml, foreach: "\${{ needs.a.outputs.x }}", with: { zone: x } }\n`,
     ),
-    'module `ship`: `./ship.yaml` cannot be used once for each item of a list that a module leaves | its modules are put in when the run is submitted: make the list of parameters, or write `foreach` to the modules in that file',
+    "module `ship`: `./ship.yaml` cannot be included once for each item of another module's output | reusable pipelines are expanded at submission; build the list from parameters, or set `foreach` on the modules in that file",
   );
   assert.equal(
     await said(
@@ -240,7 +240,7 @@ test('what is not known when the run is submitted, or does not fit, is refused w
   const long = 's'.repeat(124);
   assert.equal(
     await said(`  ${long}: { uses: ./ship.yaml, with: { zone: x } }\n`),
-    `module \`${'s'.repeat(59)}…\`: with the modules of \`./ship.yaml\` a name has 129 characters: \`…${'s'.repeat(35)}/push\` | give the modules shorter names`,
+    `module \`${'s'.repeat(59)}…\`: including \`./ship.yaml\` creates a module name of 129 characters: \`…${'s'.repeat(35)}/push\` | give the modules shorter names`,
   );
 });
 

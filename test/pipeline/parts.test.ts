@@ -196,12 +196,12 @@ modules: { x: { run: x } }`,
       '2 module `a`: `with`: parameter `level` of `./part.yaml` is missing',
       '2 module `a`: `with`: unknown parameter `levle` (did you mean `level`?)',
       '2 module `a`: `with`: parameter `count` must be at most 9 (given: `20`)',
-      '2 module `a`: `retry` is said of one module, and `uses` brings all of `./part.yaml` (write it into that file, to the modules that it is for)',
+      '2 module `a`: `retry` cannot be set on a module that includes the reusable pipeline `./part.yaml` (set it on the modules of the included pipeline)',
       '3 module `b`: `run`: unknown output of `a` `siez` (did you mean `size`?)',
-      '3 module `b`: `run`: `a` is several modules, of which only `result` and single outputs are known (write needs.a.result or needs.a.outputs.NAME)',
+      '3 module `b`: `run`: `a` is a reusable pipeline, which exposes only `result` and individual outputs (write needs.a.result or needs.a.outputs.NAME)',
     ].join('\n'),
   );
-  assert.match(await said('round.yaml'), /circle: round\.yaml → back\.yaml → round\.yaml/);
+  assert.match(await said('round.yaml'), /cycle: round\.yaml → back\.yaml → round\.yaml/);
 });
 
 test('a parameter that is not given has its text, also in a condition', async (t) => {

@@ -39,12 +39,12 @@ for (const [name, bytes] of savings)
 
 test('old code pages are refused with the line, the byte and what it may have been', () => {
   assert.deepEqual(decodeText(Buffer.from('a: ü\nplace: caf\u00e9 au lait\n', 'latin1')), {
-    fault: 'is not UTF-8 text (line 1 has the byte 0xFC, perhaps in "a: ü"): save it as UTF-8',
+    fault: 'is not UTF-8 text (line 1 has the byte 0xFC, perhaps in "a: ü"); save it as UTF-8',
   });
   const mixed = Buffer.concat([Buffer.from('a: ü '), Buffer.from([0x80])]);
   assert.match(JSON.stringify(decodeText(mixed)), /byte 0x80/);
   assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 0, 0, 97]))), /UTF-32/);
-  assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 97]))), /broken UTF-16/);
+  assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 97]))), /not valid UTF-16/);
 });
 
 test('code in an old code page is refused, in UTF-16 a pipeline is read', async (t) => {
@@ -57,7 +57,7 @@ test('code in an old code page is refused, in UTF-16 a pipeline is read', async 
     compileRun(await loadPipeline(path.join(folder, 'p.yaml')));
   for (const [bytes, says] of [
     [Buffer.from(code, 'latin1'), /f\.ts .*is not UTF-8 text \(line 1 has the byte 0xE9/],
-    [utf16(`\ufeff${code}`, 'le'), /f\.ts .*is UTF-16 text: save it as UTF-8/],
+    [utf16(`\ufeff${code}`, 'le'), /f\.ts .*is UTF-16 text; save it as UTF-8/],
   ] as const) {
     await writeFile(path.join(folder, 'f.ts'), bytes);
     assert.match((await failure(compile, 'BUNDLE_FAILED')).message, says);

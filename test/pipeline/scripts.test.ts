@@ -53,7 +53,7 @@ const faults: readonly (readonly [string, 'PIPELINE_INVALID' | 'BUNDLE_FAILED', 
   [
     'throws.ts',
     'PIPELINE_INVALID',
-    /the file threw when it was loaded: Cannot read properties of undefined \(reading 'modules'\) \(throws\.ts:4:\d+\)/,
+    /the file threw an error while loading: Cannot read properties of undefined \(reading 'modules'\) \(throws\.ts:4:\d+\)/,
   ],
   [
     'syntax.ts',
@@ -64,7 +64,7 @@ const faults: readonly (readonly [string, 'PIPELINE_INVALID' | 'BUNDLE_FAILED', 
   [
     'other-import.ts',
     'PIPELINE_INVALID',
-    /a pipeline file can import definePipeline, defineModule and types from skein, not createNode/,
+    /a pipeline file can import only definePipeline, defineModule and types from skein, not createNode/,
   ],
   ['no-import.ts', 'BUNDLE_FAILED', /no-import\.ts:1:19 Could not resolve "\.\/not-there\.ts"/],
   [
@@ -118,7 +118,7 @@ test('a function for modules that throws or returns something else', async () =>
   );
   assert.match(
     (await failure(compileRun(throwing), 'PIPELINE_INVALID')).message,
-    /the `modules` function threw: no shards/,
+    /the `modules` function threw an error: no shards/,
   );
   const empty = await loadPipeline(definePipeline({ modules: () => ({}) }));
   assert.match(

@@ -157,7 +157,7 @@ test('services need no bash', async (t) => {
 test('text that came over the network names no files', async () => {
   const text = 'env-file: .env\nmodules: { a: { run: x } }';
   const { message } = await failure(loadPipeline({ text, directory: null }), 'PIPELINE_INVALID');
-  assert.match(message, /`env-file` names a file, but only the text/);
+  assert.match(message, /`env-file` refers to a file, but the pipeline was submitted as text/);
 });
 
 test('only some modules, with what they need', async (t) => {

@@ -206,9 +206,9 @@ test('links, modes, times and empty folders come along; a link out of the folder
   const error = await failure(along('.'), 'PIPELINE_INVALID');
   assert.match(
     error.message,
-    /`source` has `out`, which is a link that leads out of the sources\n/,
+    /`source` includes `out`, which is a symlink that points outside the source files\n/,
   );
-  assert.match(error.message, /add what no module needs to \.skeinignore/);
+  assert.match(error.message, /add files that no module needs to \.skeinignore/);
 });
 
 test('sockets stay away, unreadable files are named', async (t) => {
@@ -220,21 +220,21 @@ test('sockets stay away, unreadable files are named', async (t) => {
   if (process.getuid?.() === 0) return t.diagnostic('root may read everything');
   chmodSync(path.join(folder, 'secret'), 0);
   const { message } = await failure(along('.'), 'PIPELINE_INVALID');
-  assert.match(message, /`source` has `secret`, which may not be read: permission denied/);
+  assert.match(message, /`source` includes `secret`, which cannot be read: permission denied/);
 });
 
 test('what cannot be found is said, and what most of the files are', async (t) => {
   const { along, compile } = await bed(t, project);
   for (const [source, says] of [
-    ['gone', /`source` names `gone`, and there is no such file in /],
-    ['"*.py"', /`source` names `\*\.py`, which fits no file in /],
-    ['"src/*.o"', /`source` names `src\/\*\.o`, which fits no file/],
+    ['gone', /`source` refers to `gone`, which does not exist in /],
+    ['"*.py"', /`source` refers to `\*\.py`, which matches no files in /],
+    ['"src/*.o"', /`source` refers to `src\/\*\.o`, which matches no files/],
   ] as const)
     assert.match((await failure(along(source), 'PIPELINE_INVALID')).message, says);
   const part = compile('src', 'modules: { a: { run: a, source: { folder: web } } }');
   assert.match(
     (await failure(part, 'PIPELINE_INVALID')).message,
-    /`source` has no files in `web`, which modules take/,
+    /`source` has no files in `web`, which a module selects/,
   );
   const many = (folder: string, count: number): { path: string; size: number }[] =>
     Array.from({ length: count }, (_, i) => ({ path: `${folder}/${i}`, size: 1 }));
@@ -255,8 +255,11 @@ test('a command that begins with a file that stays away is refused, with the lin
   const says = async (source: string, module: string): Promise<string> =>
     (await failure(compile(source, `modules: { a: { ${module} } }`), 'PIPELINE_INVALID')).message;
   assert.match(await says('[]', 'run: ./build.sh'), /add `source: \.` to the pipeline/);
-  assert.match(await says('src', 'run: sh build.sh'), /name it, `source: \[src, build\.sh\]`/);
-  assert.match(await says('.', 'run: cat src/a.o'), /\.gitignore leaves it out: name it/);
+  assert.match(
+    await says('src', 'run: sh build.sh'),
+    /include it with `source: \[src, build\.sh\]`/,
+  );
+  assert.match(await says('.', 'run: cat src/a.o'), /\.gitignore excludes it; include it/);
   assert.match(await says('.', 'run: ./build.sh, source: false'), /remove `source: false`/);
   await compile('[]', 'modules: { a: { run: "curl -O x/build.sh && sh build.sh" } }');
   await compile(

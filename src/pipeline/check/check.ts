@@ -120,8 +120,10 @@ export function checkPipeline(
     if (part.concurrency !== null && concurrency === null)
       problems.add(
         span,
-        `module ${quote(name)}: ${quote(file)} has \`concurrency\`, which is for whole runs`,
-        { hint: 'write `concurrency` into this pipeline, too: it counts for all that it uses' },
+        `module ${quote(name)}: ${quote(file)} sets \`concurrency\`, which applies only to whole runs`,
+        {
+          hint: 'set `concurrency` in this pipeline too; it covers the pipelines that it includes',
+        },
       );
   const whole = putParts(pipeline, new Map(parts), problems);
   problems.throwIfAny();
@@ -170,14 +172,14 @@ function refuseFiles(fields: Fields, drafts: readonly ModuleDraft[], problems: P
   if (fields.get('source') !== undefined)
     problems.add(
       fields.keySpan('source'),
-      '`source` names files, but only the text of the pipeline is here',
-      { hint: `submit it with ${command}, which sends them along` },
+      '`source` refers to files, but the pipeline was submitted as text without its files',
+      { hint: `submit it with ${command}, which uploads the files` },
     );
   for (const { module, actionSpan } of drafts) {
     if (fileActionOf(module.action) === undefined) continue;
     problems.add(
       actionSpan,
-      `module ${quote(module.name)}: \`uses\` names a file, but only the text of the pipeline is here`,
+      `module ${quote(module.name)}: \`uses\` refers to a file, but the pipeline was submitted as text without its files`,
       { hint: `submit it with ${command}, which bundles the files` },
     );
   }

@@ -16,7 +16,7 @@ export function checkGraph(drafts: readonly ModuleDraft[], problems: Problems): 
       if (byName.has(need)) continue;
       const hint =
         didYouMean(suggest(need, byName.keys())) ??
-        (byName.size <= 20 ? `there are ${[...byName.keys()].join(', ')}` : undefined);
+        (byName.size <= 20 ? `available modules: ${[...byName.keys()].join(', ')}` : undefined);
       problems.add(
         span,
         `module ${quote(module.name)} needs ${quote(need)}, which does not exist`,
@@ -25,7 +25,7 @@ export function checkGraph(drafts: readonly ModuleDraft[], problems: Problems): 
     }
   }
   if (total > PIPELINE_NEEDS_MAX) {
-    problems.add(NOWHERE, `the modules have ${total} needs in all`, {
+    problems.add(NOWHERE, `the pipeline has ${total} dependencies in total`, {
       allowed: `at most ${PIPELINE_NEEDS_MAX}`,
     });
     return;
@@ -33,8 +33,8 @@ export function checkGraph(drafts: readonly ModuleDraft[], problems: Problems): 
   for (const cycle of findCycles(byName)) {
     const [first = '', second = first] = cycle;
     const span = byName.get(first)?.needSpans.get(second) ?? NOWHERE;
-    problems.add(span, `modules need each other in a circle: ${showCycle(cycle)}`, {
-      hint: 'remove one of these needs',
+    problems.add(span, `dependency cycle: ${showCycle(cycle)}`, {
+      hint: 'remove one of these dependencies',
     });
   }
 }

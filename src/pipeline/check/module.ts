@@ -20,14 +20,14 @@ export function checkModule(
 ): ModuleDraft | undefined {
   const where = `module ${quote(name)}`;
   if (!isModuleName(name)) {
-    problems.add(keySpan, `${quote(name)} cannot name a module`, {
+    problems.add(keySpan, `${quote(name)} is not a valid module name`, {
       allowed: `1 to ${NAME_LENGTH_MAX} letters, digits and _ @ . : + / -, without ..`,
     });
   }
   if (value.kind !== 'map') {
     const hint =
       value.kind === 'scalar' && typeof value.value === 'string'
-        ? `a command is written as {run: ${value.value.slice(0, 40)}}`
+        ? `to run a command, write {run: ${value.value.slice(0, 40)}}`
         : undefined;
     problems.add(value.span, `${where} must be a map`, {
       found: describe(value),

@@ -50,8 +50,10 @@ function remarkOn(module: string, name: string, { outputs }: Need): string {
   const given = Object.keys(outputs);
   const shown = given.slice(0, NAMES_SHOWN_MAX).join(', ');
   const what =
-    given.length === 0 ? 'no values' : given.length > NAMES_SHOWN_MAX ? `${shown} …` : shown;
-  return `needs.${module}.outputs.${name} was empty: ${module} gave ${what}`;
+    given.length === 0
+      ? 'no outputs'
+      : `only ${shown}${given.length > NAMES_SHOWN_MAX ? ' …' : ''}`;
+  return `needs.${module}.outputs.${name} was empty: ${module} set ${what}`;
 }
 
 /**

@@ -35,12 +35,12 @@ function* doubtsOfModule(module: ModuleSpec): Generator<string> {
     // After a comma, the string is compared with the result only if the function is `contains`.
     const isCompared = !/,\s*'[^']*'$/.test(found) || /contains\(\s*$/i.test(text.slice(0, index));
     if (isCompared && !results.some((result) => result.includes(word.toLowerCase())))
-      yield `\`if\`: no module ends as ${quote(word)}; a result is one of ${results.join(', ')}`;
+      yield `\`if\`: ${quote(word)} is not a module result; the possible results are ${results.join(', ')}`;
   }
   const { attempts, only, never } = module.retry;
   if (attempts === 1 && (only ?? never) !== undefined)
-    yield '`retry` says after what to try again, and has one attempt; add `attempts: 3`';
+    yield '`retry` sets `only` or `never` but allows just one attempt; add `attempts: 3`';
   for (const field of fieldsOfItems(module.foreach))
     if (field === 'includes' || field === 'excludes')
-      yield `${quote(field)} is taken for a list of the matrix; did you mean ${quote(field.slice(0, -1))}?`;
+      yield `${quote(field)} is treated as an ordinary matrix key; did you mean ${quote(field.slice(0, -1))}?`;
 }

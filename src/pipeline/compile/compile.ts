@@ -176,8 +176,8 @@ function takenFrom(
     const refuse = (what: string): void =>
       problems.add(
         origin.actionSpans.get(name) ?? NOWHERE,
-        `module ${quote(name)}: ${what} did not come with the earlier run`,
-        { hint: 'submit the pipeline from its folder: skein run FILE' },
+        `module ${quote(name)}: ${what} was not uploaded with the earlier run`,
+        { hint: 'submit the pipeline from its directory: skein run FILE' },
       );
     const file = fileActionOf(action)?.file;
     if (file !== undefined) {
@@ -188,7 +188,7 @@ function takenFrom(
     if (source === null) continue;
     const param = sourceParam(source);
     if (Object.hasOwn(beside.sources, param)) sources[param] = beside.sources[param]!;
-    else refuse(source === '' ? '`source`' : `the folder ${quote(source)} of \`source\``);
+    else refuse(source === '' ? '`source`' : `the source directory ${quote(source)}`);
   }
   problems.throwIfAny();
   return { bundles, sources };
@@ -216,7 +216,7 @@ async function bundleFiles({ modules, origin }: Pipeline): Promise<Map<string, B
       if (missing.has(file)) continue;
       if (!(await isFile(file))) {
         missing.add(file);
-        report(`there is no file ${quote(action.file)}`, {
+        report(`file ${quote(action.file)} does not exist`, {
           hint: await nearFile(file, action.file, /\.[cm]?[jt]s$/),
         });
         continue;
@@ -235,7 +235,7 @@ async function bundleFiles({ modules, origin }: Pipeline): Promise<Map<string, B
   if (byFile.size > BUNDLES_MAX)
     throw new SkeinError(
       'REQUEST_TOO_LARGE',
-      `this run uses ${byFile.size} source files; at most ${BUNDLES_MAX} travel with a run`,
+      `this run uses ${byFile.size} TypeScript files; the limit is ${BUNDLES_MAX}`,
       { files: byFile.size, filesMax: BUNDLES_MAX },
     );
   return bundles;

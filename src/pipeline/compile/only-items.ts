@@ -67,7 +67,7 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
     const place = number === undefined ? titles.indexOf(name) : Number(number);
     if (titles[place] !== undefined) return place;
     throw new SkeinError('OPTION_INVALID', `--only: ${quote(module)} has no item ${quote(name)}`, {
-      hint: titles.length === 0 ? 'its list is empty' : thereAre(titles),
+      hint: titles.length === 0 ? 'its list is empty' : thereAre('items', titles),
     });
   });
   return [...new Set(places)].sort((a, b) => a - b);
@@ -129,8 +129,8 @@ function withIndexes(
 function twoMeanings(module: string): SkeinError {
   return new SkeinError(
     'OPTION_INVALID',
-    `--only: ${quote(module)} reads \`item.index\`, and only some of these items have a field of that name`,
-    { hint: 'execute those with the field and those without it in two runs' },
+    `--only: ${quote(module)} reads \`item.index\`, but only some of the selected items have a field named \`index\``,
+    { hint: 'select the items with and without that field in separate runs' },
   );
 }
 
@@ -138,11 +138,11 @@ function notKnown(module: string, name: string, source: ForeachSource): SkeinErr
   const isParam = source.type === 'param';
   return new SkeinError(
     'OPTION_INVALID',
-    `--only: ${quote(name)} is an item of ${isParam ? 'the files of a parameter' : 'a list that a module leaves, which is not known yet'}`,
+    `--only: ${quote(name)} is an item of ${isParam ? 'a file parameter' : "another module's output, which is not known yet"}`,
     {
       hint: isParam
-        ? `give only that file: \`--only ${module} -p ${source.param}=FILE\``
-        : `\`--only ${module}\` executes all items; one of a run that has ended: \`skein runs rerun RUN --module ITEM\``,
+        ? `pass only that file: \`--only ${module} -p ${source.param}=FILE\``
+        : `\`--only ${module}\` runs all items; to rerun one item of a finished run, use \`skein runs rerun RUN --module ITEM\``,
     },
   );
 }

@@ -62,9 +62,9 @@ export function keptPipeline(pipeline: Pipeline, names: readonly string[]): Pipe
   return isPicked ? undefined : onlyModules(pipeline, names);
 }
 
-export function thereAre(names: readonly string[]): string {
+export function thereAre(kind: 'modules' | 'items', names: readonly string[]): string {
   const more = names.length - NAMES_SHOWN_MAX;
-  return `there are ${names
+  return `available ${kind}: ${names
     .slice(0, NAMES_SHOWN_MAX)
     .map((name) => `\`${name}\``)
     .join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
@@ -120,7 +120,7 @@ function unknown(name: string, known: readonly string[]): SkeinError {
   return new SkeinError('OPTION_INVALID', `--only: the pipeline has no module ${quote(name)}`, {
     hint:
       copies.size > 0
-        ? thereAre([...copies])
-        : (didYouMean(suggest(name, known)) ?? thereAre(known)),
+        ? thereAre('modules', [...copies])
+        : (didYouMean(suggest(name, known)) ?? thereAre('modules', known)),
   });
 }

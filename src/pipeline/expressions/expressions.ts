@@ -173,7 +173,7 @@ class EnvEvaluation {
     if (this.#open.has(name))
       throw new SkeinError(
         'MODULE_SPAWN',
-        `env ${name} needs itself: ${[...this.#open, name].join(' → ')}`,
+        `env ${name} refers to itself: ${[...this.#open, name].join(' → ')}`,
       );
     this.#open.add(name);
     const value = this.#template(name, template);

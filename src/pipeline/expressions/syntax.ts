@@ -92,7 +92,7 @@ export function parseTemplate(template: string): TemplatePart[] {
     const close = closingBraces(template, open + 3);
     if (close === -1) {
       const quoted = template.includes('}}', open)
-        ? "a quote ' inside of it is still open"
+        ? "the expression has an unclosed quote (')"
         : undefined;
       throw new ExpressionProblem('`${{` has no closing `}}`', open, quoted);
     }
@@ -134,7 +134,11 @@ export function parseCacheKey(text: string): Expr {
 function parseWith(text: string, more: readonly FunctionInfo[]): Expr {
   const tokens = tokensOf(text);
   if (tokens.length <= 1)
-    throw new ExpressionProblem('an empty expression', 0, 'write for example ${{ params.name }}');
+    throw new ExpressionProblem(
+      'the expression is empty',
+      0,
+      'for example, write ${{ params.name }}',
+    );
   checkNames(
     tokens,
     text,
@@ -163,7 +167,7 @@ export function tokensOf(text: string): Token[] {
     const message = messageOf(error);
     const found = /^Unexpected symbol: '([^]*)'\. Located at position (\d+) within/.exec(message);
     const symbol = found?.[1] ?? text;
-    const hint = symbol.startsWith('"') ? "strings stand in single quotes: 'text'" : undefined;
+    const hint = symbol.startsWith('"') ? "use single quotes for strings: 'text'" : undefined;
     throw new ExpressionProblem(
       found ? `unexpected ${quote(symbol)}` : 'expression too long',
       Number(found?.[2] ?? 1) - 1,
@@ -211,19 +215,21 @@ function checkNames(tokens: readonly Token[], text: string, more: readonly strin
       throw new ExpressionProblem(`${shown} is not available in this version`, offset);
     if (called && standingFunctions.includes(token.lexeme.toLowerCase()))
       throw new ExpressionProblem(
-        `${shown} is for \`if\` only`,
+        `${shown} can only be used in \`if\``,
         offset,
-        'how a need has ended is in needs.NAME.result',
+        'use needs.NAME.result to read the result of a dependency',
       );
     if (called && token.lexeme.toLowerCase() === HASH_FILES.name)
       throw new ExpressionProblem(
-        `${shown} is for \`key\` and \`restore-keys\` of \`cache\` only`,
+        `${shown} can only be used in the \`key\` and \`restore-keys\` of \`cache\``,
         offset,
       );
     const names = called ? [...functionNames, ...more] : contextNames;
     const meant = called ? undefined : slips.get(token.lexeme);
     const hint =
-      meant ?? didYouMean(suggest(token.lexeme, names)) ?? `there are ${names.join(', ')}`;
+      meant ??
+      didYouMean(suggest(token.lexeme, names)) ??
+      `available ${called ? 'functions' : 'names'}: ${names.join(', ')}`;
     throw new ExpressionProblem(`unknown ${called ? 'function' : 'name'} ${shown}`, offset, hint);
   });
 }

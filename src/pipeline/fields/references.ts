@@ -87,15 +87,15 @@ export function checkCondition(
     for (const reference of referencesOf(parseCondition(expression), expression)) {
       if (reference.context === 'env')
         throw new ExpressionProblem(
-          '`env` is not known in `if`, since no node has the module yet',
+          '`env` is not available in `if`, which is evaluated before the module is assigned to a node',
           reference.offset,
-          'use params, or outputs of what it needs',
+          'use params, or the outputs of a dependency',
         );
       if (reference.context === 'item' && scope.item === 'file')
         throw new ExpressionProblem(
-          'files are not known in `if`, since the log does not hold their names',
+          'a file item is not available in `if`, because the scheduler does not store file names',
           reference.offset,
-          'test it in the command, and exit 0',
+          'check the file in the command, and exit 0 to skip it',
         );
       checkReference(reference, scope);
     }
@@ -146,9 +146,9 @@ function faultOf(text: string, scope: Scope): ExpressionProblem | undefined {
     for (const reference of referencesOf(expression, text)) checkReference(reference, scope);
     if (scope.isCacheKey && !scope.hasSource && functionsOf(expression).includes(HASH_FILES.name))
       throw new ExpressionProblem(
-        '`hashFiles()` finds nothing, since no files are in the work folder',
+        '`hashFiles()` has no files to hash, because the module has no source files',
         Math.max(0, text.search(/hashfiles/i)),
-        'add `source: .` to the pipeline, or make the key of an output',
+        'add `source: .` to the pipeline, or build the key from the output of a dependency',
       );
     return undefined;
   } catch (error) {
@@ -166,22 +166,22 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
         throw new ExpressionProblem(
           '`env` needs the name of a variable',
           offset,
-          'write for example ${{ env.NAME }}',
+          'for example, write ${{ env.NAME }}',
         );
       return known('variable', path[0], scope.env, offset);
     case 'run':
-      return known('property of run', path[0], new Set(['id', 'name']), offset);
+      return known('run property', path[0], new Set(['id', 'name']), offset);
     case 'item':
       return checkItem(path, offset, scope);
     case 'matrix':
       if (scope.matrix === undefined)
         throw new ExpressionProblem(
-          '`matrix` has no meaning outside of a module with `strategy`',
+          '`matrix` is available only in a module with `strategy`',
           offset,
         );
       return scope.matrix.names === undefined
         ? undefined
-        : known('list of the matrix', path[0], scope.matrix.names, offset);
+        : known('matrix key', path[0], scope.matrix.names, offset);
     case 'needs':
       return checkNeeds(path, offset, scope);
   }
@@ -205,18 +205,18 @@ function checkParam(
   const names = fileProperties[type];
   if (property === undefined)
     throw new ExpressionProblem(
-      `parameter ${quote(name ?? '')} is ${type === 'file' ? 'a file' : 'files'}, which ${type === 'file' ? 'has' : 'have'} no value`,
+      `parameter ${quote(name ?? '')} is of type ${type} and cannot be used as a value`,
       offset,
-      `name it in \`inputs\`: the variable tells where ${type === 'file' ? 'it is' : 'they are'}; ${[...names].map((each) => `params.${name}.${each}`).join(', ')} are values`,
+      `list it in \`inputs\` to get its path in an environment variable, or use ${[...names].map((each) => `params.${name}.${each}`).join(', ')}`,
     );
-  known(type === 'file' ? 'property of a file' : 'property of files', property, names, offset);
+  known('file property', property, names, offset);
 }
 
 function checkItem([name]: readonly (string | undefined)[], offset: number, { item }: Scope): void {
   if (item === 'none')
-    throw new ExpressionProblem('`item` has no meaning outside of a module with `foreach`', offset);
+    throw new ExpressionProblem('`item` is available only in a module with `foreach`', offset);
   if (item === 'file' && name !== WHOLE_ITEM)
-    known('property of item', name, new Set(['path', 'name', 'index']), offset);
+    known('item property', name, new Set(['path', 'name', 'index']), offset);
 }
 
 /**
@@ -228,7 +228,7 @@ const endNames: readonly string[] = ['result', 'outcome', 'failures'];
 function checkNeeds(path: readonly (string | undefined)[], offset: number, scope: Scope): void {
   const [name, section] = path;
   if (scope.needs === undefined)
-    throw new ExpressionProblem('`needs` has no meaning outside of a module', offset);
+    throw new ExpressionProblem('`needs` is available only inside a module', offset);
   // `NAME/*` means all modules of a reusable pipeline. It appears when an expanded pipeline is
   // printed and read again.
   if (name?.endsWith('/*') === true && section === 'result') return;
@@ -240,9 +240,9 @@ function checkNeeds(path: readonly (string | undefined)[], offset: number, scope
         didYouMean(suggest(name, scope.needs)),
       );
     throw new ExpressionProblem(
-      `module ${quote(name)} is not among the needs of this one`,
+      `module ${quote(name)} is not a dependency of this module`,
       offset,
-      `add it: needs: [${[...scope.needs, name].slice(-5).join(', ')}]`,
+      `add the dependency: needs: [${[...scope.needs, name].slice(-5).join(', ')}]`,
     );
   }
   const outputs = name === undefined ? undefined : scope.parts.get(name);
@@ -250,22 +250,22 @@ function checkNeeds(path: readonly (string | undefined)[], offset: number, scope
   if (section !== undefined && endNames.includes(section)) return;
   if (section !== undefined && section !== 'outputs') {
     throw new ExpressionProblem(
-      `${quote(section)} of a needed module is not known`,
+      `a dependency has no property ${quote(section)}`,
       offset,
       `write needs.${name ?? '*'}.outputs.${path[2] ?? 'NAME'}, or ${endNames.join(', ')} in place of outputs`,
     );
   }
   if (scope.list === `${name} ${path[2]}`)
     throw new ExpressionProblem(
-      `this module goes over output ${quote(path[2] ?? '')} of ${quote(name ?? '')}, of which each item sees its own part`,
+      `this module iterates over output ${quote(path[2] ?? '')} of ${quote(name ?? '')}, so it cannot read the whole list`,
       offset,
       'use `item`',
     );
   if (scope.files.has(`${name} ${path[2]}`))
     throw new ExpressionProblem(
-      `output ${quote(path[2] ?? '')} of ${quote(name ?? '')} is files, which have no value`,
+      `output ${quote(path[2] ?? '')} of ${quote(name ?? '')} is an artifact and cannot be used as a value`,
       offset,
-      `name it in \`inputs\`: the variable tells where its files are`,
+      `list it in \`inputs\` to get its path in an environment variable`,
     );
 }
 
@@ -282,7 +282,7 @@ function checkPartNeed(
   if (section === 'result') return;
   if (section !== 'outputs' || output === undefined)
     throw new ExpressionProblem(
-      `${quote(name)} is several modules, of which only \`result\` and single outputs are known`,
+      `${quote(name)} is a reusable pipeline, which exposes only \`result\` and individual outputs`,
       offset,
       `write needs.${name}.result or needs.${name}.outputs.NAME`,
     );
@@ -298,7 +298,7 @@ function known(
   if (name === undefined || names.has(name)) return;
   const hint =
     didYouMean(suggest(name, names)) ??
-    (names.size === 0 ? 'there are none' : `there are ${[...names].slice(0, 20).join(', ')}`);
+    (names.size === 0 ? 'none are defined' : `available: ${[...names].slice(0, 20).join(', ')}`);
   throw new ExpressionProblem(`unknown ${what} ${quote(name)}`, offset, hint);
 }
 

@@ -56,7 +56,7 @@ export async function bundleWithin(
 ): Promise<Bundle> {
   const bundle = await bundleModuleFile(file, bytesMax);
   if (bundle.bytes <= bytesMax) return bundle;
-  const message = `module ${quote(module)}: the bundle of ${quote(sourceName)} is ${sizeText(bundle.bytes)}; at most ${sizeText(bytesMax)} travel with a run. Give data as a file (a parameter of type \`file\`) instead of importing it, or call a program with \`run\``;
+  const message = `module ${quote(module)}: the bundle of ${quote(sourceName)} is ${sizeText(bundle.bytes)}; the limit is ${sizeText(bytesMax)}. Pass data as a parameter of type \`file\` instead of importing it, or call a program with \`run\``;
   throw new SkeinError('REQUEST_TOO_LARGE', message, {
     module,
     file: sourceName,
@@ -129,7 +129,7 @@ async function refuseOldText(files: readonly string[], folder: string): Promise<
   for (const file of new Set(files)) {
     const bytes = await readFile(path.resolve(folder, file)).catch(() => new Uint8Array());
     const decoded = bytes.subarray(0, 2).includes(0xff)
-      ? { fault: 'is UTF-16 text: save it as UTF-8' }
+      ? { fault: 'is UTF-16 text; save it as UTF-8' }
       : decodeText(bytes);
     if ('fault' in decoded)
       throw new SkeinError('BUNDLE_FAILED', `${file} cannot be bundled: it ${decoded.fault}`);

@@ -28,7 +28,7 @@ export async function loadEnvFiles(
     if (files.has(text)) continue;
     const read =
       directory === null
-        ? '`env-file` names a file, but only the text of the pipeline is here'
+        ? '`env-file` refers to a file, but the pipeline was submitted as text without its files'
         : await readEnvFile(path.resolve(directory, text), text);
     if (typeof read === 'string') problems.add(span, read);
     else files.set(text, read);
@@ -52,17 +52,19 @@ async function readEnvFile(file: string, name: string): Promise<Record<string, s
   const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => error);
   if (bytes instanceof Error)
     return bytes.code === 'ENOENT'
-      ? `${label} is not there`
+      ? `${label} does not exist`
       : `${label} cannot be read: ${bytes.message}`;
   if (bytes.length > PIPELINE_FILE_BYTES_MAX)
-    return `${label} has ${bytes.length} bytes, at most ${PIPELINE_FILE_BYTES_MAX} are allowed`;
+    return `${label} is ${bytes.length} bytes; the limit is ${PIPELINE_FILE_BYTES_MAX}`;
   const decoded = decodeText(bytes);
   if ('fault' in decoded) return `${label} ${decoded.fault}`;
   const values = Object.entries(parseEnv(decoded.text)) as [string, string][];
   if (values.length > ENV_WRITTEN_MAX)
-    return `${label} has ${values.length} variables, at most ${ENV_WRITTEN_MAX} are allowed`;
+    return `${label} has ${values.length} variables; the limit is ${ENV_WRITTEN_MAX}`;
   for (const [key, value] of values) {
-    const fault = key.startsWith('SKEIN_') ? 'is set by Skein' : valueFault(value);
+    const fault = key.startsWith('SKEIN_')
+      ? 'starts with SKEIN_, which is reserved'
+      : valueFault(value);
     if (fault !== undefined) return `${label}: ${quote(key)} ${fault}`;
   }
   return Object.fromEntries(values);

@@ -54,29 +54,29 @@ export async function findFiles(
       const name = path.basename(place);
       if (type === 'file' && !isFileName(name))
         throw new FilesProblem(
-          `names ${quote(text)}, whose name is too long, or not one that a file can have on every node`,
+          `refers to ${quote(text)}, whose name is too long or not valid on every platform`,
         );
       found.add(foundFile(place, name, there), await realpath(place));
     } else if (there?.isDirectory() === true) {
       if (type === 'file')
         throw new FilesProblem(
-          `must be a file, and ${quote(text)} is a folder: pack it, or give the parameter \`type: files\``,
+          `must be a file, but ${quote(text)} is a directory; archive it, or declare the parameter with \`type: files\``,
         );
       await new FolderWalk(await realpath(place), found).all();
     } else if (there !== undefined)
       throw new FilesProblem(
-        `must be ${type === 'file' ? 'a file' : 'files'}, and ${quote(text)} is neither a file nor a folder: put what it gives with \`skein blob put -\` and give blob:CID`,
+        `must be ${type === 'file' ? 'a file' : 'files'}, but ${quote(text)} is neither a file nor a directory; upload its content with \`skein blob put -\` and pass blob:CID`,
       );
     else if (type === 'files' && hasPattern(text)) await match(text, directory, found);
     else
       throw new FilesProblem(
-        `names ${quote(text)}, and there is no such file${path.isAbsolute(text) ? '' : ` in ${directory}`}`,
+        `refers to ${quote(text)}, which does not exist${path.isAbsolute(text) ? '' : ` in ${directory}`}`,
       );
   }
   const tree = found.tree();
   if (tree.files.length === 0)
     throw new FilesProblem(
-      `names no files: ${paths.map(quote).join(', ')} ${paths.length === 1 ? 'has' : 'have'} none`,
+      `matches no files: ${paths.map(quote).join(', ')} ${paths.length === 1 ? 'has' : 'have'} none`,
     );
   return tree;
 }
@@ -92,7 +92,7 @@ class Collection {
     const other = this.#files.get(file.path);
     if (other !== undefined && this.#real.get(file.path) !== real)
       throw new FilesProblem(
-        `names two files that would both be ${quote(file.path)}: ${other.file} and ${file.file}`,
+        `includes two files with the same path ${quote(file.path)}: ${other.file} and ${file.file}`,
       );
     this.#files.set(file.path, file);
     this.#real.set(file.path, real);
@@ -122,7 +122,7 @@ class Collection {
 
   #checkCount(): void {
     if (this.#files.size > FILES_COUNT_MAX || this.#folders.size > FILES_COUNT_MAX)
-      throw new FilesProblem(`names more than ${FILES_COUNT_MAX} files: pack them into one`);
+      throw new FilesProblem(`includes more than ${FILES_COUNT_MAX} files; put them in an archive`);
   }
 }
 
@@ -152,7 +152,7 @@ async function match(pattern: string, directory: string, found: Collection): Pro
     parts.slice(0, first).join('/') || (first === 1 ? '/' : '.'),
   );
   if ((await statOf(root))?.isDirectory() !== true)
-    throw new FilesProblem(`names ${quote(pattern)}, and there is no folder ${root}`);
+    throw new FilesProblem(`refers to ${quote(pattern)}, but the directory ${root} does not exist`);
   const walk = new FolderWalk(await realpath(root), found);
   let any = false;
   for await (const entry of fs.glob(parts.slice(first).join('/'), {
@@ -164,7 +164,7 @@ async function match(pattern: string, directory: string, found: Collection): Pro
   }
   if (!any)
     throw new FilesProblem(
-      `names ${quote(pattern)}, which fits no file${path.isAbsolute(pattern) ? '' : ` in ${directory}`}`,
+      `refers to ${quote(pattern)}, which matches no files${path.isAbsolute(pattern) ? '' : ` in ${directory}`}`,
     );
 }
 
@@ -203,7 +203,9 @@ class FolderWalk {
         continue;
       }
       if (above.includes(behind))
-        throw new FilesProblem(`names ${quote(file)}, a link to a folder that it lies in`);
+        throw new FilesProblem(
+          `refers to ${quote(file)}, a symlink to one of its own parent directories`,
+        );
       // Directories below a symlink need no entries, because the link covers them.
       if (!isLinked) this.#found.addFolder(foundFolder(file, where, there, link));
       await this.#walk(behind, where, [...above, behind], isLinked || link !== undefined);
@@ -258,13 +260,13 @@ function missing(file: string, error: unknown): undefined {
  */
 function nothingThere(file: string): FilesProblem {
   return new FilesProblem(
-    `names ${quote(file)}, ${path.basename(file).includes('\ufffd') ? 'whose name is not UTF-8: rename it' : 'which is a link to nothing'}`,
+    `refers to ${quote(file)}, ${path.basename(file).includes('\ufffd') ? 'whose name is not UTF-8; rename it' : 'which is a broken symlink'}`,
   );
 }
 
 function foundFile(file: string, where: string, there: BigIntStats, link?: string): FoundFile {
   if (!there.isFile())
-    throw new FilesProblem(`names ${quote(file)}, which is neither a file nor a folder`);
+    throw new FilesProblem(`refers to ${quote(file)}, which is neither a file nor a directory`);
   checkName(file, where);
   return {
     file,
@@ -289,9 +291,7 @@ function foundFolder(file: string, where: string, there: BigIntStats, link?: str
 
 function checkName(file: string, where: string): void {
   if (/[\\\0]/.test(where) || !where.isWellFormed())
-    throw new FilesProblem(
-      `names ${quote(file)}, whose name is not one that a file can have on every node`,
-    );
+    throw new FilesProblem(`refers to ${quote(file)}, whose name is not valid on every platform`);
 }
 
 /** @throws FilesProblem if the file has changed since it was found. */
@@ -307,13 +307,13 @@ export async function stillTheSame(
     there.mtimeNs !== modifiedNs
   )
     throw new FilesProblem(
-      `names ${quote(file)}, which changed while it was read: run again when nobody writes to it`,
+      `refers to ${quote(file)}, which changed while it was being read; try again when nothing is writing to it`,
     );
 }
 
 function refuse(file: string, error: unknown): never {
   const { code, message } = error as NodeJS.ErrnoException;
   throw new FilesProblem(
-    `names ${quote(file)}, which may not be read: ${code === 'EACCES' || code === 'EPERM' ? 'permission denied' : message}`,
+    `refers to ${quote(file)}, which cannot be read: ${code === 'EACCES' || code === 'EPERM' ? 'permission denied' : message}`,
   );
 }

@@ -128,7 +128,7 @@ class Search {
     else if (/[*?[{]/.test(pattern)) await this.#match(pattern);
     else
       throw new SourceProblem(
-        `names ${quote(pattern)}, and there is no such file in ${this.#directory}`,
+        `refers to ${quote(pattern)}, which does not exist in ${this.#directory}`,
       );
   }
 
@@ -152,7 +152,7 @@ class Search {
     }
     if (this.#files.size + this.#links.size === before)
       throw new SourceProblem(
-        `names ${quote(pattern)}, which fits no file in ${this.#directory} that comes along`,
+        `refers to ${quote(pattern)}, which matches no files in ${this.#directory}, or only ignored ones`,
       );
   }
 
@@ -238,7 +238,7 @@ class Search {
     if (this.#files.has(where) || this.#links.has(where)) return;
     if (/[\\\0]/.test(where) || where.includes('\ufffd') || !where.isWellFormed())
       throw new SourceProblem(
-        `has ${quote(where)}, whose name is not one that a file can have on every node`,
+        `includes ${quote(where)}, whose name is not valid on every platform`,
         'rename it, or add it to .skeinignore',
       );
     if (isLink) return void this.#links.set(where, file);
@@ -272,19 +272,19 @@ class Search {
     if (!atEnd && performance.now() < this.#countingEnds) return;
     const heavy = heaviestFolder(this.#files.values());
     throw new SourceProblem(
-      `is ${atEnd ? '' : 'more than '}${this.#files.size.toLocaleString('en')} files, ${sizeText(this.#bytes)}${heavy === '' ? '' : `: ${quote(heavy)} is most of it`}; at most ${SOURCE_FILES_MAX.toLocaleString('en')} files and ${sizeText(SOURCE_BYTES_MAX)} come along`,
+      `includes ${atEnd ? '' : 'more than '}${this.#files.size.toLocaleString('en')} files, ${sizeText(this.#bytes)}${heavy === '' ? '' : `, mostly in ${quote(heavy)}`}; the limit is ${SOURCE_FILES_MAX.toLocaleString('en')} files and ${sizeText(SOURCE_BYTES_MAX)}`,
       heavy === ''
-        ? 'name the folders that modules need, or add others to .skeinignore'
+        ? 'list only the directories that modules need, or add the others to .skeinignore'
         : `add ${quote(heavy)} to .skeinignore`,
     );
   }
 
   found(): FoundSource {
     this.#checkLimits(true);
-    this.#refuse(this.#unreadable, 'may not be read: permission denied');
+    this.#refuse(this.#unreadable, 'cannot be read: permission denied');
     const links = this.#linksInside();
     if (this.#files.size === 0 && links.size === 0)
-      throw new SourceProblem('names no files: all that there is stays away');
+      throw new SourceProblem('matches no files that are not ignored');
     return {
       root: this.#root,
       files: this.#files,
@@ -300,8 +300,8 @@ class Search {
     if (names.length === 0) return;
     const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
     throw new SourceProblem(
-      `has ${names.slice(0, NAMED_MAX).map(quote).join(', ')}${more}, which ${why}`,
-      'add what no module needs to .skeinignore',
+      `includes ${names.slice(0, NAMED_MAX).map(quote).join(', ')}${more}, which ${why}`,
+      'add files that no module needs to .skeinignore',
     );
   }
 
@@ -319,7 +319,7 @@ class Search {
       else if (/^\.\.(?:\/|$)/.test(place) || path.isAbsolute(place)) outside.push(where);
       else this.#leftOut.push(where);
     }
-    this.#refuse(outside, 'is a link that leads out of the sources');
+    this.#refuse(outside, 'is a symlink that points outside the source files');
     return inside;
   }
 

@@ -40,7 +40,7 @@ export function checkBeside(pipeline: Pipeline, source: FoundSource | undefined)
       if (hint !== undefined)
         problems.add(
           actionSpans.get(module.name) ?? NOWHERE,
-          `module ${quote(module.name)}: \`run\` needs ${quote(name)}, which lies beside the pipeline and does not come along`,
+          `module ${quote(module.name)}: \`run\` needs ${quote(name)}, which is next to the pipeline file but not among the source files`,
           { hint },
         );
     }
@@ -56,7 +56,7 @@ function hintFor(
   patterns: readonly string[],
 ): string | undefined {
   if (patterns.length === 0)
-    return 'add `source: .` to the pipeline: what lies beside it is in the work folder then';
+    return 'add `source: .` to the pipeline to copy its directory into the working directory';
   if (source === undefined || module.source === null)
     return 'remove `source: false` from the module';
   const by = source.awayBy(where);
@@ -64,7 +64,7 @@ function hintFor(
   const named = JSON.stringify([...patterns, where])
     .replaceAll(/"([\w./-]+)"/g, '$1')
     .replaceAll(',', ', ');
-  return `${by === '' ? '' : `${by} leaves it out: `}name it, \`source: ${named}\``;
+  return `${by === '' ? '' : `${by} excludes it; `}include it with \`source: ${named}\``;
 }
 
 function isFile(file: string): boolean {

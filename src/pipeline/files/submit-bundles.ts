@@ -46,7 +46,7 @@ async function putBundle(
   if (place === undefined)
     throw new SkeinError(
       'BUNDLE_FAILED',
-      `${what} is ${sizeText(bytes)}: over ${sizeText(BUNDLE_IN_LOG_BYTES_MAX)} it travels as a blob, and nothing here puts it on a node`,
+      `${what} is ${sizeText(bytes)}; a bundle over ${sizeText(BUNDLE_IN_LOG_BYTES_MAX)} must be uploaded, but there is no node to upload it to`,
       { file, bytes },
     );
   try {

@@ -99,18 +99,19 @@ async function located(
   place: BlobPlace | undefined,
 ): Promise<WantedFiles['given']> {
   if (given.from === 'ref') return given;
-  if (place === undefined) throw new FilesProblem('is files, and nothing here puts them on a node');
+  if (place === undefined)
+    throw new FilesProblem('refers to files, but there is no node to upload them to');
   if (given.from === 'blob') return given;
   if (directory === null)
     throw new FilesProblem(
-      `names ${quote(given.paths[0] ?? '')}, and the files of whoever sends this are not here: put them (POST /api/v1/blobs), and give {"cid": CID, "name": NAME}`,
+      `refers to ${quote(given.paths[0] ?? '')}, but the node cannot read the client's files; upload them (POST /api/v1/blobs) and pass {"cid": CID, "name": NAME}`,
     );
   const found = await findFiles(given.paths, directory, type);
   for (const { file, size } of found.files) {
     await access(file, constants.R_OK).catch(() => refuseUnreadable(file));
     if (size === 0 && (await hasBytes(file)))
       throw new FilesProblem(
-        `names ${quote(file)}, which says that it is empty and is not: put what it gives with \`skein blob put -\` and give blob:CID`,
+        `refers to ${quote(file)}, which reports a size of 0 but has content; upload its content with \`skein blob put -\` and pass blob:CID`,
       );
   }
   return { from: 'found', found };
@@ -127,7 +128,7 @@ async function hasBytes(file: string): Promise<boolean> {
 }
 
 function refuseUnreadable(file: string): never {
-  throw new FilesProblem(`names ${quote(file)}, which may not be read: permission denied`);
+  throw new FilesProblem(`refers to ${quote(file)}, which cannot be read: permission denied`);
 }
 
 /**
@@ -184,7 +185,8 @@ async function refOf(
   place: BlobPlace | undefined,
 ): Promise<FilesRef> {
   if (given.from === 'ref') return given.ref;
-  if (place === undefined) throw new FilesProblem('is files, and nothing here puts them on a node');
+  if (place === undefined)
+    throw new FilesProblem('refers to files, but there is no node to upload them to');
   if (given.from === 'found') return refOfFound(given.found, type, place);
   const { cid, size } = await place.fetch(given.cid);
   if (type === 'files') return treeRef(await place.files(cid), { cid, size });

@@ -51,11 +51,11 @@ export async function putSource(
   );
   if (found === undefined || folders.size === 0) return {};
   if (place === undefined)
-    return refuse(pipeline, 'names files, and nothing here puts them on a node');
+    return refuse(pipeline, 'refers to files, but there is no node to upload them to');
   if (folders.size > SOURCE_FOLDERS_MAX)
     return refuse(
       pipeline,
-      `is taken by modules in ${folders.size} different folders, at most ${SOURCE_FOLDERS_MAX} are allowed`,
+      `is used with ${folders.size} different directories; the limit is ${SOURCE_FOLDERS_MAX}`,
     );
   // Symlinks may point outside a module's directory, so upload everything if there are any.
   const wanted = [...found.files.values()].filter(
@@ -70,7 +70,10 @@ export async function putSource(
     for (const folder of folders) {
       const tree = sourceTree(folder, found, named);
       if (tree.files.length === 0)
-        refuse(pipeline, `has no files in ${quote(folder)}, which modules take`);
+        refuse(
+          pipeline,
+          `has no files in ${quote(folder)}, which a module selects with \`folder\``,
+        );
       params[sourceParam(folder)] = { ...(await putTree(tree, place)) };
     }
     return params;

@@ -26,7 +26,7 @@ export function isFileType(type: ParamType): type is FileParamType {
 export function filesForm(type: FileParamType): string {
   return type === 'file'
     ? 'the path of a file, blob:CID, or {cid: CID, name: NAME}'
-    : 'a folder, a file or a pattern, a list of them, blob:CID, or {cid: CID}';
+    : 'a directory, a file or a pattern, a list of them, blob:CID, or {cid: CID}';
 }
 
 /** Returns undefined if the value has the wrong form. It does not look at the file system. */

@@ -27,7 +27,9 @@ export function resolveParams(
     if (Object.hasOwn(pipeline.params, name)) continue;
     const hint =
       didYouMean(suggest(name, names)) ??
-      (names.length === 0 ? 'this pipeline has none' : `there are ${names.join(', ')}`);
+      (names.length === 0
+        ? 'this pipeline has no parameters'
+        : `available parameters: ${names.join(', ')}`);
     add(name, `unknown parameter ${quote(name)}`, hint);
   }
   const values: Record<string, Json> = {};
@@ -38,7 +40,7 @@ export function resolveParams(
       if (converted.fault === undefined) values[name] = converted.value;
       else add(name, `parameter ${quote(name)} ${converted.fault}`, `given: ${shown(value)}`);
     } else if (spec.required) {
-      add(name, `parameter ${quote(name)} is missing`, `give it: -p ${name}=${example(spec)}`);
+      add(name, `parameter ${quote(name)} is missing`, `set it with -p ${name}=${example(spec)}`);
     } else {
       values[name] = spec.default;
     }
@@ -64,7 +66,7 @@ function convert(given: Json, spec: ParamSpec): Converted {
       ? { fault: `must be ${filesForm(spec.type)}` }
       : { value: given };
   if (Array.isArray(given) && given.length > 1)
-    return { fault: `takes one value, not ${given.length}; a list is the text of it in JSON` };
+    return { fault: `takes one value, not ${given.length}; pass a list as a JSON string` };
   const value = toType(given, spec);
   if (value === undefined) return { fault: `must be ${expected(spec)}` };
   const fault =

@@ -98,8 +98,8 @@ function policyLines(spec: Planned, shownMax: number): string[] {
   const parallel = parallelMax === 0 ? [] : [`At most ${count(parallelMax, 'module')} at a time`];
   const start =
     barrier === 'wave'
-      ? 'Waves are barriers: a module starts when all modules of the waves before its own are done.'
-      : 'A module starts when its own needs are done; waves are not barriers.';
+      ? 'Waves are barriers: a module starts when all modules of earlier waves have finished.'
+      : 'A module starts as soon as its dependencies have finished; waves are not barriers.';
   const { group } = spec.concurrency ?? {};
   const others = group === undefined ? [] : [`At most one run of group ${group} at a time`];
   return [...limits, ...parallel, ...others, start];
@@ -115,11 +115,11 @@ function scheduleLines(
   const unknown = spec.modules.filter(({ durationMs }) => durationMs === 0).length;
   const taken =
     unknown === spec.modules.length
-      ? ', taking each module for one second'
+      ? ', assuming one second per module'
       : unknown === 0
         ? ''
-        : `, taking the ${count(unknown, 'module')} without a duration for the average of the others`;
-  const where = `On ${count(workers, 'worker')} with ${count(slots, 'cpu slot')}${workers === 1 ? '' : ' each'}`;
+        : `, assuming the average duration for the ${count(unknown, 'module')} without one`;
+  const where = `On ${count(workers, 'worker')} with ${count(slots, 'CPU slot')}${workers === 1 ? '' : ' each'}`;
   if (unplaced.length === 0) {
     const ratio = lowerBoundMs === 0 ? 1 : makespanMs / lowerBoundMs;
     return [
@@ -129,10 +129,10 @@ function scheduleLines(
   const never = startsMs.filter(Number.isNaN).length;
   const behind =
     never > unplaced.length
-      ? `, and so ${count(never - unplaced.length, 'module')} behind ${unplaced.length === 1 ? 'it' : 'them'}`
+      ? `, which blocks ${count(never - unplaced.length, 'more module')}`
       : '';
   return [
-    `${where}: never done. No worker has the cpu slots or the memory for ${listNames(namesOf(spec, unplaced), shownMax)}: not started${behind}`,
+    `${where}: the run cannot finish. No worker has enough CPU slots or memory for ${listNames(namesOf(spec, unplaced), shownMax)}${behind}`,
   ];
 }
 

@@ -133,14 +133,14 @@ function itemsOf(
   const refuse = (why: string): readonly SpelledValue[] => {
     problems.add(
       span,
-      `module ${quote(module)}: ${quote(file)} cannot be used once for each ${why}`,
+      `module ${quote(module)}: ${quote(file)} cannot be included once for each ${why}`,
       {
-        hint: 'its modules are put in when the run is submitted: make the list of parameters, or write `foreach` to the modules in that file',
+        hint: 'reusable pipelines are expanded at submission; build the list from parameters, or set `foreach` on the modules in that file',
       },
     );
     return [];
   };
-  if (source.type === 'need') return refuse('item of a list that a module leaves');
+  if (source.type === 'need') return refuse("item of another module's output");
   const texts =
     source.type === 'expression'
       ? [source.text]
@@ -152,7 +152,7 @@ function itemsOf(
           ].filter((list) => typeof list === 'string')
         : [];
   if (texts.some((text) => readsAny(text, known.left)))
-    return refuse('item of a list that a module leaves');
+    return refuse("item of another module's output");
   try {
     const list =
       source.type === 'matrix'

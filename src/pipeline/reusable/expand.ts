@@ -177,7 +177,7 @@ class Assembly {
     if (long !== undefined)
       this.#problems.add(
         span,
-        `module ${quote(of)}: with the modules of ${quote(file)} a name has ${long.name.length} characters: ${quote(`…${long.name.slice(-40)}`)}`,
+        `module ${quote(of)}: including ${quote(file)} creates a module name of ${long.name.length} characters: ${quote(`…${long.name.slice(-40)}`)}`,
         { allowed: `at most ${NAME_LENGTH_MAX}`, hint: 'give the modules shorter names' },
       );
   }
@@ -321,8 +321,8 @@ class Assembly {
     if (text.length <= EXPRESSION_LENGTH_MAX) return text;
     this.#problems.add(
       this.#parts.get(module)![0]!.span,
-      `${quote(`needs.${module}.outputs.${output}`)} is a list of ${values.length} values, more than an expression can hold`,
-      { hint: 'let the part leave files, and take these as an input' },
+      `${quote(`needs.${module}.outputs.${output}`)} is a list of ${values.length} values, which is too long for an expression`,
+      { hint: 'have the reusable pipeline output artifacts, and read them with `inputs`' },
     );
     return `''`;
   }
@@ -341,7 +341,7 @@ class Assembly {
         first === undefined ? 'all of `params`' : quote(`params.${first}.${property ?? '*'}`);
       this.#problems.add(
         part.span,
-        `module ${quote(name)}: ${quote(part.file)} reads ${what}, which ${first === undefined ? 'a part does not have' : 'files that a module leaves do not have'}`,
+        `module ${quote(name)}: ${quote(part.file)} reads ${what}, which ${first === undefined ? 'is not available in a reusable pipeline' : 'is not available for an artifact'}`,
       );
       return undefined;
     };
@@ -464,8 +464,8 @@ class Assembly {
       return { ...foreach, source: { type: 'need', ...from } };
     this.#problems.add(
       part!.span,
-      `module ${quote(name)}: \`foreach\` goes over output ${quote(output)} of ${quote(module)}, which ${quote(part!.file)} makes of several values`,
-      { hint: 'let one of its modules leave the whole list' },
+      `module ${quote(name)}: \`foreach\` iterates over output ${quote(output)} of ${quote(module)}, which ${quote(part!.file)} computes from several values`,
+      { hint: 'have one of its modules output the whole list' },
     );
     return foreach;
   }
@@ -512,8 +512,8 @@ class Assembly {
       if (neededBy(namesIn(text)).length > 0)
         this.#problems.add(
           part.span,
-          `module ${quote(part.name)}: the matrix in ${quote(part.file)} is made of what a module leaves`,
-          { hint: 'give it a value that is known when the run is submitted' },
+          `module ${quote(part.name)}: the matrix in ${quote(part.file)} depends on another module's output`,
+          { hint: 'pass a value that is known when the run is submitted' },
         );
       return text;
     };

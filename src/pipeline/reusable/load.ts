@@ -45,11 +45,11 @@ export async function loadParts(
     const at = within.indexOf(file);
     if (at !== -1) {
       const circle = [...within.slice(at), file].map((each) => path.relative(directory!, each));
-      problems.add(span, `pipelines use each other in a circle: ${circle.join(' → ')}`);
+      problems.add(span, `reusable pipelines form a cycle: ${circle.join(' → ')}`);
       continue;
     }
     if (!(await isFile(file))) {
-      problems.add(span, `\`uses\`: there is no file ${quote(text)}`, {
+      problems.add(span, `\`uses\`: file ${quote(text)} does not exist`, {
         hint: await nearFile(file, text, /\.(?:ya?ml|json)$/),
       });
       continue;

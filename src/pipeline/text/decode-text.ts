@@ -13,13 +13,13 @@ export type Decoded =
  */
 export function decodeText(bytes: Uint8Array): Decoded {
   const encoding = encodingOf(bytes);
-  if (encoding === 'utf-32') return { fault: 'is UTF-32 text: save it as UTF-8' };
+  if (encoding === 'utf-32') return { fault: 'is UTF-32 text; save it as UTF-8' };
   try {
     const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
     // Classic Mac OS ended lines with a carriage return alone.
     return { text: text.includes('\n') ? text : text.replaceAll('\r', '\n') };
   } catch {
-    return { fault: encoding === 'utf-8' ? notUtf8(bytes) : 'is broken UTF-16 text' };
+    return { fault: encoding === 'utf-8' ? notUtf8(bytes) : 'is not valid UTF-16 text' };
   }
 }
 
@@ -43,7 +43,7 @@ function notUtf8(bytes: Uint8Array): string {
   const end = bytes.indexOf(0x0a, at);
   const near = bytes.subarray(start, Math.min(end === -1 ? bytes.length : end, at + 20));
   const perhaps = new TextDecoder('windows-1252').decode(near).trim();
-  return `is not UTF-8 text (line ${line} has the byte 0x${bytes[at]!.toString(16).toUpperCase()}, perhaps in ${JSON.stringify(perhaps)}): save it as UTF-8`;
+  return `is not UTF-8 text (line ${line} has the byte 0x${bytes[at]!.toString(16).toUpperCase()}, perhaps in ${JSON.stringify(perhaps)}); save it as UTF-8`;
 }
 
 /** Returns the offset at which the longest valid UTF-8 prefix ends. */

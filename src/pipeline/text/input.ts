@@ -112,7 +112,8 @@ export function readText(
 }
 
 function syntaxMessage({ code, message }: YAMLError, language: string): string {
-  if (code === 'MULTIPLE_DOCS') return 'a pipeline is one document; here a second one begins';
+  if (code === 'MULTIPLE_DOCS')
+    return 'a pipeline must be a single YAML document, but a second one starts here';
   return `not valid ${language}: ${message}`;
 }
 
@@ -195,7 +196,7 @@ class YamlReader {
     }
     return this.#unreadable(
       span,
-      'this kind of YAML value has no meaning here: use maps, lists, strings, numbers and booleans',
+      'this type of YAML value is not supported; use maps, lists, strings, numbers and booleans',
     );
   }
 
@@ -227,7 +228,10 @@ class YamlReader {
       const first = places.get(key);
       if (first !== undefined) {
         const { line, column } = this.#problems.position(first.start);
-        this.#problems.add(keySpan, `duplicate key ${quote(key)}, first at ${line}:${column}`);
+        this.#problems.add(
+          keySpan,
+          `duplicate key ${quote(key)}, first defined at ${line}:${column}`,
+        );
         continue;
       }
       places.set(key, keySpan);
@@ -259,8 +263,8 @@ class YamlReader {
     if (target === undefined)
       return this.#unreadable(
         span,
-        `alias ${quote(`*${node.source}`)} names no anchor above it`,
-        'for text that begins with `*`, put quotes around it',
+        `alias ${quote(`*${node.source}`)} does not match any earlier anchor`,
+        'quote a string that starts with `*`',
       );
     this.#aliased += target.size;
     this.#size += target.size;

@@ -77,7 +77,7 @@ export class Fields {
     return this.wrong(node, key, 'must be a string', {
       hint:
         node.kind !== 'scalar'
-          ? 'text that begins with `[` or `{` needs quotes around it'
+          ? 'quote a string that starts with `[` or `{`'
           : node.value !== null
             ? 'put it in quotes'
             : undefined,
@@ -182,7 +182,7 @@ export class Fields {
   ): undefined {
     const expression =
       node.kind === 'scalar' && typeof node.value === 'string' && node.value.includes('${{');
-    const hint = expression ? 'no expression is evaluated here' : detail.hint;
+    const hint = expression ? 'expressions are not supported here' : detail.hint;
     this.#problems.add(node.span, `${this.label(key)} ${says}`, {
       ...detail,
       hint,
@@ -215,7 +215,7 @@ export function describe(node: InputNode): string {
     case 'map':
       return 'a map';
     case 'list':
-      return `a list of ${node.items.length}`;
+      return `a list of ${node.items.length} item${node.items.length === 1 ? '' : 's'}`;
     case 'other':
       return node.what;
     case 'scalar':
@@ -247,10 +247,9 @@ export function bytesOf(text: string): number {
  * it can.
  */
 export function valueFault(text: string): string | undefined {
-  if (text.includes('\0')) return 'holds a NUL character, which no variable can';
-  if (!text.isWellFormed()) return 'holds half of a surrogate pair';
+  if (text.includes('\0'))
+    return 'contains a NUL character, which environment variables do not allow';
+  if (!text.isWellFormed()) return 'contains an unpaired surrogate';
   const bytes = text.length > VALUE_BYTES_MAX / 3 ? bytesOf(text) : 0;
-  return bytes > VALUE_BYTES_MAX
-    ? `is ${bytes} bytes; a variable holds at most ${VALUE_BYTES_MAX}`
-    : undefined;
+  return bytes > VALUE_BYTES_MAX ? `is ${bytes} bytes; the limit is ${VALUE_BYTES_MAX}` : undefined;
 }

@@ -19,7 +19,7 @@ export function readParamsText(text: string, file: string): Record<string, Json>
     if (!isSkeinError(error, 'PIPELINE_INVALID')) throw error;
     throw unusable(file, `${error.message}${hintFor(text)}`, error);
   }
-  throw unusable(file, `it must hold a map of names to values${hintFor(text)}`);
+  throw unusable(file, `it must contain a map of names to values${hintFor(text)}`);
 }
 
 /**

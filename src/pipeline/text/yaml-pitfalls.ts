@@ -21,8 +21,8 @@ const indicators: Readonly<Record<string, string>> = {
   '&': 'an anchor',
   '*': 'an alias',
   '!': 'a tag',
-  '|': 'a block of lines',
-  '>': 'a block of lines',
+  '|': 'a block scalar',
+  '>': 'a block scalar',
 };
 
 /** Explains a syntax error, or returns undefined if the parser's own message must be used. */
@@ -33,7 +33,7 @@ export function explainSyntax(error: YAMLError, text: string): Slip | undefined 
   if (fence !== null)
     return {
       span: { start: start + fence[0].length - 3, end: start + fence[0].length },
-      message: 'a fence of Markdown does not belong to the pipeline',
+      message: 'the file contains a Markdown code fence',
       detail: { hint: 'remove the lines with ```' },
     };
   return (
@@ -56,25 +56,25 @@ function explainPlace({ code, pos, message }: YAMLError, text: string): Slip | u
       }
     );
   if (code === 'TAB_AS_INDENT')
-    return { span, message: 'a tab cannot indent YAML', detail: { hint: 'use spaces' } };
+    return { span, message: 'YAML cannot be indented with tabs', detail: { hint: 'use spaces' } };
   if (code === 'BAD_DQ_ESCAPE')
     return {
       span: { start: pos[0], end: pos[0] + 2 },
-      message: `${quote(text.slice(pos[0], pos[0] + 2))} means nothing between double quotes`,
-      detail: { hint: 'put the text into single quotes, or double the backslash' },
+      message: `${quote(text.slice(pos[0], pos[0] + 2))} is not a valid escape in double quotes`,
+      detail: { hint: 'use single quotes, or double the backslash' },
     };
   if (message.startsWith('Comments must be separated'))
     return {
       span,
-      message: '`#` begins a comment',
-      detail: { hint: 'put quotes around text that begins with it' },
+      message: '`#` starts a comment',
+      detail: { hint: 'quote a string that starts with `#`' },
     };
   // At the end of the file, this error means that an earlier value was not closed as intended.
   if (message.startsWith('Implicit map keys need') && pos[0] < text.trimEnd().length)
     return {
       span,
       message: `${quote(text.slice(...pos))} has no \`: \` and no value`,
-      detail: { hint: 'write KEY: VALUE; lines of a text are indented deeper than its key' },
+      detail: { hint: 'write KEY: VALUE; indent continuation lines deeper than their key' },
     };
   return code === 'BLOCK_AS_IMPLICIT_KEY' || code === 'BLOCK_IN_FLOW'
     ? nestedMap(text, pos[0])
@@ -92,8 +92,8 @@ function endInComment(text: string, before: number, missing: string): Slip | und
   const start = text.lastIndexOf(line, before) + line.length - comment.length;
   return {
     span: { start, end: start + comment.length },
-    message: `${quote(missing)} is missing: ${quote(comment)} is a comment to YAML`,
-    detail: { hint: 'put quotes around text that has ` #`' },
+    message: `${quote(missing)} is missing, because YAML treats ${quote(comment)} as a comment`,
+    detail: { hint: 'quote a string that contains ` #`' },
   };
 }
 
@@ -109,21 +109,21 @@ function nestedMap(text: string, start: number): Slip | undefined {
   if (key === null || found === '') return undefined;
   const span = { start, end: start + found.length };
   if (/^["']/.test(found)) return cannotBeText(key[1]!, found, span, BEHIND_QUOTES);
-  if (/:(?:\s|$)/.test(found)) return cannotBeText(key[1]!, found, span, '`: ` begins a map');
+  if (/:(?:\s|$)/.test(found)) return cannotBeText(key[1]!, found, span, '`: ` starts a map');
   const next = lineEnd(text, start) + 1;
   return {
     span: { start: next + /[ \t]*/y.exec(text.slice(next))![0].length, end: lineEnd(text, next) },
     message: `this line is indented as if it belonged to the value of ${quote(key[1]!)}`,
-    detail: { hint: `indent it as far as ${quote(key[1]!)}` },
+    detail: { hint: `indent it to the same level as ${quote(key[1]!)}` },
   };
 }
 
-const BEHIND_QUOTES = 'it goes on behind the closing quote';
+const BEHIND_QUOTES = 'there is more text after the closing quote';
 
 function cannotBeText(key: string, value: string, span: Span, why: string): Slip {
   return {
     span,
-    message: `the value of ${quote(key.replaceAll(/^["']|["']$/g, ''))} cannot be read as text: ${why}`,
+    message: `the value of ${quote(key.replaceAll(/^["']|["']$/g, ''))} cannot be read as a string: ${why}`,
     detail: { hint: quotesHint(value) },
   };
 }
@@ -137,15 +137,15 @@ function explainValue({ code, message }: YAMLError, line: string, start: number)
   if (value.startsWith('- '))
     return {
       span,
-      message: `the list of ${quote(key)} begins on the line of its key`,
-      detail: { hint: 'write each item on a line of its own, or all as [a, b]' },
+      message: `the list under ${quote(key)} starts on the same line as its key`,
+      detail: { hint: 'put each item on its own line, or write [a, b]' },
     };
   if (code === 'BAD_SCALAR_START')
     return cannotBeText(
       key,
       value,
       span,
-      `${first === '`' ? 'a backquote' : quote(first)} cannot begin it`,
+      `an unquoted string cannot start with ${first === '`' ? 'a backtick' : quote(first)}`,
     );
   if ((code !== 'UNEXPECTED_TOKEN' && code !== 'TAG_RESOLVE_FAILED') || value.startsWith('!!'))
     return undefined;
@@ -154,7 +154,7 @@ function explainValue({ code, message }: YAMLError, line: string, start: number)
       ? cannotBeText(key, value, span, BEHIND_QUOTES)
       : undefined;
   return Object.hasOwn(indicators, first)
-    ? cannotBeText(key, value, span, `${quote(first)} begins ${indicators[first]!}`)
+    ? cannotBeText(key, value, span, `${quote(first)} starts ${indicators[first]!}`)
     : undefined;
 }
 
@@ -172,15 +172,15 @@ export function oddSpaceAt(text: string, at: number): Slip | undefined {
   const start = at + match[0].length;
   return {
     span: { start, end: start + 1 },
-    message: `${name === 'U+00A0' ? 'a no-break space' : 'an odd space'} (${name}) is no space to YAML`,
-    detail: { hint: 'type it again, as an ordinary space' },
+    message: `${name === 'U+00A0' ? 'a no-break space' : 'a special space character'} (${name}) is not whitespace in YAML`,
+    detail: { hint: 'replace it with an ordinary space' },
   };
 }
 
 /** Returns a hint to quote the value. A short value is shown quoted, ready to copy. */
 function quotesHint(value: string): string {
-  if (!value.includes("'") && value.length <= 60) return `put quotes around it: '${value}'`;
-  return 'put quotes around it, or write `|` and the text on the lines below';
+  if (!value.includes("'") && value.length <= 60) return `put it in quotes: '${value}'`;
+  return 'put it in quotes, or write `|` and put the text on the following lines';
 }
 
 /**
@@ -199,14 +199,14 @@ export function lossOf(node: YamlScalar, text: string, isCommand: boolean): Slip
     return lost(
       from,
       from + 1,
-      '`!` at the beginning of a value would be lost: it is a tag to YAML',
+      '`!` at the start of a value would be dropped, because YAML treats it as a tag',
     );
   }
   if (node.anchor !== undefined && !/^[\p{L}\p{N}_][\p{L}\p{N}_./:-]*$/u.test(node.anchor)) {
     const from = text.lastIndexOf(`&${node.anchor}`, start);
     const sign = quote(`&${node.anchor}`);
     const until = from + node.anchor.length + 1;
-    return lost(from, until, `${sign} would be lost: \`&\` begins an anchor to YAML`);
+    return lost(from, until, `${sign} would be dropped, because \`&\` starts a YAML anchor`);
   }
   if (node.type !== 'PLAIN') return undefined;
   const comment = /[ \t]*(#.*)/y;
@@ -223,7 +223,7 @@ export function lossOf(node: YamlScalar, text: string, isCommand: boolean): Slip
         ...lost(
           from,
           from + shown.trimEnd().length,
-          `${quote(shown)} would be lost: \`#\` begins a comment`,
+          `${quote(shown)} would be dropped, because \`#\` starts a YAML comment`,
         ),
         detail: {
           hint: quotesHint(text.slice(kept === '' ? from : start, from + shown.length).trimEnd()),

@@ -48,12 +48,12 @@ const cacheEnds = ['on_success', 'on_failure', 'always'] as const;
 /** Hints for the keys of GitHub's cache action and of GitLab. */
 const foreignCacheKeys: Readonly<Record<string, string>> = {
   path: 'use `paths`',
-  fallback_keys: 'use `restore-keys`: what other keys begin with',
-  untracked: 'name the folders in `paths`',
+  fallback_keys: 'use `restore-keys`, a list of key prefixes',
+  untracked: 'list the directories in `paths`',
   unprotect: 'all runs of a cluster share their caches; remove it',
-  enableCrossOsArchive: 'a cache is found on the same system only; remove it',
-  'fail-on-cache-miss': 'test the variable `SKEIN_CACHE_HIT` in the command',
-  'lookup-only': 'test the variable `SKEIN_CACHE_HIT` in the command',
+  enableCrossOsArchive: 'caches are restored only on the same operating system; remove it',
+  'fail-on-cache-miss': 'check the environment variable `SKEIN_CACHE_HIT` in the command',
+  'lookup-only': 'check the environment variable `SKEIN_CACHE_HIT` in the command',
   'save-always': 'use `when: always`',
 };
 
@@ -146,7 +146,7 @@ function cacheToJson({ key, restoreKeys, paths, policy, when }: KeyedCache): Jso
   return { key, 'restore-keys': restoreKeys, paths, policy, when };
 }
 
-const ALLOWED = 'true, { key: TEXT, paths: [FOLDER] }, or a list of those';
+const ALLOWED = 'true, { key: TEXT, paths: [DIRECTORY] }, or a list of those';
 
 function checkCache(fields: Fields, action: PipelineAction, problems: Problems): CacheDraft {
   const node = fields.get('cache');
@@ -158,7 +158,9 @@ function checkCache(fields: Fields, action: PipelineAction, problems: Problems):
   const maps = entries.filter((entry) => entry.kind === 'map');
   if (maps.length < entries.length || maps.length === 0) {
     const wrong = entries.find((entry) => entry.kind !== 'map') ?? node;
-    fields.wrong(wrong, 'cache', 'does not say what is kept', { allowed: ALLOWED });
+    fields.wrong(wrong, 'cache', 'must be a boolean, a map or a list of maps', {
+      allowed: ALLOWED,
+    });
     return { cache: false, ...none };
   }
   if (maps.length > CACHES_PER_MODULE_MAX)
@@ -168,8 +170,8 @@ function checkCache(fields: Fields, action: PipelineAction, problems: Problems):
   if (!kindOfAction(action).hasFiles)
     problems.add(
       fields.keySpan('cache'),
-      `${fields.label('cache')} of files is not for registered functions`,
-      { hint: 'they have no folder of their own; use `run` or `uses: ./file.ts#function`' },
+      `${fields.label('cache')} with \`paths\` is not supported for registered functions`,
+      { hint: 'they have no working directory; use `run` or `uses: ./file.ts#function`' },
     );
   const drafts = maps.map((map) => checkKeyed(map, fields.label('cache'), problems));
   return {
@@ -189,13 +191,13 @@ function checkSameWork(
   const effectful = fields.get('effectful');
   const span = fields.keySpan('cache');
   if (effectful?.kind === 'scalar' && effectful.value === true) {
-    problems.add(span, `${fields.label('cache')} and \`effectful\` exclude each other`, {
-      hint: 'what is done outside would not be done; keep one of them',
+    problems.add(span, `${fields.label('cache')} and \`effectful\` cannot be used together`, {
+      hint: 'a cached result would skip the side effects; remove one of them',
     });
   }
   if (!kindOfAction(action).cacheable)
-    problems.add(span, `${fields.label('cache')} is not for registered functions`, {
-      hint: 'a result stands for the same code only, and the code of a function that a program registered is not known; use `uses: ./file.ts#function`',
+    problems.add(span, `${fields.label('cache')} is not supported for registered functions`, {
+      hint: 'results are cached by their code, and Skein cannot see the code of a registered function; use `uses: ./file.ts#function`',
     });
   return true;
 }
@@ -211,8 +213,8 @@ function checkKeyed(
   const paths = linesOf(fields, 'paths', FILES_PER_MODULE_MAX);
   const given = fields.get('paths');
   if (given === undefined || (given.kind === 'list' && given.items.length === 0))
-    problems.add(map.span, `${where} names no \`paths\``, {
-      allowed: 'folders, files and patterns below the work folder',
+    problems.add(map.span, `${where} has no \`paths\``, {
+      allowed: 'directories, files and patterns inside the working directory',
     });
   for (const path of paths) checkPath(path, fields, problems);
   return {
@@ -231,13 +233,14 @@ function checkKey(fields: Fields, span: Span, problems: Problems): Written {
   const node = fields.get('key');
   if (node === undefined) {
     problems.add(span, `${fields.where} has no \`key\``, {
-      allowed: "text with expressions, such as npm-${{ hashFiles('package-lock.json') }}",
+      allowed:
+        "a string that may contain expressions, such as npm-${{ hashFiles('package-lock.json') }}",
     });
     return { text: '-', span };
   }
   const text = node.kind === 'map' ? keyOfFiles(node, fields, problems) : textOf(node, fields);
   if (text === '' || text.length > CACHE_KEY_WRITTEN_MAX || !text.isWellFormed()) {
-    fields.wrong(node, 'key', 'does not fit', {
+    fields.wrong(node, 'key', 'is empty, too long or not valid Unicode', {
       allowed: `1 to ${CACHE_KEY_WRITTEN_MAX} characters`,
     });
     return { text: '-', span: node.span };
@@ -257,7 +260,7 @@ function keyOfFiles(map: InputMap, cache: Fields, problems: Problems): string {
   const fields = new Fields(map, cache.label('key'), { known: cacheKeyKeys }, problems);
   const files = fields.texts('files', FILES_PER_MODULE_MAX) ?? [];
   if (files.length === 0) {
-    problems.add(map.span, `${fields.where} names no \`files\``, {
+    problems.add(map.span, `${fields.where} has no \`files\``, {
       allowed: '{ files: [package-lock.json] }',
     });
     return '-';
@@ -289,31 +292,36 @@ function linesOf(fields: Fields, key: string, max: number): readonly Written[] {
 function checkPath({ text, span }: Written, fields: Fields, problems: Problems): void {
   const refuse = (says: string, hint?: string): void =>
     problems.add(span, `${fields.label('paths')}: ${quote(text)} ${says}`, {
-      allowed: 'folders, files and patterns below the work folder',
+      allowed: 'directories, files and patterns inside the working directory',
       hint,
     });
   if (text.length > PATTERN_LENGTH_MAX) refuse(`has more than ${PATTERN_LENGTH_MAX} characters`);
-  else if (text.includes('${{')) refuse('holds an expression, which only the keys may');
+  else if (text.includes('${{'))
+    refuse('contains an expression, which is allowed only in `key` and `restore-keys`');
   else if (text.startsWith('!'))
-    refuse('says what stays away', 'remove it at the end of the command');
+    refuse(
+      'is an exclusion, which is not supported',
+      'delete those files at the end of the command',
+    );
   else if (/[\p{Cc}\\]/u.test(text) || !text.isWellFormed())
-    refuse('holds a backslash, a control character or half of a surrogate pair');
+    refuse('contains a backslash, a control character or an unpaired surrogate');
   else if (/^(?:~|\/|[A-Za-z]:)/.test(text) || text.split('/').includes('..'))
-    refuse('lies outside of the work folder', insteadOf(text));
-  else if (plainPath(text) === '') refuse('is the whole work folder', 'name what is in it');
+    refuse('is outside the working directory', insteadOf(text));
+  else if (plainPath(text) === '')
+    refuse('is the whole working directory', 'list the paths inside it');
 }
 
 function insteadOf(path: string): string {
   const home = homeCache(path);
   return home === undefined
-    ? 'modules share what lies there: let the program keep it in the work folder, `$SKEIN_WORK_DIR`'
-    : `begin the command with ${quote(home.setting)}, and name ${quote(home.path)} here`;
+    ? 'other modules share that path; configure the tool to use the working directory, `$SKEIN_WORK_DIR`'
+    : `start the command with ${quote(home.setting)} and cache ${quote(home.path)} instead`;
 }
 
 function oneOf<const T extends string>(fields: Fields, key: string, words: readonly T[]): T {
   const text = fields.text(key);
   const found = words.find((word) => word === text);
   if (text !== undefined && found === undefined)
-    fields.wrong(fields.get(key)!, key, 'is not known', { allowed: words.join(', ') });
+    fields.wrong(fields.get(key)!, key, 'has an unknown value', { allowed: words.join(', ') });
   return found ?? words[0]!;
 }

@@ -13,7 +13,8 @@ import { actionField, kindOfAction, type PipelineAction } from './action/action.
 import { defineField } from './field.ts';
 
 const EVERY_MS_DEFAULT = 30_000;
-const ALLOWED = 'a folder below the work folder, and how often: state, or state every 30s';
+const ALLOWED =
+  'a directory inside the working directory and an optional interval, such as `state` or `state every 30s`';
 
 export interface Checkpoint {
   /** The directory to save periodically, or null if a lost execution restarts from scratch. */
@@ -48,8 +49,8 @@ function checkCheckpoint(
   if (!kindOfAction(action).hasFiles)
     problems.add(
       fields.keySpan('checkpoint'),
-      `${fields.label('checkpoint')} is not for registered functions`,
-      { hint: 'they have no folder of their own; use `run` or `uses: ./file.ts#function`' },
+      `${fields.label('checkpoint')} is not supported for registered functions`,
+      { hint: 'they have no working directory; use `run` or `uses: ./file.ts#function`' },
     );
   const [, folder = '', every] = /^\s*(\S.*?)(?:\s+every\s+(.*?))?\s*$/.exec(text) ?? [];
   const fault = folderFault(folder, fields.expressionFault);
@@ -57,13 +58,13 @@ function checkCheckpoint(
   const everyMs = every === undefined ? EVERY_MS_DEFAULT : parseDuration(every);
   if (everyMs === undefined)
     return (
-      fields.wrong(node, 'checkpoint', `says no duration after \`every\``, {
+      fields.wrong(node, 'checkpoint', `needs a duration after \`every\``, {
         allowed: DURATION_FORM,
       }) ?? null
     );
   if (everyMs < CHECKPOINT_EVERY_MS_MIN || everyMs > CHECKPOINT_EVERY_MS_MAX)
     return (
-      fields.wrong(node, 'checkpoint', 'is kept too often or too rarely', {
+      fields.wrong(node, 'checkpoint', 'has an interval that is out of range', {
         allowed: 'every 1s to every 1d',
       }) ?? null
     );
@@ -74,11 +75,11 @@ function checkCheckpoint(
 export function folderFault(folder: string, expressionFault = NO_EXPRESSION): string {
   if (folder.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
   if (/[\p{Cc}\\]/u.test(folder) || !folder.isWellFormed())
-    return 'holds a backslash, a control character or half of a surrogate pair';
+    return 'contains a backslash, a control character or an unpaired surrogate';
   if (/\$\{\{/.test(folder)) return expressionFault;
   const parts = folder.split('/');
   return /^(?:~|[A-Za-z]:)/.test(folder) ||
     parts.some((part) => part === '' || part === '.' || part === '..')
-    ? 'does not name a folder below the work folder'
+    ? 'must be a directory inside the working directory'
     : '';
 }

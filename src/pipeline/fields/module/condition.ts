@@ -108,8 +108,8 @@ function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined
   if (written === undefined) return undefined;
   const inner = hasExpression(written) ? onlyExpression(written) : { text: written, at: 0 };
   if (inner === undefined) {
-    problems.add(span, `${fields.label('if')} is more than one expression`, {
-      hint: 'with text around it ${{ … }} would always be true: put all of it between the braces, as ${{ a && b }}',
+    problems.add(span, `${fields.label('if')} must be a single expression`, {
+      hint: 'text outside ${{ … }} would make it always true; put the whole condition inside the braces, as in ${{ a && b }}',
     });
     return undefined;
   }
@@ -158,7 +158,11 @@ function checkConditionOf(
   }
   const { under, open } = condition;
   if (!open && under !== 0 && (under & SUCCESS) === 0)
-    problems.add(draft.span, `${label} is never true: it needs nothing that could end badly`, {
-      hint: 'name what it cleans up after: needs: [MODULE]',
-    });
+    problems.add(
+      draft.span,
+      `${label} is never true, because the module has no dependencies that could fail`,
+      {
+        hint: 'add the modules that it cleans up after: needs: [MODULE]',
+      },
+    );
 }

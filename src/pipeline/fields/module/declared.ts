@@ -63,7 +63,7 @@ function readText(fields: Fields, name: string, { min, max }: TextShape): string
   const node = fields.get(name);
   const text = fields.text(name);
   if (node === undefined || text === undefined) return undefined;
-  if (!text.isWellFormed()) return fields.wrong(node, name, 'holds half of a surrogate pair');
+  if (!text.isWellFormed()) return fields.wrong(node, name, 'contains an unpaired surrogate');
   if (text.length >= min && text.length <= max) return text;
   return fields.wrong(node, name, `has ${text.length} characters`, {
     allowed: `${min} to ${max} characters`,

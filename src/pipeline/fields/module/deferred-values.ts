@@ -1,6 +1,7 @@
 /**
- * Supports module keys whose value may be an expression, as in `continue-on-error: ${{
- * matrix.experimental }}`. They are evaluated at submission, so nodes receive plain values.
+ * Supports module keys whose value may be an expression, as in
+ * `continue-on-error: ${{ matrix.experimental }}`. They are evaluated at submission, so nodes
+ * receive plain values.
  */
 import type { ForeachSource } from '../../../core/cell/spec/foreach-spec.ts';
 import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
@@ -98,7 +99,10 @@ function checkOpenWords(
   for (const { word, text, written, span } of open) {
     const label = `module ${quote(module.name)}: ${quote(word)}`;
     if (isPart) {
-      problems.add(span, `${label} cannot be an expression beside \`uses\` of another pipeline`);
+      problems.add(
+        span,
+        `${label} cannot be an expression on a module that includes a reusable pipeline`,
+      );
       continue;
     }
     const before = problems.count;
@@ -111,11 +115,11 @@ function checkOpenWords(
     const known = isByItem ? ['params', 'item', 'matrix'] : ['params'];
     const other = namesIn(text).find(({ context }) => !known.includes(context));
     if (other !== undefined)
-      problems.add(span, `${label} cannot be made of ${quote(other.context)}`, {
+      problems.add(span, `${label} cannot refer to ${quote(other.context)}`, {
         hint:
           word === 'continue-on-error'
-            ? 'it is settled when the run is submitted: of params, and of the items of a list that is known then'
-            : 'it is settled when the run is submitted, for all items together: of params',
+            ? 'it is evaluated at submission, so it can use only params and the items of a list that is known by then'
+            : 'it is evaluated once at submission, so it can use only params',
       });
   }
 }
@@ -211,7 +215,7 @@ class Values {
   }
 
   wrong(word: OpenWord, value: Json, wanted: string): SkeinError {
-    return this.#refusal(word, `is ${quote(jsonText(value))}, and must be ${wanted}`);
+    return this.#refusal(word, `is ${quote(jsonText(value))}, but must be ${wanted}`);
   }
 
   #refusal(word: OpenWord, says: string): SkeinError {

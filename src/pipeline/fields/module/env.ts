@@ -102,12 +102,12 @@ export function checkEnv(fields: Fields, files: EnvFiles, problems: Problems): W
     });
   for (const { key, keySpan, value } of map.entries.slice(0, ENV_WRITTEN_MAX)) {
     if (key.startsWith('SKEIN_'))
-      problems.add(keySpan, `${label}: names that begin with SKEIN_ are set by Skein`, {
+      problems.add(keySpan, `${label}: names that start with SKEIN_ are reserved`, {
         found: quote(key),
       });
     else if (!envNamePattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key)) {
-      problems.add(keySpan, `${label}: ${quote(key)} cannot name a variable`, {
-        allowed: `letters, digits and _, not a digit first, at most ${KEY_LENGTH_MAX}`,
+      problems.add(keySpan, `${label}: ${quote(key)} is not a valid environment variable name`, {
+        allowed: `letters, digits and _, not starting with a digit, at most ${KEY_LENGTH_MAX} characters`,
       });
     }
     if (value.kind !== 'scalar') {
@@ -171,7 +171,10 @@ export function checkEnvCircles(
       const circle = path.slice(at);
       const span = env.get(circle.at(-1) ?? name)?.span ?? NOWHERE;
       if (circle.some((member) => own.has(member)))
-        problems.add(span, `${label}: a variable needs itself: ${[...circle, name].join(' → ')}`);
+        problems.add(
+          span,
+          `${label}: environment variables form a cycle: ${[...circle, name].join(' → ')}`,
+        );
       return;
     }
     if (done.has(name)) return;

@@ -125,10 +125,7 @@ export const outputsOnFailureField = defineField({
     const key = 'outputs-on-failure';
     const outputsOnFailure = fields.flag(key) ?? false;
     if (outputsOnFailure && fields.get('outputs') === undefined)
-      problems.add(
-        fields.keySpan(key),
-        `${fields.label(key)} belongs to \`outputs\`, which this module does not have`,
-      );
+      problems.add(fields.keySpan(key), `${fields.label(key)} can only be used with \`outputs\``);
     return { outputsOnFailure };
   },
   compile: ({ outputsOnFailure }) => (outputsOnFailure ? { outputsOnFailure } : {}),
@@ -186,9 +183,9 @@ function checkFiles(fields: Fields, problems: Problems): FilesDraft {
     if (other !== undefined && fields.get(key) !== undefined)
       problems.add(
         fields.keySpan(key),
-        `${fields.label(key)} and ${quote(other)} exclude each other`,
+        `${fields.label(key)} and ${quote(other)} cannot be used together`,
         {
-          hint: 'files are for modules with `run` and for functions of files (`uses: ./file.ts#name`); a registered function returns its values',
+          hint: 'only `run` and `uses: ./file.ts#name` support files; a registered function returns its outputs as values',
         },
       );
   }
@@ -233,8 +230,8 @@ function readOutput(entry: InputEntry, fields: Fields, problems: Problems): Outp
   const { key, keySpan, value } = entry;
   const label = fields.label('outputs');
   if (!outputPattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key))
-    problems.add(keySpan, `${label}: ${quote(key)} cannot name an output`, {
-      allowed: `letters, digits, _ and -, not a digit first, at most ${KEY_LENGTH_MAX}`,
+    problems.add(keySpan, `${label}: ${quote(key)} is not a valid output name`, {
+      allowed: `letters, digits, _ and -, not starting with a digit, at most ${KEY_LENGTH_MAX} characters`,
     });
   const map =
     value.kind === 'map'
@@ -257,7 +254,7 @@ function readOutput(entry: InputEntry, fields: Fields, problems: Problems): Outp
       {
         found: quote(pattern),
         allowed:
-          'a path or a pattern below the work folder, such as result.json, out/*.mkv or logs/**',
+          'a path or a pattern inside the working directory, such as result.json, out/*.mkv or logs/**',
       },
     );
   const optional = map?.flag('optional') ?? false;
@@ -269,10 +266,10 @@ function patternFault(pattern: string, fields: Fields): string | undefined {
   if (pattern.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
   if (hasExpression(pattern)) return fields.expressionFault;
   if (/\p{Cc}/u.test(pattern) || !pattern.isWellFormed())
-    return 'holds a control character or half of a surrogate pair';
-  if (pattern.includes('\\')) return 'holds a backslash: parts of a path are separated by /';
-  if (/^(?:\/|~|[A-Za-z]:)/.test(pattern)) return 'does not begin in the work folder';
-  return pattern.split('/').includes('..') ? 'leads out of the work folder' : undefined;
+    return 'contains a control character or an unpaired surrogate';
+  if (pattern.includes('\\')) return 'contains a backslash; use / as the path separator';
+  if (/^(?:\/|~|[A-Za-z]:)/.test(pattern)) return 'must be relative to the working directory';
+  return pattern.split('/').includes('..') ? 'points outside the working directory' : undefined;
 }
 
 /** Reads one entry of `inputs`. A list gives one input for each item. */
@@ -286,9 +283,9 @@ function readInputs(entry: InputEntry, fields: Fields, problems: Problems): Inpu
   if (other !== undefined)
     problems.add(
       other.span,
-      `${fields.label('inputs')}: ${quote(key)} must be a list of outputs of modules`,
+      `${fields.label('inputs')}: ${quote(key)} must be a list of module outputs`,
       {
-        allowed: '[${{ needs.MODULE.outputs.NAME }}, …]: their files are put into one folder',
+        allowed: '[${{ needs.MODULE.outputs.NAME }}, …]: their files are placed in one directory',
       },
     );
   return inputs;
@@ -298,12 +295,12 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
   const { key, keySpan, value } = entry;
   const label = fields.label('inputs');
   if (key.startsWith('SKEIN_'))
-    problems.add(keySpan, `${label}: names that begin with SKEIN_ are set by Skein`, {
+    problems.add(keySpan, `${label}: names that start with SKEIN_ are reserved`, {
       found: quote(key),
     });
   else if (!variablePattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key))
-    problems.add(keySpan, `${label}: ${quote(key)} cannot name a variable`, {
-      allowed: `letters, digits and _, not a digit first, at most ${KEY_LENGTH_MAX}`,
+    problems.add(keySpan, `${label}: ${quote(key)} is not a valid environment variable name`, {
+      allowed: `letters, digits and _, not starting with a digit, at most ${KEY_LENGTH_MAX} characters`,
     });
   const text = textOf(entry, label, FORM, problems);
   if (text === undefined) return undefined;
@@ -316,7 +313,7 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
       : `did you mean ${quote(`\${{ needs.${module}.outputs.${output} }}`)}?`;
   problems.add(
     value.span,
-    `${label}: ${quote(key)} must name the files of one output of a module, or of one parameter`,
+    `${label}: ${quote(key)} must refer to one artifact or one file parameter`,
     { found: quote(text), allowed: FORM, hint },
   );
   return undefined;
@@ -380,22 +377,22 @@ export function checkInputs(
       const { module, output } = input;
       const there = outputs.get(module);
       if (there === undefined)
-        problems.add(span, `${label} names module ${quote(module)}, which does not exist`, {
+        problems.add(span, `${label} refers to module ${quote(module)}, which does not exist`, {
           hint: didYouMean(suggest(module, needs)),
         });
       else if (!needs.includes(module))
-        problems.add(span, `${label}: module ${quote(module)} is not among the needs of this one`, {
-          hint: `add it: needs: [${[...needs, module].slice(-5).join(', ')}]`,
+        problems.add(span, `${label}: module ${quote(module)} is not a dependency of this module`, {
+          hint: `add the dependency: needs: [${[...needs, module].slice(-5).join(', ')}]`,
         });
       else if (!there.includes(output)) {
         const hint =
           didYouMean(suggest(output, there)) ??
           (there.length === 0
-            ? `it declares none: add outputs: { ${output}: PATTERN } to it`
-            : `it declares ${there.slice(0, 10).join(', ')}`);
+            ? `it declares no artifacts; add outputs: { ${output}: PATTERN } to that module`
+            : `available artifacts: ${there.slice(0, 10).join(', ')}`);
         problems.add(
           span,
-          `${label}: module ${quote(module)} has no output with files of the name ${quote(output)}`,
+          `${label}: module ${quote(module)} has no artifact named ${quote(output)}`,
           { hint },
         );
       }
@@ -412,7 +409,7 @@ function checkParamInput(
 ): void {
   const param = Object.hasOwn(params, name) ? params[name] : undefined;
   if (param === undefined)
-    problems.add(span, `${label} names parameter ${quote(name)}, which does not exist`, {
+    problems.add(span, `${label} refers to parameter ${quote(name)}, which does not exist`, {
       hint:
         didYouMean(suggest(name, Object.keys(params))) ??
         `declare it: params: { ${name}: { type: file } }`,
@@ -420,7 +417,7 @@ function checkParamInput(
   else if (!isFileType(param.type))
     problems.add(
       span,
-      `${label}: parameter ${quote(name)} is of type ${param.type}, and only files are put into place`,
+      `${label}: parameter ${quote(name)} is of type ${param.type}, but inputs must be files`,
       {
         hint: `read it as \${{ params.${name} }} in \`run\` or \`env\`, or declare it with \`type: file\``,
       },

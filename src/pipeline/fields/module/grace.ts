@@ -23,9 +23,9 @@ export const graceField = defineField({
     if (fields.get('grace') !== undefined && !kindOfAction(module.action).killable)
       problems.add(
         fields.keySpan('grace'),
-        `${fields.label('grace')} is not for registered functions`,
+        `${fields.label('grace')} is not supported for registered functions`,
         {
-          hint: 'they are over at once when they are stopped; use `run` or `uses: ./file.ts#function`',
+          hint: 'they are stopped immediately; use `run` or `uses: ./file.ts#function`',
         },
       );
     return { graceMs };

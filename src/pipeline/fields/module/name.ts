@@ -17,10 +17,10 @@ export const nameField = defineField({
     if (given !== undefined && given !== name)
       problems.add(
         fields.get('name')?.span ?? keySpan,
-        `${fields.label('name')} differs from the key`,
+        `${fields.label('name')} differs from the module's key`,
         {
           found: quote(given),
-          hint: `rename the key, or leave \`name\` out`,
+          hint: `rename the key, or remove \`name\``,
         },
       );
     return { name };

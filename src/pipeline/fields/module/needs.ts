@@ -97,8 +97,8 @@ function checkNeeds(fields: Fields, problems: Problems): Map<string, Span> {
   if (both)
     problems.add(
       fields.keySpan('dependsOn'),
-      `${fields.label('dependsOn')} and \`needs\` are two names of one key`,
-      { hint: 'keep one of them' },
+      `${fields.label('dependsOn')} and \`needs\` are aliases and cannot be used together`,
+      { hint: 'remove one of them' },
     );
   const key = fields.get('needs') === undefined ? 'dependsOn' : 'needs';
   const spans = new Map<string, Span>();
@@ -117,9 +117,13 @@ function checkAfter(
   const spans = new Map<string, Span>();
   for (const { text, span } of fields.texts('after', PIPELINE_MODULES_MAX) ?? [])
     if (needs.has(text))
-      problems.add(span, `${fields.label('after')} names ${quote(text)}, which it needs anyway`, {
-        hint: 'keep it in `needs` if it must succeed, in `after` if it only has to be over',
-      });
+      problems.add(
+        span,
+        `${fields.label('after')} lists ${quote(text)}, which is already in \`needs\``,
+        {
+          hint: 'keep it in `needs` if it must succeed, or in `after` if it only has to finish',
+        },
+      );
     else spans.set(text, span);
   return spans;
 }
@@ -128,8 +132,8 @@ function checkTogether(fields: Fields): readonly string[] {
   const names = fields.texts('together', REQUIRES_MAX) ?? [];
   for (const { text } of names)
     if (text === '' || text.length > NAME_LENGTH_MAX || !text.isWellFormed())
-      fields.wrong(fields.get('together')!, 'together', 'holds what is no name', {
-        allowed: `text of at most ${NAME_LENGTH_MAX} characters`,
+      fields.wrong(fields.get('together')!, 'together', 'contains an invalid name', {
+        allowed: `a string of at most ${NAME_LENGTH_MAX} characters`,
       });
   return [...new Set(names.map(({ text }) => text))];
 }

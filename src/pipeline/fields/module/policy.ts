@@ -108,12 +108,15 @@ export const hedgeField = defineField({
 });
 
 function refuseHedge(fields: Fields, against: string, problems: Problems): void {
-  const why = against === 'effectful' ? 'never executed by two nodes at once' : 'counted once each';
+  const why =
+    against === 'effectful'
+      ? 'never run on two nodes at once'
+      : 'count only once against the limit';
   problems.add(
     fields.keySpan('hedge'),
-    `${fields.label('hedge')} and ${quote(against)} exclude each other`,
+    `${fields.label('hedge')} and ${quote(against)} cannot be used together`,
     {
-      hint: `a hedge is a second copy, and modules with ${quote(against)} are ${why}; keep one of them`,
+      hint: `a hedge is a second execution, but modules with ${quote(against)} ${why}; remove one of them`,
     },
   );
 }
@@ -127,8 +130,8 @@ function checkLimits(fields: Fields, where: string, problems: Problems): readonl
   const keys = new Set<string>();
   for (const { key, span, word } of found) {
     if (keys.has(key))
-      problems.add(span, `${fields.label(word)} names ${quote(key)} a second time`, {
-        hint: '`mutex: NAME` is `limit: { key: NAME, max: 1 }`; keep one of them',
+      problems.add(span, `${fields.label(word)} repeats the name ${quote(key)}`, {
+        hint: '`mutex: NAME` is the same as `limit: { key: NAME, max: 1 }`; remove one of them',
       });
     keys.add(key);
   }
@@ -151,7 +154,7 @@ function readMutexes(fields: Fields): Found[] {
   const node = fields.get('mutex');
   if (node?.kind === 'map') {
     fields.wrong(node, 'mutex', 'must be a name or a list of names', {
-      hint: 'so many at a time are allowed by `limit: { key: NAME, max: N }`',
+      hint: 'to allow several modules at once, use `limit: { key: NAME, max: N }`',
     });
     return [];
   }
@@ -177,9 +180,10 @@ function readLimits(fields: Fields, where: string, problems: Problems): Found[] 
 }
 
 function limitHint(value: unknown): string | undefined {
-  if (typeof value === 'string') return `one at a time is \`mutex: ${value.slice(0, 40)}\``;
+  if (typeof value === 'string')
+    return `to allow one module at a time, use \`mutex: ${value.slice(0, 40)}\``;
   return typeof value === 'number'
-    ? 'modules of one run at a time are limited by `max-parallel` of the pipeline'
+    ? 'to limit how many modules of a run execute at once, set `max-parallel` on the pipeline'
     : undefined;
 }
 
@@ -225,13 +229,13 @@ function keyOf(node: InputNode, word: string, fields: Fields): string | undefine
     text.isWellFormed() &&
     !/\p{Cc}/u.test(text) &&
     !hasExpression(text);
-  return sound ? text : fields.wrong(node, word, 'is not usable', { allowed });
+  return sound ? text : fields.wrong(node, word, 'is not a valid name', { allowed });
 }
 
 function nameHint(node: InputNode, word: string): string | undefined {
   if (node.kind !== 'scalar' || node.value === null) return undefined;
   return typeof node.value === 'boolean'
-    ? `name what modules share, such as \`${word}: nas\``
+    ? `name the shared resource, such as \`${word}: nas\``
     : 'put it in quotes';
 }
 

@@ -108,7 +108,7 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
     fields.wrong(
       node,
       'requires',
-      'must be a map; several variants are not available in this version',
+      'must be a map; a list of alternatives is not available in this version',
       { allowed: requiresKeys.join(', ') },
     );
     return DEFAULT_REQUIRES;
@@ -138,7 +138,7 @@ function checkLabels(fields: Fields, problems: Problems): string[] {
   return labels.flatMap(({ text, span }) => {
     if (/^[A-Za-z0-9_][A-Za-z0-9_./-]{0,62}(=\P{Cc}{0,63})?$/u.test(text) && !text.includes('${{'))
       return [text];
-    problems.add(span, `${fields.label('labels')}: ${quote(text)} is no label`, {
+    problems.add(span, `${fields.label('labels')}: ${quote(text)} is not a valid label`, {
       allowed: 'key, or key=value',
     });
     return [];
@@ -172,13 +172,17 @@ function checkTools(fields: Fields, problems: Problems): Record<string, string> 
           ? value.source
           : '';
     if (!toolPattern.test(tool) || isReserved(tool))
-      problems.add(span, `${fields.label('tools')}: ${quote(tool)} is no tool name`);
+      problems.add(span, `${fields.label('tools')}: ${quote(tool)} is not a valid tool name`);
     else if (isVersionRange(range) && range.length <= RANGE_LENGTH_MAX) tools[tool] = range;
     else if (value !== undefined)
-      problems.add(value.span, `${fields.label('tools')}: no version range for ${quote(tool)}`, {
-        found: describe(value),
-        allowed: 'such as >=6, 3.12, >=18 <23, or *',
-      });
+      problems.add(
+        value.span,
+        `${fields.label('tools')}: invalid version range for ${quote(tool)}`,
+        {
+          found: describe(value),
+          allowed: 'a range such as >=6, 3.12, >=18 <23, or *',
+        },
+      );
   }
   return tools;
 }

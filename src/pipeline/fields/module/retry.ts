@@ -143,7 +143,7 @@ function checkRetry(fields: Fields, problems: Problems): RetrySpec {
   };
 }
 
-const MEMORY_FORM = 'x2, x1.5 and the like, up to x100';
+const MEMORY_FORM = 'a factor such as x2 or x1.5, up to x100';
 
 /** Reads the factor by which the memory reservation grows for the next attempt. */
 function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFactor'> {
@@ -152,7 +152,7 @@ function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFact
   const text = node.kind === 'scalar' ? node.source : '';
   const factor = Number(/^x(\d{1,3}(?:\.\d{1,9})?)$/.exec(text)?.[1]);
   if (!(factor >= 1 && factor <= RETRY_FACTOR_MAX)) {
-    retry.wrong(node, 'memory', 'must say how many times as much', {
+    retry.wrong(node, 'memory', 'must be a factor', {
       allowed: MEMORY_FORM,
       hint: /^\d+(\.\d+)?$/.test(text) ? didYouMean(`x${text}`) : undefined,
     });
@@ -161,12 +161,12 @@ function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFact
   const requires = module.get('requires');
   const isAsked = requires?.kind === 'map' && requires.entries.some(({ key }) => key === 'memory');
   if (retry.get('attempts') === undefined)
-    retry.wrong(node, 'memory', 'is for further attempts, and there is one', {
+    retry.wrong(node, 'memory', 'applies to retries, but only one attempt is allowed', {
       hint: 'add `attempts: 3`',
     });
   if (!isAsked)
-    retry.wrong(node, 'memory', 'raises what the module asks for, and it asks for no memory', {
-      hint: 'write `requires: { memory: 2GiB }` beside `retry`, with what it usually takes',
+    retry.wrong(node, 'memory', 'multiplies `requires.memory`, which is not set', {
+      hint: 'add the usual memory use to the module, such as `requires: { memory: 2GiB }`',
     });
   return { memoryFactor: factor };
 }
@@ -183,7 +183,7 @@ function checkEnds(retry: Fields, key: 'only' | 'never'): readonly string[] | un
   const ends = items.map((item) => {
     const end = endOf(item);
     if (end === undefined)
-      retry.wrong(item, key, 'must name exit codes or errors', {
+      retry.wrong(item, key, 'must list exit codes or error codes', {
         allowed: `whole numbers from 1 to ${EXIT_CODE_MAX}, ${retryErrors.join(', ')}`,
         hint: hintFor(item),
       });

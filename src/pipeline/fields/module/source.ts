@@ -61,7 +61,7 @@ function checkModuleSource(
     inputs.entries.length === FILES_PER_MODULE_MAX
   )
     problems.add(inputs.span, `${fields.label('inputs')} has ${FILES_PER_MODULE_MAX} entries`, {
-      allowed: `at most ${FILES_PER_MODULE_MAX - 1} beside \`source\``,
+      allowed: `at most ${FILES_PER_MODULE_MAX - 1} in a module with source files`,
     });
   const isCall =
     fields.get('call') !== undefined ||
@@ -73,28 +73,32 @@ function checkModuleSource(
     return (
       fields.wrong(node, 'source', 'must be false or a map with `folder`', {
         allowed: 'false, or { folder: PATH }',
-        hint: 'which files come along says `source` of the pipeline',
+        hint: 'to choose which files are uploaded, set `source` on the pipeline',
       }) ?? null
     );
   const fault = folder.split('/').includes('..')
-    ? 'leads out of the sources'
+    ? 'points outside the source files'
     : folder === ''
       ? undefined
       : pathFault(folder, fields);
   if (fault !== undefined)
     problems.add(node.span, `${fields.label('source')}: \`folder\` ${fault}`, {
-      allowed: 'a folder of the sources',
+      allowed: 'a subdirectory of the source files',
     });
   else if (isCall)
     problems.add(
       fields.keySpan('source'),
-      `${fields.label('source')} is not for registered functions`,
-      { hint: 'they have no folder of their own' },
+      `${fields.label('source')} is not supported for registered functions`,
+      { hint: 'they have no working directory' },
     );
   else if (common.length === 0)
-    problems.add(fields.keySpan('source'), `${fields.label('source')}: no files come along`, {
-      hint: 'add `source: .` to the pipeline',
-    });
+    problems.add(
+      fields.keySpan('source'),
+      `${fields.label('source')}: the pipeline has no source files`,
+      {
+        hint: 'add `source: .` to the pipeline',
+      },
+    );
   return plainPath(folder);
 }
 
@@ -110,13 +114,13 @@ function folderOf(node: InputNode): string | undefined {
 }
 
 export function pathFault(text: string, fields: Fields): string | undefined {
-  if (text.trim() === '') return 'names nothing';
+  if (text.trim() === '') return 'is empty';
   if (text.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
   if (/\p{Cc}/u.test(text) || !text.isWellFormed())
-    return 'holds a control character or half of a surrogate pair';
+    return 'contains a control character or an unpaired surrogate';
   if (text.includes('${{')) return fields.expressionFault;
-  if (text.includes('\\')) return 'holds a backslash: parts of a path are separated by /';
-  if (/^(?:\/|~|[A-Za-z]:)/.test(text)) return 'is not relative to the pipeline file';
+  if (text.includes('\\')) return 'contains a backslash; use / as the path separator';
+  if (/^(?:\/|~|[A-Za-z]:)/.test(text)) return 'must be relative to the pipeline file';
   return undefined;
 }
 

@@ -39,7 +39,7 @@ function checkTimeout(fields: Fields, problems: Problems): number {
   if (node !== undefined && fields.get('timeout-minutes') !== undefined) {
     problems.add(
       fields.keySpan('timeout-minutes'),
-      `${fields.label('timeout-minutes')} and \`timeout\` exclude each other`,
+      `${fields.label('timeout-minutes')} and \`timeout\` cannot be used together`,
       { hint: 'keep `timeout`' },
     );
   }

@@ -116,7 +116,7 @@ class Reader {
     if (node.kind !== 'map') {
       const hint =
         node.kind === 'scalar' && typeof node.value === 'number'
-          ? 'modules of one run at a time are limited by `max-parallel`'
+          ? 'to limit how many modules of a run execute at once, use `max-parallel`'
           : undefined;
       fields.wrong(node, 'concurrency', 'must be a name or a map', { allowed: FORM, hint });
       return null;
@@ -131,8 +131,8 @@ class Reader {
     if (queue === 'max' && cancelInProgress === true)
       this.#problems.add(
         map.keySpan('queue'),
-        '`concurrency`: `queue: max` and `cancel-in-progress` exclude each other',
-        { hint: 'a run that cancels the one before it never waits; keep one of them' },
+        '`concurrency`: `queue: max` and `cancel-in-progress` cannot be used together',
+        { hint: 'a run that cancels the previous run never waits; remove one of them' },
       );
     return group === undefined || name === undefined
       ? null
@@ -147,7 +147,7 @@ class Reader {
       name.isWellFormed() &&
       !/\p{Cc}/u.test(name);
     if (!isSound)
-      this.#problems.add(node.span, '`concurrency`: the name of the group is not usable', {
+      this.#problems.add(node.span, '`concurrency`: the group name is not valid', {
         found: describe(node),
         allowed: `1 to ${NAME_LENGTH_MAX} characters on one line`,
       });
@@ -169,7 +169,7 @@ class Reader {
     const value = node.kind === 'scalar' ? node.value : undefined;
     const word = queueWords.find((known) => known === value);
     if (word === undefined)
-      this.#problems.add(node.span, '`concurrency`: `queue` is no word that is known', {
+      this.#problems.add(node.span, '`concurrency`: `queue` has an unknown value', {
         found: describe(node),
         allowed: queueWords.join(', '),
         hint: typeof value === 'string' ? didYouMean(suggest(value, queueWords)) : undefined,
@@ -234,15 +234,17 @@ function compileConcurrency(
   if (group.includes(OWN_ID)) return {};
   if (group.trim() === '' || group.length > NAME_LENGTH_MAX || /\p{Cc}/u.test(group))
     throw wrong(
-      `group ${quote(written)} is ${JSON.stringify(group.slice(0, NAME_LENGTH_MAX))}, allowed are 1 to ${NAME_LENGTH_MAX} characters on one line`,
+      `group ${quote(written)} is ${JSON.stringify(group.slice(0, NAME_LENGTH_MAX))}, but must be 1 to ${NAME_LENGTH_MAX} characters on one line`,
     );
   const answer = typeof cancels === 'boolean' ? String(cancels) : textOf(cancels);
   if (answer !== 'true' && answer !== 'false')
     throw wrong(
-      `\`cancel-in-progress\` ${quote(String(cancels))} is ${JSON.stringify(answer)}, allowed are true and false`,
+      `\`cancel-in-progress\` ${quote(String(cancels))} is ${JSON.stringify(answer)}, but must be true or false`,
     );
   if (answer === 'true' && queue === 'max')
-    throw wrong('`queue: max` and `cancel-in-progress` exclude each other, which is true here');
+    throw wrong(
+      '`queue: max` and `cancel-in-progress` cannot be used together, and `cancel-in-progress` is true for this run',
+    );
   return { concurrency: { group, cancelInProgress: answer === 'true', queue } };
 }
 

@@ -42,9 +42,13 @@ export function moduleEntries(
   const key =
     fields.get('modules') === undefined && fields.get('jobs') !== undefined ? 'jobs' : 'modules';
   if (key === 'modules' && fields.get('jobs') !== undefined)
-    problems.add(fields.keySpan('jobs'), '`modules` and `jobs` are two names of one key', {
-      hint: 'keep one of them',
-    });
+    problems.add(
+      fields.keySpan('jobs'),
+      '`modules` and `jobs` are aliases and cannot be used together',
+      {
+        hint: 'remove one of them',
+      },
+    );
   const node = fields.get(key);
   if (node === undefined) {
     problems.add(
@@ -71,7 +75,7 @@ export function moduleEntries(
     return [];
   }
   if (entries.length > PIPELINE_MODULES_MAX) {
-    problems.add(fields.keySpan(key), `${entries.length} modules are too many`, {
+    problems.add(fields.keySpan(key), `the pipeline has too many modules (${entries.length})`, {
       allowed: `at most ${PIPELINE_MODULES_MAX}`,
     });
     return [];
@@ -90,7 +94,7 @@ function namedItems(items: readonly InputNode[], problems: Problems): InputEntry
     if (nameEntry === undefined || typeof name !== 'string') {
       problems.add(
         nameEntry?.value.span ?? item.span,
-        `module ${index + 1} of the list has no name`,
+        `module ${index + 1} in the list has no name`,
         { found: describe(nameEntry?.value ?? item), allowed: 'a map with `name`' },
       );
       return;
@@ -98,7 +102,7 @@ function namedItems(items: readonly InputNode[], problems: Problems): InputEntry
     const first = places.get(name);
     if (first !== undefined) {
       const { line, column } = problems.position(first.start);
-      const where = line === 0 ? '' : `, first at ${line}:${column}`;
+      const where = line === 0 ? '' : `, first defined at ${line}:${column}`;
       problems.add(nameEntry.value.span, `duplicate module ${quote(name)}${where}`);
       return;
     }

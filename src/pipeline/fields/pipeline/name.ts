@@ -31,7 +31,7 @@ function checkName(fields: Fields, problems: Problems): string | undefined {
     !name.includes('${{')
   )
     return name;
-  problems.add(node.span, '`name` is not usable', {
+  problems.add(node.span, '`name` is not a valid pipeline name', {
     found: quote(name),
     allowed: `1 to ${NAME_LENGTH_MAX} characters on one line, without expressions`,
   });

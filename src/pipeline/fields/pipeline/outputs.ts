@@ -75,14 +75,14 @@ function readOutput(
   problems: Problems,
 ): [string, { value: string; span: Span }][] {
   if (!outputPattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key))
-    problems.add(keySpan, `\`outputs\`: ${quote(key)} cannot name an output`, {
-      allowed: `letters, digits, _ and -, not a digit first, at most ${KEY_LENGTH_MAX}`,
+    problems.add(keySpan, `\`outputs\`: ${quote(key)} is not a valid output name`, {
+      allowed: `letters, digits, _ and -, not starting with a digit, at most ${KEY_LENGTH_MAX} characters`,
     });
   // Also accept the form of GitHub Actions, a map with `value` and `description`.
   const inner =
     value.kind === 'map' ? value.entries.find((entry) => entry.key === 'value')?.value : value;
   if (inner?.kind !== 'scalar' || inner.value === null) {
-    problems.add(value.span, `\`outputs\`: the value of ${quote(key)} must be text`, {
+    problems.add(value.span, `\`outputs\`: the value of ${quote(key)} must be a string`, {
       found: describe(value),
       allowed: FORM,
     });

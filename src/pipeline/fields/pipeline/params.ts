@@ -102,8 +102,8 @@ function checkParams(map: InputMap | undefined, problems: Problems): Record<stri
   for (const { key, keySpan, value } of map.entries.slice(0, PARAMS_MAX)) {
     const where = `parameter ${quote(key)}`;
     if (!namePattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key)) {
-      problems.add(keySpan, `${quote(key)} cannot name a parameter`, {
-        allowed: `letters, digits, _ and -, a letter or _ first, at most ${KEY_LENGTH_MAX}`,
+      problems.add(keySpan, `${quote(key)} is not a valid parameter name`, {
+        allowed: `letters, digits, _ and -, starting with a letter or _, at most ${KEY_LENGTH_MAX} characters`,
       });
       continue;
     }
@@ -111,7 +111,7 @@ function checkParams(map: InputMap | undefined, problems: Problems): Record<stri
       const isDefault = value.kind === 'scalar' && value.value !== null;
       const type = isDefault && !isText(value) ? `type: ${typeOf(value.value)}, ` : '';
       const hint = isDefault
-        ? `a default is written as {${type}default: ${value.source.slice(0, 40)}}`
+        ? `to set a default, write {${type}default: ${value.source.slice(0, 40)}}`
         : undefined;
       problems.add(value.span, `${where} must be a map`, { allowed: paramKeys.join(', '), hint });
       continue;
@@ -129,12 +129,12 @@ function checkParam(map: InputMap, where: string, problems: Problems): ParamSpec
     if (!numeric && isFileType(type) && fields.get(key) !== undefined)
       problems.add(
         fields.keySpan(key),
-        `${where}: ${quote(key)} is for numbers, this is ${type === 'file' ? 'a file' : 'files'}`,
+        `${where}: ${quote(key)} applies only to numbers, but the type is ${type}`,
       );
     else if (!numeric && fields.get(key) !== undefined)
       problems.add(
         fields.keySpan(key),
-        `${where}: ${quote(key)} is for numbers, this is a ${type}`,
+        `${where}: ${quote(key)} applies only to numbers, but the type is ${type}`,
         { hint: 'add `type: integer` or `type: number`' },
       );
   }
@@ -142,12 +142,9 @@ function checkParam(map: InputMap, where: string, problems: Problems): ParamSpec
   const min = (numeric ? fields.number('min', bounds) : undefined) ?? null;
   const max = (numeric ? fields.number('max', bounds) : undefined) ?? null;
   if (min !== null && max !== null && min > max)
-    problems.add(fields.keySpan('min'), `${where}: \`min\` ${min} is above \`max\` ${max}`);
+    problems.add(fields.keySpan('min'), `${where}: \`min\` ${min} is greater than \`max\` ${max}`);
   if (isFileType(type) && fields.get('enum') !== undefined)
-    problems.add(
-      fields.keySpan('enum'),
-      `${where}: \`enum\` is for values, this is ${type === 'file' ? 'a file' : 'files'}`,
-    );
+    problems.add(fields.keySpan('enum'), `${where}: \`enum\` cannot be used with type ${type}`);
   const values = isFileType(type) ? [] : checkEnum(fields, type);
   const spec: ParamSpec = {
     type,
@@ -163,7 +160,7 @@ function checkParam(map: InputMap, where: string, problems: Problems): ParamSpec
   if (required && fallback !== null)
     problems.add(
       fields.keySpan('required'),
-      `${where}: \`required\` and \`default\` exclude each other`,
+      `${where}: \`required\` and \`default\` cannot be used together`,
       { hint: 'remove one of them' },
     );
   const node = fields.get('default');
@@ -198,7 +195,7 @@ function checkEnum(fields: Fields, type: ParamType): ParamValue[] {
     const value = valueOf(item, fields, type);
     if (value !== null && fits(value, type)) values.push(value);
     else
-      fields.wrong(item, 'enum', `holds a value that is no ${type}`, {
+      fields.wrong(item, 'enum', `contains a value that is not of type ${type}`, {
         allowed: `values of type ${type}`,
       });
   }
@@ -216,14 +213,14 @@ function checkDefault(fields: Fields, spec: ParamSpec): ParamValue | null {
       fields.wrong(
         node,
         'default',
-        `must be ${spec.type === 'file' ? 'the path of a file' : 'a folder or a pattern'}, relative to the pipeline file`,
+        `must be ${spec.type === 'file' ? 'the path of a file' : 'a directory or a pattern'}, relative to the pipeline file`,
       ) ?? null
     );
   }
   if (value === null || !fits(value, spec.type)) {
     const hint =
       isTyped(node) && !fields.keys.includes('type')
-        ? `add \`type: ${typeOf(value)}\`, or put quotes around it`
+        ? `add \`type: ${typeOf(value)}\`, or quote the value`
         : undefined;
     return fields.wrong(node, 'default', `must be of type ${spec.type}`, { hint }) ?? null;
   }

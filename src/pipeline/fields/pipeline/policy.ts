@@ -73,7 +73,7 @@ function checkBarrier(fields: Fields, problems: Problems): RunPolicy['barrier'] 
       : typeof value === 'string'
         ? suggest(value, barrierWords)
         : undefined;
-  problems.add(node.span, '`barrier` is no word that is known', {
+  problems.add(node.span, '`barrier` has an unknown value', {
     found: describe(node),
     allowed: barrierWords.join(', '),
     hint: didYouMean(meant),

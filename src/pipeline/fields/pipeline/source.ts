@@ -8,7 +8,7 @@ import { pathFault } from '../module/source.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField, type CommonSource } from './field.ts';
 
-const FORM = '. (the folder of the pipeline), a path or a pattern in it, or a list of them';
+const FORM = '. (the directory of the pipeline file), a path or a pattern in it, or a list of them';
 
 export interface SourcePatterns {
   /** The paths and patterns as written. The list is empty if the run has no source files. */
@@ -43,8 +43,8 @@ function checkSource(fields: Fields, problems: Problems): readonly string[] {
   }
   const [first] = patterns;
   if (first !== undefined && patterns.every(({ text }) => text.startsWith('!')))
-    problems.add(first.span, '`source` only says what stays away', {
-      hint: `put what comes along in front: [., ${JSON.stringify(first.text)}]`,
+    problems.add(first.span, '`source` contains only exclusions', {
+      hint: `list the files to include first: [., ${JSON.stringify(first.text)}]`,
     });
   return patterns.map(({ text }) => text);
 }
@@ -67,9 +67,9 @@ function commonSource(
   if (own.length > 0 && placed(directory, own) !== placed(common.directory, common.patterns))
     problems.add(
       fields.keySpan('source'),
-      '`source` differs from that of the pipeline which uses this one',
+      '`source` differs from the `source` of the including pipeline',
       {
-        hint: 'all modules of a run get the same files: name them in that pipeline, and leave `source` out here',
+        hint: 'all modules of a run share the same source files; list them in the including pipeline and remove `source` here',
       },
     );
   return common.patterns;

@@ -154,7 +154,7 @@ function checkAction(
   const given = ['run', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
   const [key, second] = given;
   if (key === undefined) {
-    problems.add(keySpan, `${where} does nothing`, { allowed: '`run`, `uses` or `call`' });
+    problems.add(keySpan, `${where} has nothing to run`, { allowed: '`run`, `uses` or `call`' });
     return { action: NO_ACTION, actionSpan: keySpan };
   }
   if (second !== undefined)
@@ -168,10 +168,7 @@ function checkAction(
   const services = checkServices(fields, problems);
   for (const each of key === 'run' ? [] : runKeys)
     if (fields.get(each) !== undefined)
-      problems.add(
-        fields.keySpan(each),
-        `${fields.label(each)} belongs to \`run\`, which this module does not have`,
-      );
+      problems.add(fields.keySpan(each), `${fields.label(each)} can only be used with \`run\``);
   const action =
     key === 'run'
       ? runAction(text, { ...settings, ...own }, services, fields)
@@ -192,12 +189,12 @@ function runAction(
   if (command.trim() === '')
     return fields.wrong(node, 'run', 'is empty', { allowed: 'a shell command' });
   if (command.includes('\0') || !command.isWellFormed())
-    return fields.wrong(node, 'run', 'holds a NUL character or half of a surrogate pair');
+    return fields.wrong(node, 'run', 'contains a NUL character or an unpaired surrogate');
   const bytes = bytesOf(command);
   if (bytes > COMMAND_BYTES_MAX)
     return fields.wrong(node, 'run', `is ${bytes} bytes`, {
       allowed: `at most ${COMMAND_BYTES_MAX} bytes`,
-      hint: 'put it into a script file',
+      hint: 'move the command to a script file',
     });
   return {
     type: 'run',
@@ -221,7 +218,7 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
   if (node === undefined) return undefined;
   if (text.startsWith('fn:')) return callAction(text.slice(3), 'uses', fields);
   const allowed =
-    './file.ts#function, fn:NAME for a registered function, or ./other.yaml for its modules';
+    './file.ts#function, fn:NAME for a registered function, or ./other.yaml for a reusable pipeline';
   // The modules of the reusable pipeline replace this one later.
   if (isPart(text)) return { type: 'uses', file: text, export: 'default' };
   if (/^\.\.?\//.test(text)) {
@@ -235,13 +232,13 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
     return fields.wrong(
       node,
       'uses',
-      'names a library module; these are not available in this version',
+      'names a library module, which is not available in this version',
       { allowed },
     );
   const hint = /\.[cm]?[jt]s(#|$)/.test(text)
     ? `did you mean ${quote(`./${text.replace(/^\/+/, '')}`)}?`
     : undefined;
-  return fields.wrong(node, 'uses', 'is no relative path', { allowed, hint });
+  return fields.wrong(node, 'uses', 'must be a relative path', { allowed, hint });
 }
 
 function callAction(name: string, key: string, fields: Fields): PipelineAction | undefined {
@@ -250,7 +247,7 @@ function callAction(name: string, key: string, fields: Fields): PipelineAction |
     return { type: 'call', function: name };
   return (
     node &&
-    fields.wrong(node, key, 'does not name a registered function', {
+    fields.wrong(node, key, 'is not a valid name for a registered function', {
       allowed: 'letters, digits and _ $ . : / -',
     })
   );

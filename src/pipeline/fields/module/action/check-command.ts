@@ -34,28 +34,28 @@ export function checkCommand(
   if (interpreter !== undefined && expression !== undefined)
     problems.add(
       placeOf(command, (expression as TemplateExpression).start - 3, span, text),
-      `${label}: an expression becomes a variable of the shell, and ${quote(interpreter)} reads this command`,
-      { hint: 'put the expression into `env`, and read that variable from the environment' },
+      `${label}: expressions are passed as shell variables, but this command is run by ${quote(interpreter)}`,
+      { hint: 'move the expression to `env` and read the environment variable in the script' },
     );
   const compiled = compileCommand(action);
   const count = Object.keys(compiled.env).length;
   if (count > EXPRESSIONS_MAX)
-    problems.add(span, `${label} has ${count} different expressions`, {
+    problems.add(span, `${label} has ${count} distinct expressions`, {
       allowed: `at most ${EXPRESSIONS_MAX}`,
     });
   if (bytesOf(compiled.command) > COMMAND_BYTES_MAX)
     problems.add(
       span,
-      `${label} is over ${COMMAND_BYTES_MAX} bytes with its expressions as variables`,
-      { hint: 'put it into a script file' },
+      `${label} exceeds ${COMMAND_BYTES_MAX} bytes after its expressions are replaced with variables`,
+      { hint: 'move the command to a script file' },
     );
   const quoted = interpreter === undefined ? singleQuotedOffsets(command, parts) : [];
   for (const at of quoted) {
     problems.add(
       placeOf(command, at, span, text),
-      `${label}: an expression inside single quotes would not be replaced`,
+      `${label}: an expression inside single quotes would not be expanded`,
       {
-        hint: 'expressions become variables, which the shell reads in double quotes: "${{ … }}"',
+        hint: 'expressions are passed as shell variables, so use double quotes: "${{ … }}"',
       },
     );
   }

@@ -77,7 +77,7 @@ export function checkServices(fields: Fields, problems: Problems): readonly Serv
   if (fields.get('run') === undefined)
     problems.add(
       fields.keySpan('services'),
-      `${fields.label('services')} belongs to \`run\`, which this module does not have`,
+      `${fields.label('services')} can only be used with \`run\``,
     );
   if (map.entries.length > SERVICES_MAX)
     problems.add(map.span, `${fields.label('services')} has ${map.entries.length} entries`, {
@@ -95,30 +95,32 @@ function readService(
 ): Service | undefined {
   const where = `${fields.label('services')}: ${quote(name)}`;
   if (!/^[\w.-]+$/.test(name) || isReserved(name))
-    problems.add(keySpan, `${where} cannot name a service`, { allowed: 'letters, digits, _ . -' });
+    problems.add(keySpan, `${where} is not a valid service name`, {
+      allowed: 'letters, digits, _ . -',
+    });
   if (value.kind !== 'map') {
     problems.add(value.span, `${where} must be a map`, { allowed: serviceKeys.join(', ') });
     return undefined;
   }
   const foreign = {
     image: 'start the container with `run: docker run --rm …`',
-    ports: 'write `port: NAME`: the variable NAME has a free port',
-    options: 'write them into `run`',
+    ports: 'use `port: NAME`, which sets the environment variable NAME to a free port',
+    options: 'add the options to the command in `run`',
   };
   const service = new Fields(value, where, { known: serviceKeys, foreign }, problems);
   const run = service.text('run');
   if (run === undefined || run.trim() === '') {
-    problems.add(keySpan, `${where} does nothing`, { allowed: 'run: COMMAND' });
+    problems.add(keySpan, `${where} has no command`, { allowed: 'run: COMMAND' });
     return undefined;
   }
   const node = service.get('port');
   const isNumber = node?.kind === 'scalar' && typeof node.value === 'number';
   const port = isNumber ? node.source : service.text('port');
   if (port !== undefined && (!/^[A-Za-z_]\w*$/.test(port) || port.length > KEY_LENGTH_MAX))
-    service.wrong(service.get('port')!, 'port', 'cannot name a variable', {
-      allowed: 'such as DB_PORT, which has the number then',
+    service.wrong(service.get('port')!, 'port', 'is not a valid environment variable name', {
+      allowed: 'a name such as DB_PORT, which is set to a free port',
       hint: isNumber
-        ? 'a program that takes no other port needs `ready`, and its module a `mutex`'
+        ? 'for a fixed port, use `ready` instead and give the module a `mutex`'
         : undefined,
     });
   return {

@@ -20,7 +20,7 @@ const named: Readonly<Record<string, string | undefined>> = {
   pwsh: `pwsh -command ". '{0}'"`,
 };
 const FORM =
-  'bash, sh, python, pwsh, or a command with {0} where the file stands, as `perl -w {0}`';
+  'bash, sh, python, pwsh, or a command with {0} in place of the script file, such as `perl -w {0}`';
 
 export const runSettingKeys: Keys<'shell' | 'working-directory'> = {
   shell: {
@@ -58,14 +58,14 @@ function readShell(fields: Fields): string | undefined {
     const meant = suggest(text, Object.keys(named));
     return meant === undefined || /^(?:z|k|da|fi)sh$/.test(text)
       ? `${text} {0}`
-      : fields.wrong(node, 'shell', 'is no shell that is known', {
+      : fields.wrong(node, 'shell', 'is not a known shell', {
           allowed: FORM,
           hint: didYouMean(meant),
         });
   }
   return /^[^\p{Cc}]*\{0\}[^\p{Cc}]*$/u.test(text) && !text.includes('${{')
     ? text
-    : fields.wrong(node, 'shell', 'is no shell that is known', { allowed: FORM });
+    : fields.wrong(node, 'shell', 'is not a known shell', { allowed: FORM });
 }
 
 function readFolder(fields: Fields): string | undefined {
@@ -79,8 +79,8 @@ function readFolder(fields: Fields): string | undefined {
     /[\p{Cc}]/u.test(text) ||
     !text.isWellFormed()
   )
-    return fields.wrong(node, key, 'is no folder', {
-      allowed: `a path of at most ${PATTERN_LENGTH_MAX} characters, relative to the work folder`,
+    return fields.wrong(node, key, 'is not a valid path', {
+      allowed: `a path of at most ${PATTERN_LENGTH_MAX} characters, relative to the module's working directory`,
     });
   return text;
 }

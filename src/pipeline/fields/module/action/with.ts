@@ -81,8 +81,8 @@ function checkPart(
     if (fields.get('with') !== undefined)
       problems.add(
         fields.keySpan('with'),
-        `${fields.label('with')} belongs to \`uses: ./other.yaml\`, whose parameters it gives`,
-        { hint: 'commands and functions get values by `env`' },
+        `${fields.label('with')} can only be used with a reusable pipeline (\`uses: ./other.yaml\`)`,
+        { hint: 'use `env` to pass values to a command or function' },
       );
     return undefined;
   }
@@ -92,8 +92,8 @@ function checkPart(
     if (keys.includes(key)) continue;
     problems.add(
       fields.keySpan(key),
-      `${fields.label(key)} is said of one module, and \`uses\` brings all of ${quote(file)}`,
-      { allowed: keys.join(', '), hint: 'write it into that file, to the modules that it is for' },
+      `${fields.label(key)} cannot be set on a module that includes the reusable pipeline ${quote(file)}`,
+      { allowed: keys.join(', '), hint: 'set it on the modules of the included pipeline' },
     );
   }
   const map = fields.map('with');
@@ -137,14 +137,16 @@ function readGiven(
     problems.add(keySpan, `${label}: unknown parameter ${quote(key)}`, {
       hint:
         didYouMean(suggest(key, names)) ??
-        (names.length === 0 ? 'that pipeline has none' : `there are ${names.join(', ')}`),
+        (names.length === 0
+          ? 'that pipeline has no parameters'
+          : `available parameters: ${names.join(', ')}`),
     });
     return [];
   }
   if (value.kind !== 'scalar' || value.value === null) {
-    problems.add(value.span, `${label}: the value of ${quote(key)} must be text or a number`, {
+    problems.add(value.span, `${label}: the value of ${quote(key)} must be a string or a number`, {
       found: describe(value),
-      hint: 'a list is the text of it in JSON, which that pipeline reads with fromJSON',
+      hint: 'pass a list as a JSON string and read it with fromJSON in that pipeline',
     });
     return [];
   }

@@ -103,14 +103,14 @@ export function checkForeach(fields: Fields, problems: Problems): ForeachDraft |
     if (fields.get('fail-fast') !== undefined)
       problems.add(
         fields.keySpan('fail-fast'),
-        `${fields.label('fail-fast')} belongs to \`foreach\`, which this module does not have`,
+        `${fields.label('fail-fast')} can only be used with \`foreach\``,
       );
     if (fields.get('max-parallel') !== undefined) {
       problems.add(
         fields.keySpan('max-parallel'),
-        `${fields.label('max-parallel')} belongs to \`foreach\`, which this module does not have`,
+        `${fields.label('max-parallel')} can only be used with \`foreach\``,
         {
-          hint: 'for all modules of a run it belongs to the pipeline; for some use `limit: { key: NAME, max: N }`',
+          hint: 'to limit all modules of a run, set it on the pipeline; to limit some, use `limit: { key: NAME, max: N }`',
         },
       );
     }
@@ -160,14 +160,10 @@ export function notedOf(
   switch (node.kind) {
     case 'scalar':
       if (typeof node.value === 'string' && hasExpression(node.value)) {
-        problems.add(
-          node.span,
-          `${fields.label(key)}: an item of a list cannot hold an expression`,
-          {
-            found: describe(node),
-            hint: 'make the whole list of parameters: ${{ fromJSON(params.NAME) }}',
-          },
-        );
+        problems.add(node.span, `${fields.label(key)}: a list item cannot contain an expression`, {
+          found: describe(node),
+          hint: 'pass the whole list as a parameter: ${{ fromJSON(params.NAME) }}',
+        });
       }
       return typeof node.value === 'number' ? spelledNumber(node.source) : { value: node.value };
     case 'list': {
@@ -181,7 +177,7 @@ export function notedOf(
       if (reserved !== undefined)
         problems.add(
           reserved.keySpan,
-          `${fields.label(key)}: ${quote(reserved.key)} cannot name a field`,
+          `${fields.label(key)}: ${quote(reserved.key)} is not a valid field name`,
         );
       return spelledMap(
         node.entries.map(({ key, value }) => [key, notedOf(value, fields, problems, key)]),
@@ -201,15 +197,15 @@ type Refuse = (says: string, hint?: string) => undefined;
 function textSource(node: InputNode, refuse: Refuse): PipelineForeach['source'] | undefined {
   const text =
     node.kind === 'scalar' && typeof node.value === 'string' ? node.value.trim() : undefined;
-  if (text === undefined) return refuse('must be a list, or an expression that gives one');
+  if (text === undefined) return refuse('must be a list, or an expression that returns a list');
   try {
     const [part, ...rest] = parseTemplate(text);
     if (part?.kind !== 'expression' || rest.length > 0)
-      return refuse('must be a list, or one expression that gives one');
+      return refuse('must be a list, or a single expression that returns a list');
     return expressionSource(part.text, refuse);
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;
-    return refuse(`cannot be read: ${error.message}`, error.hint);
+    return refuse(`has an invalid expression: ${error.message}`, error.hint);
   }
 }
 
@@ -243,9 +239,9 @@ export function expressionSource(
       return { type: 'need', module, output };
   }
   if (references.some(({ context }) => context === 'needs'))
-    return refuse('can go over one output of a needed module, as it is');
+    return refuse('must refer directly to a single output of a dependency');
   const other = references.find(({ context }) => context !== 'params');
-  if (other !== undefined) return refuse(`cannot be made of ${quote(other.context)}`);
+  if (other !== undefined) return refuse(`cannot refer to ${quote(other.context)}`);
   return { type: 'expression', text: text.trim() };
 }
 
@@ -258,11 +254,11 @@ function checkFiles(
 ): void {
   if (fileParam(text) === undefined)
     add(
-      `parameter ${quote(name)} is files`,
-      `write ${quote(`\${{ params.${name} }}`)}: each file is an item`,
+      `file parameter ${quote(name)} must be used directly`,
+      `write ${quote(`\${{ params.${name} }}`)} to get one item for each file`,
     );
   else if (!kindOfAction(action).hasFiles)
-    add('registered functions take no files', 'use `run`, or `uses: ./file.ts#name`');
+    add('registered functions cannot receive files', 'use `run`, or `uses: ./file.ts#name`');
 }
 
 /** Returns the parameter's name if the expression is only `params.NAME`. */
@@ -331,18 +327,18 @@ function checkNeed(
   const source = byName.get(name);
   if (source === undefined)
     return add(
-      `names module ${quote(name)}, which does not exist`,
+      `refers to module ${quote(name)}, which does not exist`,
       didYouMean(suggest(name, module.needs)),
     );
   if (!module.needs.includes(name))
     return add(
-      `names module ${quote(name)}, which is not among the needs of this one`,
-      `add it: needs: [${[...module.needs, name].slice(-5).join(', ')}]`,
+      `refers to module ${quote(name)}, which is not a dependency of this module`,
+      `add the dependency: needs: [${[...module.needs, name].slice(-5).join(', ')}]`,
     );
   const files = source.files.outputs.some((declared) => declared.name === output);
   if (files && !kindOfAction(module.action).hasFiles)
     add(
-      'goes over files, which registered functions do not take',
+      'iterates over files, which registered functions cannot receive',
       'use `run`, or `uses: ./file.ts#name`',
     );
 }

@@ -1,6 +1,6 @@
 /**
- * Supports `requires` that differs between the items of a list or matrix, as in `os: ${{ matrix.os
- * }}`.
+ * Supports `requires` that differs between the items of a list or matrix, as in
+ * `os: ${{ matrix.os }}`.
  */
 import type { Json, Requires } from '../../../../core/cell/spec/types.ts';
 import type { SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
@@ -35,7 +35,9 @@ export function withRequires(
     problems.add(
       node.span,
       `${fields.label('requires')} depends on a list that is not known before the run`,
-      { hint: 'expressions work here where the list stands in the file or is made of parameters' },
+      {
+        hint: 'expressions in `requires` need a list that is written in the file or comes from parameters',
+      },
     );
     return { ...draft, foreach: { ...draft.foreach, requires: node } };
   }
@@ -133,7 +135,7 @@ function valueOf(
       throw new ExpressionProblem(
         `${quote(other.context)} is not known when the run is submitted`,
         0,
-        'a node is chosen by params, item and matrix alone',
+        '`requires` can use only params, item and matrix',
       );
     const { value, written } = evaluateOverParams(expression, params, { ...item, index: 0 });
     const node = readValue(value);

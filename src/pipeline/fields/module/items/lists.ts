@@ -41,12 +41,12 @@ export function combinations(
         ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX, chargeMatrix)
         : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
     for (const doubt of strayExcludes(matrix, parsed))
-      onDoubt?.(`module ${quote(module)}: the matrix that the parameters make: ${doubt}`);
+      onDoubt?.(`module ${quote(module)}: in the matrix built from the parameters, ${doubt}`);
     return spelledList(made);
   } catch (error) {
     throw new SkeinError(
       'PARAM_INVALID',
-      `module ${quote(module)}: the matrix ${error instanceof MatrixProblem ? '' : 'cannot be made: '}${(error as Error).message}`,
+      `module ${quote(module)}: the matrix ${error instanceof MatrixProblem ? '' : 'cannot be evaluated: '}${(error as Error).message}`,
       {},
       { cause: error },
     );
@@ -71,10 +71,10 @@ function readsStandIns(matrix: Matrix | string, standIns: Params): boolean {
 export function strayExclude(key: string, names: readonly string[]): string {
   const allowed =
     names.length === 0
-      ? 'it has no lists, and what `include` adds is never excluded'
+      ? 'the matrix has no keys, and entries from `include` are never excluded'
       : `allowed: ${names.join(', ')}`;
   const near = didYouMean(suggest(key, names));
-  return `\`exclude\` names ${quote(key)}, which is no list of the matrix, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
+  return `\`exclude\` names ${quote(key)}, which is not a matrix key, so this entry excludes nothing; ${allowed}${near === undefined ? '' : `; ${near}`}`;
 }
 
 /**
@@ -157,7 +157,7 @@ function listOfParams(
   if (value.length > FOREACH_ITEMS_MAX)
     throw new SkeinError(
       'PARAM_INVALID',
-      `${what} has ${value.length} items, at most ${FOREACH_ITEMS_MAX} are allowed`,
+      `${what} has ${value.length} items; the limit is ${FOREACH_ITEMS_MAX}`,
     );
   const values = value as readonly Json[];
   return written === undefined ? { values } : { values, written: written as readonly Json[] };

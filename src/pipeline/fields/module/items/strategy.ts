@@ -25,7 +25,8 @@ import {
 } from './foreach.ts';
 import { strayExclude } from './lists.ts';
 
-const FORM = 'a list, or one expression that gives one, such as ${{ fromJSON(params.NAME) }}';
+const FORM =
+  'a list, or a single expression that returns a list, such as ${{ fromJSON(params.NAME) }}';
 
 export const strategyType = types.map({
   matrix: {
@@ -48,8 +49,8 @@ export function checkStrategy(fields: Fields, problems: Problems): ForeachDraft 
   if (fields.get('foreach') !== undefined)
     problems.add(
       fields.keySpan('strategy'),
-      `${fields.label('strategy')} and \`foreach\` exclude each other`,
-      { hint: 'a matrix with one list says the same as `foreach`' },
+      `${fields.label('strategy')} and \`foreach\` cannot be used together`,
+      { hint: 'a matrix with one key is equivalent to `foreach`' },
     );
   const strategy = new Fields(map, fields.label('strategy'), { known: strategyKeys }, problems);
   const node = strategy.get('matrix');
@@ -99,7 +100,8 @@ function sourceOf(
   if (whole !== undefined) return sourceOfText(node, whole, strategy, problems);
   if (node.kind !== 'map')
     return strategy.wrong(node, 'matrix', 'must be a map of lists', {
-      allowed: 'NAME: [VALUE, …], include and exclude; or one expression that gives such a map',
+      allowed:
+        'NAME: [VALUE, …], include and exclude; or a single expression that returns such a map',
     });
   const before = problems.count;
   const lists = node.entries.map(
@@ -140,7 +142,7 @@ function doubtExcludes(
 function literalCombinations(matrix: Matrix): readonly SpelledValue[] | string {
   try {
     const made = combinationsOf(matrix, () => ({ value: null }), FOREACH_ITEMS_MAX, chargeMatrix);
-    return made.length === 0 ? 'has no combination' : made;
+    return made.length === 0 ? 'has no combinations' : made;
   } catch (error) {
     if (error instanceof MatrixProblem) return error.message;
     throw error;
@@ -169,8 +171,8 @@ function sourceOfTexts(
   if (isAlone) return needed;
   problems.add(
     node.span,
-    `${strategy.label('matrix')}: a list that a needed module leaves must be the only one`,
-    { hint: 'let that module print the whole matrix as JSON, and write `matrix: ${{ … }}`' },
+    `${strategy.label('matrix')}: a list from a dependency's output cannot be combined with other lists`,
+    { hint: 'have that module output the whole matrix as JSON, and write `matrix: ${{ … }}`' },
   );
   return undefined;
 }
@@ -189,7 +191,7 @@ function sourceOfText(
     return expressionSource(text, refuse);
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;
-    return refuse(`cannot be read: ${error.message}`, error.hint);
+    return refuse(`has an invalid expression: ${error.message}`, error.hint);
   }
 }
 
@@ -200,7 +202,9 @@ function readList(
 ): MatrixList {
   const label = `${strategy.label('matrix')}: ${quote(key)}`;
   if (!/^[A-Za-z_][A-Za-z0-9_-]*$/.test(key) || isReserved(key))
-    problems.add(keySpan, `${label} cannot name a list`, { allowed: 'letters, digits, _ and -' });
+    problems.add(keySpan, `${label} is not a valid matrix key`, {
+      allowed: 'letters, digits, _ and -',
+    });
   if (value.kind === 'list')
     return value.items.map((item) => notedOf(item, strategy, problems, 'matrix'));
   const text = value.kind === 'scalar' ? onlyExpression(value.value) : undefined;
