@@ -77,11 +77,11 @@ test('where each module goes, what comes first, how long it takes', async (t) =>
   assert.deepEqual(text.slice(text.findIndex((line) => line.startsWith('On '))), [
     'On 3 nodes with 12 CPU slots and no other load: 3 min expected; undeclared durations and file sizes are taken from run 7f01',
     '',
-    'MODULE   NODE    START   TO MOVE   MOVE    PREDICTED',
-    'split    node1   0 s     10 MiB    0.1 s   20 s',
-    'encode   node1   20 s    0 bytes   0 s     60 s',
-    'check    node2   80 s    100 MiB   100 s   5.0 s',
-    'note     node2   0 s     0 bytes   0 s     28 s (average)',
+    'MODULE   NODE    START   TO FETCH   FETCH   PREDICTED',
+    'split    node1   0 s     10 MiB     0.1 s   20 s',
+    'encode   node1   20 s    0 bytes    0 s     60 s',
+    'check    node2   80 s    100 MiB    100 s   5.0 s',
+    'note     node2   0 s     0 bytes    0 s     28 s (average)',
     '',
   ]);
   const { cluster } = JSON.parse((await bed.run([...planned, '--json'])).stdout) as {

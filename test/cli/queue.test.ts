@@ -256,9 +256,9 @@ test('module list and explain; runs view says why', async (t) => {
   const lines = (await bed.run(['module', 'explain', '7f01', 'FetchData'])).stdout.split('\n');
   assert.deepEqual(lines.slice(3), [
     'placement: node1, since it is done first there',
-    '  NODE    WAIT      TO MOVE   BANDWIDTH   MOVE   PREDICTED   SUM',
-    '  node1   1.5 s     0 bytes   100 MiB/s   0 s    30 s        32 s',
-    '  node3   unknown   2 GiB     50 MiB/s    41 s   30 s        unknown',
+    '  NODE    WAIT      TO FETCH   BANDWIDTH   FETCH   PREDICTED   TOTAL',
+    '  node1   1.5 s     0 bytes    100 MiB/s   0 s     30 s        32 s',
+    '  node3   unknown   2 GiB      50 MiB/s    41 s    30 s        unknown',
     '',
   ]);
   assert.deepEqual(

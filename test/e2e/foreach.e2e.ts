@@ -150,7 +150,7 @@ scenario('foreach', { size: 3, slots: 2 }, async (cluster, step) => {
       const [contact] = cluster.alive;
       const cli = await runCli(cluster, ['run', file, '--data-dir', contact!.dataDir]);
       assert.equal(cli.code, 1, cli.stdout + cli.stderr);
-      assert.match(cli.stdout, /each started: it has 4 items/);
+      assert.match(cli.stdout, /each started: 4 items/);
       assert.match(cli.stdout, /each \(1\) failed on /);
       assert.match(cli.stdout, /each \(3\) cancelled: each \(1\) failed \(fail-fast\)/);
       assert.match(cli.stdout, /Reason: each \(1\) failed: MODULE_EXIT/);

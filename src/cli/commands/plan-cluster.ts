@@ -43,13 +43,13 @@ const columns: Column<PlannedModule>[] = [
   },
   { head: 'START', cell: ({ startMs }) => (startMs === null ? '' : secondsText(startMs)) },
   {
-    head: 'TO MOVE',
+    head: 'TO FETCH',
     cell: ({ bytesToMove, unknownInputs }) =>
       bytesToMove === 0 && unknownInputs > 0
         ? 'unknown'
         : `${sizeText(bytesToMove)}${unknownInputs > 0 ? ' or more' : ''}`,
   },
-  { head: 'MOVE', cell: ({ moveMs }) => secondsText(moveMs) },
+  { head: 'FETCH', cell: ({ moveMs }) => secondsText(moveMs) },
   {
     head: 'PREDICTED',
     cell: ({ predictedMs, predicted, skipped }) =>

@@ -265,11 +265,11 @@ const estimateColumns: Column<NonNullable<ModuleExplanationJson['placement']>['n
   [
     { head: 'NODE', cell: ({ node }) => oneLine(node) },
     { head: 'WAIT', cell: ({ waitMs }) => spanText(waitMs) },
-    { head: 'TO MOVE', cell: ({ bytesToMove }) => sizeText(bytesToMove) },
+    { head: 'TO FETCH', cell: ({ bytesToMove }) => sizeText(bytesToMove) },
     { head: 'BANDWIDTH', cell: ({ bytesPerSecond }) => `${sizeText(bytesPerSecond)}/s` },
-    { head: 'MOVE', cell: ({ moveMs }) => spanText(moveMs) },
+    { head: 'FETCH', cell: ({ moveMs }) => spanText(moveMs) },
     { head: 'PREDICTED', cell: ({ predictedMs }) => spanText(predictedMs) },
-    { head: 'SUM', cell: ({ sumMs }) => spanText(sumMs) },
+    { head: 'TOTAL', cell: ({ sumMs }) => spanText(sumMs) },
   ];
 
 function spanText(ms: number | null): string {

@@ -73,6 +73,7 @@ const colours = { debug: 'dim', info: 'cyan', warn: 'yellow', error: 'red' } as 
 /** Fields that describe the consensus protocol and matter only when debugging it. */
 const protocolFields: ReadonlySet<string> = new Set([
   'cell',
+  'senior',
   'term',
   'session',
   'type',

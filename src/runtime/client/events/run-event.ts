@@ -96,7 +96,7 @@ function saidOfModule(
       attempt: 0,
       fence: 0,
       durationMs: 0,
-      note: event.count === 1 ? 'it has 1 item' : `it has ${event.count} items`,
+      note: event.count === 1 ? '1 item' : `${event.count} items`,
       items: event.count,
     };
   const node = nodeName(state, state.sessions.get(event.session)?.nodeId ?? record?.nodeId ?? '');

@@ -89,7 +89,7 @@ export function withGossip<
     .map(({ nodeId, name, state, lastSeenMs }): NodeExplanation => {
       const text =
         state === 'dead' || state === 'suspect'
-          ? `does not answer (last seen ${formatSpan(lastSeenMs)} ago)`
+          ? `not responding (last seen ${formatSpan(lastSeenMs)} ago)`
           : 'has no session with the leader yet';
       return { node: name, nodeId, verdict: 'silent', text };
     });
