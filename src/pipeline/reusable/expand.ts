@@ -283,8 +283,8 @@ class Assembly {
   }
 
   /**
-   * Resolves a dependency on a reusable pipeline to its final modules. Once they have finished, all
-   * of its modules have.
+   * Resolves a dependency on a reusable pipeline to its final modules. When those have finished,
+   * the whole reusable pipeline has finished.
    */
   #endsOf(need: string): readonly string[] {
     const copies = this.#parts.get(need) ?? [];

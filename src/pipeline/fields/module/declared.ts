@@ -55,7 +55,7 @@ function read(fields: Fields, name: string, shape: AnyShape): unknown {
     case 'number':
       return shape.whole ? fields.integer(name, shape) : fields.number(name, shape);
     default:
-      throw new TypeError(`a word that is a ${shape.kind} needs a reader of its own`);
+      throw new TypeError(`a key of kind ${shape.kind} needs a field of its own`);
   }
 }
 
