@@ -585,7 +585,7 @@ test('a file gives the same parameters as the command line', async (t) => {
   }
   for (const [content, says] of [
     [Buffer.from('version: caf\u00e9\n', 'latin1'), /params\.yaml: the file is not UTF-8 text/],
-    ['version: #ff0000\n', /params\.yaml:1:10 `#ff0000` would be lost/],
+    ['version: #ff0000\n', /params\.yaml:1:10 `#ff0000` would be dropped/],
     ['version: 1\nversion: 2\n', /duplicate key `version`/],
   ] as const) {
     writeFileSync(join(bed.home, 'params.yaml'), content);

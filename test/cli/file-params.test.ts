@@ -87,9 +87,9 @@ test('what cannot be sent is exit 2 and says what is wrong; nothing is submitted
   for (const [given, says] of [
     [
       'src=gone.txt',
-      /^error PARAM_INVALID: parameter `src` names `gone\.txt`, and there is no such file in /,
+      /^error PARAM_INVALID: parameter `src` refers to `gone\.txt`, which does not exist in /,
     ],
-    ['src=many', /^error PARAM_INVALID: parameter `src` must be a file, and `many` is a folder/],
+    ['src=many', /^error PARAM_INVALID: parameter `src` must be a file, but `many` is a directory/],
     ['src=blob:hello', /^error BLOB_INVALID: parameter `src`: "hello" is not a valid CID/],
   ] as const) {
     const ended = await bed.run(['run', 'p.yaml', '-d', '-p', given]);
@@ -98,7 +98,7 @@ test('what cannot be sent is exit 2 and says what is wrong; nothing is submitted
   }
   assert.match(
     (await bed.run(['run', 'p.yaml', '-d'])).stderr,
-    /parameter `src` is missing \(give it: -p src=PATH\)/,
+    /parameter `src` is missing \(set it with -p src=PATH\)/,
   );
   assert.equal(api.submitted.length, 0);
 });

@@ -99,7 +99,7 @@ test('what was imported is valid, can be planned, and is submitted', async (t) =
   );
   assert.match(
     (await bed.run(['pipeline', 'plan', 'pipeline.yaml', '--workers', '2'])).stdout,
-    /^On 2 workers with 1 cpu slot each: 5 s planned, 1\.00 × the lower bound of 5 s$/m,
+    /^On 2 workers with 1 CPU slot each: 5 s planned, 1\.00 × the lower bound of 5 s$/m,
   );
   const plan = JSON.parse(
     (

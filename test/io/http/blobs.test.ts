@@ -181,7 +181,7 @@ test('a pipeline that comes as text takes files that were put before, and none o
   assert.equal(path.statusCode, 422);
   assert.match(
     problemSchema.parse(path.json()).detail,
-    /the files of whoever sends this are not here: put them \(POST \/api\/v1\/blobs\)/,
+    /the node cannot read the client's files; upload them \(POST \/api\/v1\/blobs\)/,
   );
   assert.equal(problemSchema.parse((await submit(`blob:${cid}x`)).json()).code, 'BLOB_INVALID');
 });

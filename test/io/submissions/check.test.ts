@@ -88,7 +88,7 @@ test('every mistake has its place; what needs the files beside it says what to t
   assert.deepEqual(
     wrong.problems.map(({ line, column, message }) => [line, column, message]),
     [
-      [2, 3, 'module `a` does nothing'],
+      [2, 3, 'module `a` has nothing to run'],
       [2, 8, 'unknown key `rnu` in module `a`'],
       [3, 24, 'module `b` needs `c`, which does not exist'],
     ],
