@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeOptions } from '../options.ts';
 import { evaluateCondition } from '../pipeline/expressions/condition.ts';
-import { emptyReads } from '../pipeline/check/unset-values.ts';
+import { describeUnsetOutputs } from '../pipeline/check/unset-values.ts';
 import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
@@ -303,7 +303,7 @@ async function openPorts(
     clock,
     registered,
     evaluate: evaluateEnv,
-    remarkOn: emptyReads,
+    remarkOn: describeUnsetOutputs,
     files: executorFileStore(blobStore),
     maxPooled: pooledMax(slots),
     maxLaunchers: launchersAllowed(slots),

@@ -3,7 +3,7 @@
  * `~`, and `--flag=~/x` keeps its `~`.
  */
 import { homedir } from 'node:os';
-import { inHome } from '../pipeline/files/find-files.ts';
+import { expandHome } from '../pipeline/files/find-files.ts';
 import { definitions } from './definitions.ts';
 import { invalid } from './values.ts';
 
@@ -42,5 +42,5 @@ export function expandPath(text: string, origin: string, env: Environment): stri
       text,
       'a literal path: ~/ is expanded here, but ~user and $VARIABLE are not',
     );
-  return inHome(text, env['HOME'] ?? homedir());
+  return expandHome(text, env['HOME'] ?? homedir());
 }

@@ -14,7 +14,7 @@ export const ALIAS_NODES_MAX = 100_000;
 /** Text that YAML aliases may add to a file. @limit pipeline This is twice the text that a run can hold. */
 export const ALIAS_TEXT_LENGTH_MAX = 64 * 1024 * 1024;
 /** Files of reusable pipelines that one pipeline uses, directly or through others. @limit pipeline */
-export const PART_FILES_MAX = 2_000;
+export const REUSABLE_FILES_MAX = 2_000;
 /** Steps to expand one pipeline: its matrices, reusable pipelines and the expressions that are evaluated at submission. @limit pipeline */
 export const PIPELINE_STEPS_MAX = 100_000_000;
 /** A value that an expression builds. For a module's variables, twice the size of its parameters and of its dependencies' outputs is added. @limit pipeline */
@@ -95,4 +95,4 @@ export const SOURCE_FILES_MAX = 50_000;
 /** Total size of the source files. @limit pipeline */
 export const SOURCE_BYTES_MAX = 2 * 1024 ** 3;
 /** Distinct source directories that the modules of one run use. @limit pipeline */
-export const SOURCE_FOLDERS_MAX = 100;
+export const SOURCE_DIRECTORIES_MAX = 100;

@@ -3,16 +3,16 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError } from '../errors.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
-import { checkPipeline, type Source } from './check/check.ts';
+import { checkPipeline, type CheckOptions } from './check/check.ts';
 import type { CommonSource } from './fields/pipeline/field.ts';
 import { loadEnvFiles } from './files/env-files.ts';
-import { PART_FILES_MAX, PIPELINE_FILE_BYTES_MAX } from './limits.ts';
+import { REUSABLE_FILES_MAX, PIPELINE_FILE_BYTES_MAX } from './limits.ts';
 import { importPipelineScript } from './load-script.ts';
 import type { Pipeline } from './model.ts';
 import { resolveParams } from './params/resolve.ts';
 import type { Params } from './params/spec.ts';
 import { checkModuleCount } from './reusable/count-modules.ts';
-import { isFile, loadParts } from './reusable/load.ts';
+import { isFile, loadReusablePipelines } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
 import { NOWHERE, Problems } from './text/problems.ts';
@@ -79,8 +79,8 @@ export async function loadPipeline(
  * `modules` function or a reusable pipeline depends on them.
  */
 export async function expandPipeline(pipeline: Pipeline, params: Params): Promise<Pipeline> {
-  if (pipeline.generate === undefined) return withParts(pipeline, params);
-  return withParts(await pipeline.generate(resolveParams(pipeline, params)), params);
+  if (pipeline.generate === undefined) return expandReusableForParams(pipeline, params);
+  return expandReusableForParams(await pipeline.generate(resolveParams(pipeline, params)), params);
 }
 
 /**
@@ -88,7 +88,7 @@ export async function expandPipeline(pipeline: Pipeline, params: Params): Promis
  * @param standIns Placeholders for missing parameters.
  * @throws SkeinError PARAM_INVALID, PIPELINE_INVALID
  */
-export function withParts(
+export function expandReusableForParams(
   pipeline: Pipeline,
   given: Params,
   standIns: Params = {},
@@ -98,7 +98,7 @@ export function withParts(
   if (settle === undefined) return pipeline;
   const params = resolveParams(pipeline, given);
   return new WorkLimit().run(pipeline.origin.file, () =>
-    settle({ params, standIns, left: {}, isOnlySeen: false, onDoubt }),
+    settle({ params, standIns, fromOutputs: {}, isOnlySeen: false, onDoubt }),
   );
 }
 
@@ -181,7 +181,7 @@ async function fromText(text: string, place: Place): Promise<Pipeline> {
 /** Counts the modules that the pipeline would have, and only then loads it with its reusable pipelines. */
 async function checked(
   root: InputNode | undefined,
-  source: Source,
+  source: CheckOptions,
   problems: Problems,
 ): Promise<Pipeline> {
   const loader = new Loader(source.file);
@@ -212,12 +212,12 @@ class Loader {
   /** @param within lists the absolute paths of the files that led here, this one last. */
   async check(
     root: InputNode | undefined,
-    source: Source,
+    source: CheckOptions,
     within: readonly string[],
     problems: Problems,
   ): Promise<Pipeline> {
     const { file, directory, common } = source;
-    const parts = await loadParts(
+    const parts = await loadReusablePipelines(
       root,
       { directory, within, common },
       (...part) => this.#loadPart(...part),
@@ -253,10 +253,10 @@ class Loader {
   #parse(file: string): Promise<Parsed> {
     let parsed = this.#parsed.get(file);
     if (parsed !== undefined) return parsed;
-    if (this.#parsed.size >= PART_FILES_MAX)
+    if (this.#parsed.size >= REUSABLE_FILES_MAX)
       refuse(
         this.#file,
-        `the pipeline uses more than ${PART_FILES_MAX} files of reusable pipelines`,
+        `the pipeline uses more than ${REUSABLE_FILES_MAX} files of reusable pipelines`,
       );
     const shown = path.relative('', file);
     parsed = readPipelineText(shown).then((text) => parse(text, shown));
@@ -269,7 +269,7 @@ async function fromDefinition(
   { definition }: DefinedPipeline,
   { file, directory }: Place,
 ): Promise<Pipeline> {
-  const source: Source = { file, directory, text: '', defaultName: nameOf(file) };
+  const source: CheckOptions = { file, directory, text: '', defaultName: nameOf(file) };
   const root = guarded(file, () => readValue(definition));
   const modules = (definition as { modules?: unknown } | null)?.modules;
   if (typeof modules !== 'function') return checked(root, source, new Problems(file, ''));

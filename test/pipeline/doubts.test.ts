@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
-import { doubtsOf } from '../../src/pipeline/check/warnings.ts';
+import { runWarnings } from '../../src/pipeline/check/warnings.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { Pipeline } from '../../src/pipeline/model.ts';
@@ -14,7 +14,7 @@ import { folderWith, load } from './helpers.ts';
 async function doubtsIn(pipeline: Pipeline, params: Params = {}): Promise<string> {
   const told: string[] = [];
   const spec = await compileRun(pipeline, params, { onDoubt: (doubt) => told.push(doubt) });
-  return doubtsOf(spec, told).join('\n');
+  return runWarnings(spec, told).join('\n');
 }
 
 async function doubted(words: string, p = ''): Promise<string> {

@@ -1,7 +1,7 @@
 /** Goal: a misspelt output name is reported, but an output that has a fallback is not. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { emptyReads } from '../../src/pipeline/check/unset-values.ts';
+import { describeUnsetOutputs } from '../../src/pipeline/check/unset-values.ts';
 
 const needs = {
   a: { outputs: { version: 7, size: '' } },
@@ -9,7 +9,7 @@ const needs = {
   gone: { outputs: {}, result: 'skipped' },
 };
 const read = (...expressions: string[]): string =>
-  emptyReads(
+  describeUnsetOutputs(
     Object.fromEntries(expressions.map((text, at) => [`V${at}`, `x \${{ ${text} }}`])),
     needs,
   );

@@ -8,7 +8,7 @@ import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { moduleTitle } from '../../src/core/cell/state/item-names.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import { keptPipeline } from '../../src/pipeline/compile/only.ts';
+import { pipelineToStore } from '../../src/pipeline/compile/only.ts';
 import { evaluateCondition } from '../../src/pipeline/expressions/condition.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
@@ -122,8 +122,8 @@ test('a list whose parameter is not given yet is not judged', async () => {
 });
 
 test('no text is kept that would execute all items; copies that parameters make can be named', async (t) => {
-  assert.equal(keptPipeline(await load(text), ['test[1]']), undefined);
-  assert.equal(keptPipeline(await load(text), ['test'])?.modules.length, 2);
+  assert.equal(pipelineToStore(await load(text), ['test[1]']), undefined);
+  assert.equal(pipelineToStore(await load(text), ['test'])?.modules.length, 2);
   const folder = await folderWith(t, {
     'part.yaml': 'modules: { a: { foreach: [x, y], run: x } }',
     'main.yaml': `
@@ -136,7 +136,7 @@ modules: { use: { uses: ./part.yaml, foreach: "\${{ fromJSON(params.p) }}" } }`,
     modules.map(({ name }) => name),
     ['use (8)/a'],
   );
-  assert.doesNotThrow(() => keptPipeline(pipeline, ['use (8)']));
+  assert.doesNotThrow(() => pipelineToStore(pipeline, ['use (8)']));
   const { data } = await failure(
     compileRun(pipeline, { p: '[7, 8]' }, { only: ['use (9)'] }),
     'OPTION_INVALID',

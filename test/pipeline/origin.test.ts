@@ -11,7 +11,7 @@ import { specAtLevel } from '../../src/records/run.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { withoutOrigin } from '../../src/core/cell/spec/source.ts';
-import { paramsAgain, textOf, withOrigin } from '../../src/pipeline/compile/origin.ts';
+import { paramsForRerun, textOf, withOrigin } from '../../src/pipeline/compile/origin.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { submissionStore } from '../../src/io/submissions/store.ts';
 import type { NodeApi } from '../../src/runtime/api.ts';
@@ -56,8 +56,8 @@ test('the text, as it was written, and numbers as they were given', async (t) =>
   const { spec, plain } = await submitted(t, { version: '3.10' });
   assert.equal(textOf(spec), files['pipeline.yaml']);
   assert.equal(spec.origin?.file, 'pipeline.yaml');
-  assert.equal(paramsAgain(spec)['version'], '3.10');
-  assert.deepEqual(Object.keys(paramsAgain(spec)), ['version', 'film', 'who']);
+  assert.equal(paramsForRerun(spec)['version'], '3.10');
+  assert.deepEqual(Object.keys(paramsForRerun(spec)), ['version', 'film', 'who']);
   assert.equal(specProblem(spec), undefined);
   assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
   assert.deepEqual(withoutOrigin(spec), plain);
@@ -69,18 +69,18 @@ test('without its folder the same text makes the same run, with other parameters
   const { blobs, spec } = await submitted(t, { version: '3.10' });
   const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const text = files['pipeline.yaml'];
-  assert.deepEqual(await again(text, 'pipeline.yaml', paramsAgain(spec), 'earlier'), spec);
+  assert.deepEqual(await again(text, 'pipeline.yaml', paramsForRerun(spec), 'earlier'), spec);
   const other = await again(
     text,
     'p.yaml',
-    { ...paramsAgain(spec), version: 2, who: 'you' },
+    { ...paramsForRerun(spec), version: 2, who: 'you' },
     'earlier',
   );
   assert.deepEqual([other.params['version'], other.params['who']], [2, 'you']);
   assert.deepEqual(other.params['film'], spec.params['film']);
   const error = await failure(
     async () =>
-      again(text.replaceAll('./steps.ts', './other.ts'), 'p.yaml', paramsAgain(spec), 'earlier'),
+      again(text.replaceAll('./steps.ts', './other.ts'), 'p.yaml', paramsForRerun(spec), 'earlier'),
     'PIPELINE_INVALID',
   );
   assert.match(error.message, /`\.\/other\.ts` was not uploaded with the earlier run/);

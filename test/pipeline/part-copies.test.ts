@@ -7,7 +7,7 @@ import test, { type TestContext } from 'node:test';
 import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
-import { loadPipeline, withParts } from '../../src/pipeline/load.ts';
+import { loadPipeline, expandReusableForParams } from '../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { failure, folderWith } from './helpers.ts';
 
@@ -206,7 +206,7 @@ modules:
     'ship.yaml': ship,
   });
   const pipeline = await loadPipeline(path.join(folder, 'main.yaml'));
-  const settled = withParts(pipeline, { list: JSON.stringify(items) }, {});
+  const settled = expandReusableForParams(pipeline, { list: JSON.stringify(items) }, {});
   const names = settled.modules.map(({ name }) => name);
   assert.equal(new Set(names).size, 2 * items.length + 1);
   assert.deepEqual(

@@ -16,7 +16,7 @@ import { filesReadFirst } from '../../src/pipeline/files/missing-sources.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { BlobPlace } from '../../src/pipeline/files/param-files.ts';
-import { heaviestFolder } from '../../src/pipeline/files/source-weight.ts';
+import { largestDirectory } from '../../src/pipeline/files/source-weight.ts';
 import { testBlobs } from '../support/node-blobs.ts';
 import { failure, folderWith } from './helpers.ts';
 
@@ -238,16 +238,16 @@ test('what cannot be found is said, and what most of the files are', async (t) =
   );
   const many = (folder: string, count: number): { path: string; size: number }[] =>
     Array.from({ length: count }, (_, i) => ({ path: `${folder}/${i}`, size: 1 }));
-  assert.equal(heaviestFolder([...many('a/b', 3), ...many('c', 2)]), 'a/b');
+  assert.equal(largestDirectory([...many('a/b', 3), ...many('c', 2)]), 'a/b');
   assert.equal(
-    heaviestFolder([...many('web/node_modules/x', 9), ...many('c', 2)]),
+    largestDirectory([...many('web/node_modules/x', 9), ...many('c', 2)]),
     'web/node_modules',
   );
   assert.equal(
-    heaviestFolder([{ path: 'film/x', size: 99 }, ...many('c', 1), ...many('d', 1)]),
+    largestDirectory([{ path: 'film/x', size: 99 }, ...many('c', 1), ...many('d', 1)]),
     'film',
   );
-  assert.equal(heaviestFolder([...many('a', 1), ...many('c', 1)]), '');
+  assert.equal(largestDirectory([...many('a', 1), ...many('c', 1)]), '');
 });
 
 test('a command that begins with a file that stays away is refused, with the line to add', async (t) => {

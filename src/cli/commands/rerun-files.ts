@@ -5,7 +5,7 @@ import { Uploads } from '../../io/blobs/uploads.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
-import { putFiles, wantedFiles } from '../../pipeline/files/submit-files.ts';
+import { putFiles, findParamFiles } from '../../pipeline/files/submit-files.ts';
 import { remoteBlobStore } from './blob.ts';
 import type { Client } from '../client/client.ts';
 import type { CliIo } from '../io.ts';
@@ -31,7 +31,7 @@ export async function uploadParamFiles(
   const meter = new UploadMeter(io);
   const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
   const named = Object.fromEntries(files);
-  const wanted = await wantedFiles(pipeline, named, named, { place, directory: io.cwd });
+  const wanted = await findParamFiles(pipeline, named, named, { place, directory: io.cwd });
   const put = await putFiles(wanted, place).finally(() => meter.end());
   return { ...given, ...put };
 }

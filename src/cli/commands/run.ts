@@ -243,14 +243,19 @@ async function compileSource(
   given: Readonly<Record<string, Json>>,
   options: CompileOptions,
 ): Promise<RunSpec> {
-  const [{ loadPipeline }, { compileRun }, { keptPipeline }, { withOrigin }, { doubtsOf }] =
-    await Promise.all([
-      import('../../pipeline/load.ts'),
-      import('../../pipeline/compile/compile.ts'),
-      import('../../pipeline/compile/only.ts'),
-      import('../../pipeline/compile/origin.ts'),
-      import('../../pipeline/check/warnings.ts'),
-    ]);
+  const [
+    { loadPipeline },
+    { compileRun },
+    { pipelineToStore: keptPipeline },
+    { withOrigin },
+    { runWarnings: doubtsOf },
+  ] = await Promise.all([
+    import('../../pipeline/load.ts'),
+    import('../../pipeline/compile/compile.ts'),
+    import('../../pipeline/compile/only.ts'),
+    import('../../pipeline/compile/origin.ts'),
+    import('../../pipeline/check/warnings.ts'),
+  ]);
   // Pass the path as the user typed it where possible, so that error messages show the same path.
   const pipeline = await loadPipeline(
     'text' in source

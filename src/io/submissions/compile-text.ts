@@ -7,7 +7,7 @@ import { SkeinError } from '../../errors.ts';
 import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
-import { withOrigin, type Beside } from '../../pipeline/compile/origin.ts';
+import { withOrigin, type AttachedFiles } from '../../pipeline/compile/origin.ts';
 import type { BlobPlace } from '../../pipeline/files/param-files.ts';
 
 /**
@@ -27,7 +27,7 @@ export interface SubmissionStore extends BlobPlace {
    * Returns the source files of an earlier run.
    * @throws SkeinError RUN_NOT_FOUND, RUN_SPEC_GONE
    */
-  beside?(run: string): Promise<Beside>;
+  beside?(run: string): Promise<AttachedFiles>;
 }
 
 export function compileTextWith(place: SubmissionStore): CompileText {

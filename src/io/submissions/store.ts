@@ -1,5 +1,5 @@
 /** Gives submissions access to the node's blob store and to the source files of earlier runs. */
-import { besideOf } from '../../pipeline/compile/origin.ts';
+import { attachedFilesOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import type { SubmissionStore } from './compile-text.ts';
@@ -12,6 +12,6 @@ export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore
     putBytes: (bytes) => blobs.putBytes(bytes),
     fetch: (cid) => blobs.fetch(cid),
     files: (cid) => blobs.files(cid),
-    beside: async (run) => besideOf(await api.spec(run)),
+    beside: async (run) => attachedFilesOf(await api.spec(run)),
   };
 }

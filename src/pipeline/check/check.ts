@@ -5,7 +5,7 @@
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
-import { checkEnvCircles } from '../fields/module/env.ts';
+import { checkEnvCycles } from '../fields/module/env.ts';
 import type { EnvFiles } from '../fields/module/field.ts';
 import { checkInputs } from '../fields/module/files.ts';
 import { checkForeachSources, fileParam, matrixAsItem } from '../fields/module/items/foreach.ts';
@@ -22,9 +22,9 @@ import { NO_ENV_FILES } from '../files/env-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { isFileType } from '../params/given-files.ts';
 import type { Params } from '../params/spec.ts';
-import type { UsedPart } from '../reusable/copies.ts';
-import { putParts } from '../reusable/expand.ts';
-import { NO_PARTS, type Parts } from '../reusable/load.ts';
+import type { ReusableUse } from '../reusable/copies.ts';
+import { expandReusable } from '../reusable/expand.ts';
+import { NO_REUSABLE_PIPELINES, type ReusablePipelines } from '../reusable/load.ts';
 import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import type { InputNode } from '../text/input.ts';
 import { describe, Fields } from '../text/map-reader.ts';
@@ -32,7 +32,7 @@ import { NOWHERE, quote, type Problems } from '../text/problems.ts';
 import { checkGraph } from './graph.ts';
 import { checkModule, type ModuleDraft } from './module.ts';
 
-export interface Source {
+export interface CheckOptions {
   readonly file: string;
   readonly directory: string | null;
   /** Whether the files that the pipeline names are available even though `directory` is null. */
@@ -48,7 +48,7 @@ export interface Source {
    * The reusable pipelines that modules name with `uses`.
    * @default none
    */
-  readonly parts?: Parts;
+  readonly parts?: ReusablePipelines;
   /**
    * The contents of the files that `env-file` names.
    * @default none
@@ -63,7 +63,7 @@ type PipelineDraft = PipelineReading<typeof pipelineFields>;
 /** @throws SkeinError PIPELINE_INVALID, listing every problem in the file. */
 export function checkPipeline(
   root: InputNode | undefined,
-  source: Source,
+  source: CheckOptions,
   problems: Problems,
 ): Pipeline {
   if (root === undefined || root.kind !== 'map') {
@@ -76,7 +76,7 @@ export function checkPipeline(
     throw new Error('a problem was added above');
   }
   const fields = new Fields(root, '', pipelineVocabulary, problems);
-  const { envFiles = NO_ENV_FILES, parts: reusable = NO_PARTS } = source;
+  const { envFiles = NO_ENV_FILES, parts: reusable = NO_REUSABLE_PIPELINES } = source;
   const draft = readFields(fields, { ...source, envFiles }, problems);
   const { params, concurrency } = draft.pipeline;
   const given = {
@@ -107,7 +107,7 @@ export function checkPipeline(
       text: source.text,
       isPartial: reusable.size > 0 || envFiles.size > 0,
       doubts: [
-        ...problems.doubts,
+        ...problems.warnings,
         ...[...reusable.values()].flatMap(({ origin }) => origin.doubts),
       ],
       sourceSpan: fields.get('source')?.span ?? NOWHERE,
@@ -125,7 +125,7 @@ export function checkPipeline(
           hint: 'set `concurrency` in this pipeline too; it covers the pipelines that it includes',
         },
       );
-  const whole = putParts(pipeline, new Map(parts), problems);
+  const whole = expandReusable(pipeline, new Map(parts), problems);
   problems.throwIfAny();
   return whole;
 }
@@ -141,8 +141,8 @@ function readFields(fields: Fields, file: PipelineFile, problems: Problems): Pip
 
 function usedPartOf(
   { module, part, foreach, actionSpan }: ModuleDraft,
-  parts: Parts,
-): [string, UsedPart][] {
+  parts: ReusablePipelines,
+): [string, ReusableUse][] {
   if (part === undefined) return [];
   const { matrix } = foreach ?? {};
   const given = Array.from(part.given, ([name, { value, span }]) => {
@@ -226,7 +226,7 @@ function checkExpressions(
     ),
   };
   for (const field of pipelineReadOrder) field.check?.(top, { scope: outer, text, problems });
-  checkEnvCircles(top.env, outer.env, '`env`', problems);
+  checkEnvCycles(top.env, outer.env, '`env`', problems);
   for (const draft of drafts) {
     const { module, env, foreach } = draft;
     const scope: Scope = {

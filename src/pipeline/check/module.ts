@@ -1,6 +1,6 @@
 /** Reads one module by running each of its fields. */
-import { takeOpenWords } from '../fields/module/deferred-values.ts';
-import type { Reading, Surroundings } from '../fields/module/field.ts';
+import { extractDeferred } from '../fields/module/deferred-values.ts';
+import type { Reading, EnclosingPipeline } from '../fields/module/field.ts';
 import { isModuleName } from '../fields/module/name.ts';
 import { readOrder } from '../fields/module/order.ts';
 import { moduleVocabulary, type moduleFields } from '../fields/module/registry.ts';
@@ -15,7 +15,7 @@ export type ModuleDraft = Reading<typeof moduleFields>;
 /** Returns undefined if the entry is not a map. */
 export function checkModule(
   { key: name, keySpan, value }: InputEntry,
-  pipeline: Surroundings,
+  pipeline: EnclosingPipeline,
   problems: Problems,
 ): ModuleDraft | undefined {
   const where = `module ${quote(name)}`;
@@ -36,7 +36,7 @@ export function checkModule(
     });
     return undefined;
   }
-  const { plain, open } = takeOpenWords(value);
+  const { plain, open } = extractDeferred(value);
   const fields = new Fields(plain, where, moduleVocabulary, problems);
   const draft = { module: { ...BLANK_MODULE, name }, keySpan, open, pipeline };
   return readFields(fields, problems, draft);

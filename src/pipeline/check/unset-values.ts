@@ -28,7 +28,7 @@ const passing: readonly string[] = ['tojson', 'fromjson', 'format', 'join'];
  * @param env The module's environment variables, including those for the expressions in its
  * command.
  */
-export function emptyReads(
+export function describeUnsetOutputs(
   env: Readonly<Record<string, string>>,
   needs: Readonly<Record<string, Need>>,
 ): string {

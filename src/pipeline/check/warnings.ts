@@ -16,7 +16,7 @@ const comparedEnd =
  * Returns the first few warnings, one line each.
  * @param told Warnings from `compileRun` that cannot be derived from the compiled run.
  */
-export function doubtsOf(
+export function runWarnings(
   { modules }: Pick<RunSpec, 'modules'>,
   told: readonly string[] = [],
 ): string[] {

@@ -9,7 +9,7 @@ import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
  * Requires the built-in tools that keep the module away from older nodes, which would run it
  * differently.
  */
-export function requiringOwnTools(module: ModuleSpec): ModuleSpec {
+export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
   const { requires, foreach, files } = module;
   const own = {
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true

@@ -12,30 +12,30 @@ import { fileParam } from '../fields/module/items/foreach.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import { bundleWithin, type Bundle } from '../files/bundle.ts';
-import { checkBeside } from '../files/missing-sources.ts';
-import { putBundles, type PutBundle } from '../files/submit-bundles.ts';
+import { checkMissingSources } from '../files/missing-sources.ts';
+import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 import {
   namesOfFiles,
   putFiles,
-  wantedFiles,
+  findParamFiles,
   type FileOptions,
-  type WantedFiles,
+  type ParamFiles,
 } from '../files/submit-files.ts';
 import { foundSource, putSource } from '../files/submit-source.ts';
 import { BUNDLES_MAX } from '../limits.ts';
-import { expandPipeline, withParts } from '../load.ts';
+import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { withWrittenNumbers, writtenNumbers } from '../params/number-params.ts';
-import { standInsFor } from '../params/placeholders.ts';
+import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
-import { nearFile } from '../reusable/suggest-file.ts';
+import { suggestFile } from '../reusable/suggest-file.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 import { WorkLimit } from '../work-limit.ts';
-import { requiringOwnTools } from './builtin-tools.ts';
+import { withBuiltinTools } from './builtin-tools.ts';
 import { withOnlyItems } from './only-items.ts';
-import { onlyModules, wantedItems } from './only.ts';
-import type { Beside } from './origin.ts';
+import { onlyModules, selectedItems } from './only.ts';
+import type { AttachedFiles } from './origin.ts';
 
 export interface CompileOptions extends FileOptions {
   /**
@@ -47,7 +47,7 @@ export interface CompileOptions extends FileOptions {
    * The bundles and source files of an earlier run, to be reused.
    * @default read them from the pipeline's directory
    */
-  readonly beside?: Beside;
+  readonly beside?: AttachedFiles;
   /**
    * The modules or items to run, together with their dependencies.
    * @default all
@@ -77,16 +77,16 @@ export async function compileRun(
   given: Readonly<Record<string, Json>> = {},
   { isOnlySeen = false, only = [], beside, onDoubt, ...files }: CompileOptions = {},
 ): Promise<RunSpec> {
-  const standIns = isOnlySeen ? standInsFor(whole, given) : {};
+  const standIns = isOnlySeen ? placeholdersFor(whole, given) : {};
   const pipeline = onlyModules(
-    withParts(whole, { ...given, ...standIns }, standIns, onDoubt),
+    expandReusableForParams(whole, { ...given, ...standIns }, standIns, onDoubt),
     only,
   );
   const resolved = resolveParams(pipeline, { ...given, ...standIns });
-  const wanted = await wantedFiles(pipeline, resolved, given, files);
+  const wanted = await findParamFiles(pipeline, resolved, given, files);
   // Report every error that can be found locally before uploading any files.
   const source = beside === undefined ? await foundSource(pipeline) : undefined;
-  if (pipeline.generate === undefined) checkBeside(pipeline, source);
+  if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
   const early =
     pipeline.generate === undefined && beside === undefined
       ? await bundleFiles(pipeline)
@@ -94,7 +94,7 @@ export async function compileRun(
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const expanded = onlyModules(await expandPipeline(pipeline, params), only);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
-  if (pipeline.generate !== undefined) checkBeside(expanded, source);
+  if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
   const { bundles, sources } =
     beside === undefined
       ? {
@@ -115,7 +115,7 @@ export async function compileRun(
     isArtifact: (position, output) =>
       expanded.modules[position]!.files.outputs.some(({ name }) => name === output),
   };
-  const items = wantedItems(expanded, only);
+  const items = selectedItems(expanded, only);
   const spec: RunSpec = {
     name: expanded.name,
     params: { ...params, ...sources },
@@ -123,7 +123,7 @@ export async function compileRun(
     modules: new WorkLimit().run(expanded.origin.file, () =>
       expanded.modules.map((module) => {
         const compiled = compileModule(module, context);
-        return requiringOwnTools(withOnlyItems(compiled, module, items.get(module.name), standIns));
+        return withBuiltinTools(withOnlyItems(compiled, module, items.get(module.name), standIns));
       }),
     ),
     bundles: Object.fromEntries(
@@ -144,7 +144,7 @@ function compileModule(module: PipelineModule, context: CompileContext): ModuleS
 /** Returns the file names in each parameter that a `foreach` iterates over. */
 async function namesOfLists(
   { modules }: Pipeline,
-  wanted: readonly WantedFiles[],
+  wanted: readonly ParamFiles[],
   place: FileOptions['place'],
 ): Promise<ReadonlyMap<string, string>> {
   const listed = new Set(
@@ -166,10 +166,10 @@ async function namesOfLists(
  * @throws SkeinError PIPELINE_INVALID if that run lacks any that are needed.
  */
 function takenFrom(
-  beside: Beside,
+  beside: AttachedFiles,
   { modules, origin }: Pipeline,
-): { readonly bundles: Map<string, PutBundle>; readonly sources: Record<string, Json> } {
-  const bundles = new Map<string, PutBundle>();
+): { readonly bundles: Map<string, AttachedBundle>; readonly sources: Record<string, Json> } {
+  const bundles = new Map<string, AttachedBundle>();
   const sources: Record<string, Json> = {};
   const problems = new Problems(origin.file, origin.text);
   for (const { name, action, source } of modules) {
@@ -217,7 +217,7 @@ async function bundleFiles({ modules, origin }: Pipeline): Promise<Map<string, B
       if (!(await isFile(file))) {
         missing.add(file);
         report(`file ${quote(action.file)} does not exist`, {
-          hint: await nearFile(file, action.file, /\.[cm]?[jt]s$/),
+          hint: await suggestFile(file, action.file, /\.[cm]?[jt]s$/),
         });
         continue;
       }

@@ -10,11 +10,11 @@ import { distinct, valueName } from '../../core/cell/state/item-names.ts';
 import { SkeinError } from '../../errors.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 import { withKeys } from '../fields/module/cache.ts';
-import { isStoodFor } from '../fields/module/items/lists.ts';
+import { hasPlaceholderList } from '../fields/module/items/lists.ts';
 import type { PipelineModule } from '../model.ts';
 import type { Params } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';
-import { thereAre, type WantedItems } from './only.ts';
+import { availableNamesHint, type SelectedItems } from './only.ts';
 
 type List = Extract<ForeachSource, { type: 'list' }>;
 
@@ -26,11 +26,15 @@ type List = Extract<ForeachSource, { type: 'list' }>;
 export function withOnlyItems(
   module: ModuleSpec,
   written: PipelineModule,
-  wanted: WantedItems | undefined,
+  wanted: SelectedItems | undefined,
   standIns: Params,
 ): ModuleSpec {
   const { foreach, excusedItems, ...rest } = module;
-  if (wanted === undefined || foreach === undefined || isStoodFor(written.foreach!, standIns))
+  if (
+    wanted === undefined ||
+    foreach === undefined ||
+    hasPlaceholderList(written.foreach!, standIns)
+  )
     return module;
   const { source } = foreach;
   if (source.type !== 'list') throw notKnown(module.name, wanted.names[0]!, source);
@@ -67,7 +71,7 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
     const place = number === undefined ? titles.indexOf(name) : Number(number);
     if (titles[place] !== undefined) return place;
     throw new SkeinError('OPTION_INVALID', `--only: ${quote(module)} has no item ${quote(name)}`, {
-      hint: titles.length === 0 ? 'its list is empty' : thereAre('items', titles),
+      hint: titles.length === 0 ? 'its list is empty' : availableNamesHint('items', titles),
     });
   });
   return [...new Set(places)].sort((a, b) => a - b);

@@ -9,7 +9,7 @@ const NAMES_SHOWN_MAX = 20;
 type ByName = ReadonlyMap<string, PipelineModule>;
 
 /** The items of one module that `--only` names. */
-export interface WantedItems {
+export interface SelectedItems {
   /**
    * Names such as `test (linux, 22)` or `test[1]`. They cannot be validated until the list is
    * known.
@@ -40,10 +40,10 @@ export function onlyModules(pipeline: Pipeline, names: readonly string[]): Pipel
  * Returns the selected items by module name.
  * @throws SkeinError OPTION_INVALID
  */
-export function wantedItems(
+export function selectedItems(
   pipeline: Pipeline,
   names: readonly string[],
-): ReadonlyMap<string, WantedItems> {
+): ReadonlyMap<string, SelectedItems> {
   if (names.length === 0) return new Map();
   const { whole, items } = wantedOf(pipeline, names);
   return new Map(
@@ -55,14 +55,17 @@ export function wantedItems(
  * Returns the pipeline to store with the run, so that it can be rerun with other parameters.
  * Returns undefined if no pipeline file can express the selection.
  */
-export function keptPipeline(pipeline: Pipeline, names: readonly string[]): Pipeline | undefined {
+export function pipelineToStore(
+  pipeline: Pipeline,
+  names: readonly string[],
+): Pipeline | undefined {
   // Here `modules` reflects the default parameters, so it may not contain the selected names.
   if (pipeline.settle !== undefined || pipeline.generate !== undefined) return pipeline;
-  const isPicked = [...wantedItems(pipeline, names).values()].some(({ isWhole }) => !isWhole);
+  const isPicked = [...selectedItems(pipeline, names).values()].some(({ isWhole }) => !isWhole);
   return isPicked ? undefined : onlyModules(pipeline, names);
 }
 
-export function thereAre(kind: 'modules' | 'items', names: readonly string[]): string {
+export function availableNamesHint(kind: 'modules' | 'items', names: readonly string[]): string {
   const more = names.length - NAMES_SHOWN_MAX;
   return `available ${kind}: ${names
     .slice(0, NAMES_SHOWN_MAX)
@@ -120,7 +123,7 @@ function unknown(name: string, known: readonly string[]): SkeinError {
   return new SkeinError('OPTION_INVALID', `--only: the pipeline has no module ${quote(name)}`, {
     hint:
       copies.size > 0
-        ? thereAre('modules', [...copies])
-        : (didYouMean(suggest(name, known)) ?? thereAre('modules', known)),
+        ? availableNamesHint('modules', [...copies])
+        : (didYouMean(suggest(name, known)) ?? availableNamesHint('modules', known)),
   });
 }

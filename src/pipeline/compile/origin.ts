@@ -13,12 +13,12 @@ import type { Pipeline } from '../model.ts';
 import { pipelineToJson } from '../print/to-json.ts';
 import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/param-files.ts';
-import { putBundles, type PutBundle } from '../files/submit-bundles.ts';
+import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 
 /** The bundles and source files that a run carries from its pipeline's directory. */
-export interface Beside {
+export interface AttachedFiles {
   /** The bundles, by their path as written in `uses`. */
-  readonly bundles: Readonly<Record<string, PutBundle>>;
+  readonly bundles: Readonly<Record<string, AttachedBundle>>;
   /** The source files, by parameter name. See `core/cell/spec/source.ts`. */
   readonly sources: Readonly<Record<string, Json>>;
 }
@@ -62,11 +62,11 @@ export function textOf({ origin, bundles }: RunSpec): string | FilesRef | undefi
 }
 
 /** Returns the parameters of a run in a form that can be submitted again. */
-export function paramsAgain({ params, origin }: RunSpec): Readonly<Record<string, Json>> {
+export function paramsForRerun({ params, origin }: RunSpec): Readonly<Record<string, Json>> {
   return { ...declaredParams(params), ...origin?.written };
 }
 
-export function besideOf({ modules, bundles, params }: RunSpec): Beside {
+export function attachedFilesOf({ modules, bundles, params }: RunSpec): AttachedFiles {
   const used = modules.flatMap(({ action }) =>
     action.type === 'bundle' && bundles[action.bundle] !== undefined
       ? [[action.sourceName, { name: action.bundle, carried: bundles[action.bundle]! }] as const]

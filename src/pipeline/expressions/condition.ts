@@ -7,7 +7,7 @@ import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/cond
 import { ALL_STATUSES_MASK } from '../../core/cell/spec/limits.ts';
 import type { Condition, Json } from '../../core/cell/spec/types.ts';
 import type { EvaluateCondition } from '../../ports/conditions.ts';
-import { functionsOf, parseCondition, referencesOf, standingFunctions } from './syntax.ts';
+import { functionsOf, parseCondition, referencesOf, statusFunctions } from './syntax.ts';
 import { ConditionEvaluation, parsingSteps, type ExpressionContext } from './expressions.ts';
 import { CONDITION_STEPS_MAX } from '../limits.ts';
 
@@ -19,7 +19,7 @@ const STEPS_PER_ITEM = 20;
  * status function.
  */
 function standingsOf(expression: Expr): readonly number[] {
-  return functionsOf(expression).some((name) => standingFunctions.includes(name))
+  return functionsOf(expression).some((name) => statusFunctions.includes(name))
     ? [SUCCESS, FAILURE, SKIPPED, CANCELLED]
     : [SUCCESS];
 }

@@ -26,7 +26,7 @@ import {
   dataOf,
   LazyMap,
   lengthOf,
-  notedOf,
+  spelledValueOf,
   textOf,
   type Value,
 } from './values.ts';
@@ -277,7 +277,7 @@ export function evaluateOverParams(
   const meter = new Meter();
   meter.charge(parsingSteps(text));
   const scope = new Scope(meter, { params, ...(item === undefined ? {} : { item }) });
-  return notedOf(meter, scope.evaluate(parseExpression(text)));
+  return spelledValueOf(meter, scope.evaluate(parseExpression(text)));
 }
 
 /** The cost of parsing an expression and setting up its evaluation. */

@@ -137,7 +137,7 @@ export function literal(value: string | number | boolean | null): string {
 export function asExpression(template: string): string {
   const parts = parseTemplate(template);
   const [only] = parts;
-  if (parts.length === 1 && only?.kind === 'expression') return enclosed(only.text.trim());
+  if (parts.length === 1 && only?.kind === 'expression') return parenthesized(only.text.trim());
   const given = parts.filter((part) => part.kind === 'expression');
   if (given.length === 0) return literal(template);
   let count = 0;
@@ -150,7 +150,7 @@ export function asExpression(template: string): string {
 }
 
 /** Adds parentheses if they are needed to embed the expression in another one. */
-export function enclosed(text: string): string {
+export function parenthesized(text: string): string {
   return isPlainReference(parseExpression(text)) ? text : `(${text})`;
 }
 

@@ -30,10 +30,10 @@ export const contextNames = ['params', 'needs', 'env', 'run', 'item', 'matrix'] 
 /** Names that are reserved for a later version. */
 const laterNames: readonly string[] = ['inputs', 'secrets'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
-export const standingFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
+export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
 /** Hints for names that users commonly write by mistake. */
 const slips: ReadonlyMap<string, string> = new Map([
-  ...standingFunctions.map((name): [string, string] => [name, `write \`${name}()\``]),
+  ...statusFunctions.map((name): [string, string] => [name, `write \`${name}()\``]),
   ['and', 'write `&&`'],
   ['or', 'write `||`'],
   ['not', 'write `!`'],
@@ -122,7 +122,7 @@ export function parseExpression(text: string): Expr {
 export function parseCondition(text: string): Expr {
   return parseWith(
     text,
-    standingFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 })),
+    statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 })),
   );
 }
 
@@ -213,7 +213,7 @@ function checkNames(tokens: readonly Token[], text: string, more: readonly strin
     const shown = quote(called ? `${token.lexeme}()` : token.lexeme);
     if (laterNames.includes(token.lexeme))
       throw new ExpressionProblem(`${shown} is not available in this version`, offset);
-    if (called && standingFunctions.includes(token.lexeme.toLowerCase()))
+    if (called && statusFunctions.includes(token.lexeme.toLowerCase()))
       throw new ExpressionProblem(
         `${shown} can only be used in \`if\``,
         offset,
@@ -323,7 +323,7 @@ export function onlyExpression(value: unknown): string | undefined {
 }
 
 /** Whether the text consists of a single expression that is a plain reference. */
-export function isOneName(template: string): boolean {
+export function isSingleReference(template: string): boolean {
   if (!hasExpression(template)) return false;
   try {
     const [part, ...rest] = parseTemplate(template.trim());

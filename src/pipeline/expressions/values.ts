@@ -126,12 +126,14 @@ export function chargeCaseFolding(meter: Meter, value: Value): void {
     meter.charge(value.value.length * (value.value.includes('ı') ? 4 : 1));
 }
 
-export function notedOf(meter: Meter, value: Value): SpelledValue {
+export function spelledValueOf(meter: Meter, value: Value): SpelledValue {
   meter.charge(STEPS_PER_VALUE);
   if (value instanceof data.Dictionary)
-    return spelledMap(value.pairs().map((pair) => [pair.key, notedOf(meter, pair.value)]));
+    return spelledMap(value.pairs().map((pair) => [pair.key, spelledValueOf(meter, pair.value)]));
   if (value instanceof data.Array) {
-    const { values, written } = spelledList(value.values().map((item) => notedOf(meter, item)));
+    const { values, written } = spelledList(
+      value.values().map((item) => spelledValueOf(meter, item)),
+    );
     return written === undefined ? { value: values } : { value: values, written };
   }
   return value instanceof WrittenNumber

@@ -101,7 +101,9 @@ export function checkCondition(
     }
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;
-    const place = hasExpression(written) ? placeOf(written, at + error.offset, span, text) : span;
+    const place = hasExpression(written)
+      ? spanInTemplate(written, at + error.offset, span, text)
+      : span;
     problems.add(place, `${scope.label}: ${error.message}`, { hint: error.hint });
   }
 }
@@ -123,9 +125,13 @@ export function checkTemplate(
     parts = parseTemplate(template);
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;
-    problems.add(placeOf(template, error.offset, span, text), `${scope.label}: ${error.message}`, {
-      hint: error.hint,
-    });
+    problems.add(
+      spanInTemplate(template, error.offset, span, text),
+      `${scope.label}: ${error.message}`,
+      {
+        hint: error.hint,
+      },
+    );
     return;
   }
   for (const part of parts) {
@@ -133,7 +139,7 @@ export function checkTemplate(
     const fault = faultOf(part.text, scope);
     if (fault !== undefined)
       problems.add(
-        placeOf(template, part.start + fault.offset, span, text),
+        spanInTemplate(template, part.start + fault.offset, span, text),
         `${scope.label}: ${fault.message}`,
         { hint: fault.hint },
       );
@@ -306,7 +312,7 @@ function known(
  * Maps offset `at` in a decoded string to its position in the file. Quotes, escapes and indentation
  * shift offsets, so the n-th `${{` in the value is matched with the n-th one in the file's text.
  */
-export function placeOf(template: string, at: number, span: Span, text: string): Span {
+export function spanInTemplate(template: string, at: number, span: Span, text: string): Span {
   if (span.start < 0) return span;
   const source = text.slice(span.start, span.end);
   const openBefore = template.lastIndexOf('${{', at);

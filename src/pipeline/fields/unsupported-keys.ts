@@ -3,8 +3,8 @@
 /**
  * Keys that are reserved for a later version. They are reported as unavailable and not as unknown.
  */
-export const laterPipelineKeys: readonly string[] = ['on', 'secrets', 'retention'];
-export const laterModuleKeys: readonly string[] = [
+export const reservedPipelineKeys: readonly string[] = ['on', 'secrets', 'retention'];
+export const reservedModuleKeys: readonly string[] = [
   'prefer',
   'affinity',
   'volumes',

@@ -47,7 +47,7 @@ export async function findFiles(
   const found = new Collection();
   for (const given of paths) {
     const isLiteral = (await statOf(path.resolve(directory, given))) !== undefined;
-    const text = isLiteral ? given : inHome(given, homedir());
+    const text = isLiteral ? given : expandHome(given, homedir());
     const place = path.resolve(directory, text);
     const there = await statOf(place);
     if (there?.isFile() === true) {
@@ -132,7 +132,7 @@ function withoutLink<T extends { readonly link?: string }>(entry: T): Omit<T, 'l
 }
 
 /** Expands a leading `~`, for paths that did not pass through a shell. */
-export function inHome(text: string, home: string): string {
+export function expandHome(text: string, home: string): string {
   return text === '~' || text.startsWith('~/') ? path.join(home, text.slice(1)) : text;
 }
 
@@ -295,7 +295,7 @@ function checkName(file: string, where: string): void {
 }
 
 /** @throws FilesProblem if the file has changed since it was found. */
-export async function stillTheSame(
+export async function checkUnchanged(
   { file, size, modifiedNs }: FoundFile,
   sizeRead: number,
 ): Promise<void> {

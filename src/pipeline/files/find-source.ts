@@ -7,11 +7,11 @@ import { setImmediate } from 'node:timers/promises';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
-import { plainPath } from '../fields/module/source.ts';
+import { normalizeRelativePath } from '../fields/module/source.ts';
 import { IgnoreRules, patternFrom, repositoryOf } from './ignore-rules.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
-import { heaviestFolder } from './source-weight.ts';
+import { largestDirectory } from './source-weight.ts';
 
 /** A file's state when it was found. */
 export interface LocalFile {
@@ -46,7 +46,7 @@ export interface FoundSource {
    * is included.
    * @param where The path relative to `root`.
    */
-  readonly awayBy: (where: string) => string | undefined;
+  readonly excludedBy: (where: string) => string | undefined;
 }
 
 /** An error whose message continues a sentence that starts with "`source`". */
@@ -80,10 +80,10 @@ export async function findSource(
   patterns: readonly string[],
   directory: string,
 ): Promise<FoundSource> {
-  const wanted = patterns.filter((pattern) => !pattern.startsWith('!')).map(plainPath);
+  const wanted = patterns.filter((pattern) => !pattern.startsWith('!')).map(normalizeRelativePath);
   const excluded = patterns
     .filter((pattern) => pattern.startsWith('!'))
-    .map((pattern) => plainPath(pattern.slice(1)));
+    .map((pattern) => normalizeRelativePath(pattern.slice(1)));
   // Patterns may start with `../`. The highest directory that they reach becomes the root.
   const climbs = Math.max(0, ...wanted.map((pattern) => /^(?:\.\.\/?)*/.exec(pattern)![0].length));
   const root = path.resolve(directory, '../'.repeat(Math.ceil(climbs / 3)));
@@ -122,7 +122,7 @@ class Search {
     const where = this.#below(place);
     if (there?.isDirectory() === true) {
       const rules = this.#rulesFor(where);
-      const isOut = where !== '' && rules.leavesOut(where, true) !== undefined;
+      const isOut = where !== '' && rules.ignoredBy(where, true) !== undefined;
       await this.#walk(where, isOut ? rules.below(where) : rules);
     } else if (there !== undefined) this.#take(place, there.isSymbolicLink());
     else if (/[*?[{]/.test(pattern)) await this.#match(pattern);
@@ -205,7 +205,7 @@ class Search {
       if (performance.now() > this.#turnEnds) await this.#turn();
       const inner = where === '' ? entry.name : `${where}/${entry.name}`;
       const isFolder = entry.isDirectory();
-      if (rules.leavesOut(inner, isFolder) !== undefined) continue;
+      if (rules.ignoredBy(inner, isFolder) !== undefined) continue;
       if (isFolder) await this.#walk(inner, rules, fits);
       else if (fits?.(inner) !== false) this.#takeEntry(path.join(folder, entry.name), entry);
     }
@@ -270,7 +270,7 @@ class Search {
     if (this.#files.size <= SOURCE_FILES_MAX && this.#bytes <= SOURCE_BYTES_MAX) return;
     if (this.#countingEnds === 0) this.#countingEnds = performance.now() + COUNTING_MS;
     if (!atEnd && performance.now() < this.#countingEnds) return;
-    const heavy = heaviestFolder(this.#files.values());
+    const heavy = largestDirectory(this.#files.values());
     throw new SourceProblem(
       `includes ${atEnd ? '' : 'more than '}${this.#files.size.toLocaleString('en')} files, ${sizeText(this.#bytes)}${heavy === '' ? '' : `, mostly in ${quote(heavy)}`}; the limit is ${SOURCE_FILES_MAX.toLocaleString('en')} files and ${sizeText(SOURCE_BYTES_MAX)}`,
       heavy === ''
@@ -292,7 +292,7 @@ class Search {
       links,
       bytes: this.#bytes,
       leftOut: this.#leftOut,
-      awayBy: (where) => this.#awayBy(where),
+      excludedBy: (where) => this.#awayBy(where),
     };
   }
 
@@ -328,7 +328,7 @@ class Search {
     const parts = this.#below(path.join(this.#root, where)).split('/');
     for (let depth = 1; depth <= parts.length; depth++) {
       const part = parts.slice(0, depth).join('/');
-      const by = this.#rulesFor(part).leavesOut(part, depth < parts.length);
+      const by = this.#rulesFor(part).ignoredBy(part, depth < parts.length);
       if (by !== undefined) return by;
     }
     return '';

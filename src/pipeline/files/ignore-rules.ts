@@ -78,7 +78,7 @@ export class IgnoreRules {
    * Returns the file whose rule ignores the path, '' for a built-in rule, or undefined if the path
    * is not ignored.
    */
-  leavesOut(where: string, isFolder: boolean): string | undefined {
+  ignoredBy(where: string, isFolder: boolean): string | undefined {
     const { ignored, rule } = this.#matcher.test(isFolder ? `${where}/` : where);
     return ignored ? (rule?.mark ?? '') : undefined;
   }

@@ -23,7 +23,7 @@ const readers = /^(?:cat|head|tail|wc|sort|sha256sum|md5sum)$/;
 const wrappers = /^(?:exec|time|command|nohup|env|sudo|[A-Za-z_]\w*=.*)$/;
 
 /** @throws SkeinError PIPELINE_INVALID */
-export function checkBeside(pipeline: Pipeline, source: FoundSource | undefined): void {
+export function checkMissingSources(pipeline: Pipeline, source: FoundSource | undefined): void {
   const { directory, file, text, actionSpans } = pipeline.origin;
   if (directory === null) return;
   const problems = new Problems(file, text);
@@ -59,7 +59,7 @@ function hintFor(
     return 'add `source: .` to the pipeline to copy its directory into the working directory';
   if (source === undefined || module.source === null)
     return 'remove `source: false` from the module';
-  const by = source.awayBy(where);
+  const by = source.excludedBy(where);
   if (by === undefined) return undefined;
   const named = JSON.stringify([...patterns, where])
     .replaceAll(/"([\w./-]+)"/g, '$1')

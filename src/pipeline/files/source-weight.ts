@@ -16,7 +16,7 @@ const MADE = /^(?:.*?\/)??(?:node_modules|venv|target|vendor|\.[^/]+)(?=\/|$)/;
 /**
  * Returns the deepest directory with more than half of the files or bytes, or '' if there is none.
  */
-export function heaviestFolder(files: Iterable<Weighed>): string {
+export function largestDirectory(files: Iterable<Weighed>): string {
   const folders = new Map<string, { count: number; bytes: number }>();
   let count = 0;
   let bytes = 0;

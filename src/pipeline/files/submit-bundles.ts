@@ -11,7 +11,7 @@ import type { Bundle } from './bundle.ts';
 import type { BlobPlace } from './param-files.ts';
 
 /** A bundle as a run specification contains it. */
-export interface PutBundle {
+export interface AttachedBundle {
   /** The content's SHA-256 in hex, or the CID of its blob. */
   readonly name: string;
   readonly carried: string | FilesRef;
@@ -25,9 +25,9 @@ export interface PutBundle {
 export async function putBundles(
   bundles: ReadonlyMap<string, Bundle>,
   place: BlobPlace | undefined,
-): Promise<Map<string, PutBundle>> {
-  const put = new Map<string, PutBundle>();
-  const byHash = new Map<string, PutBundle>();
+): Promise<Map<string, AttachedBundle>> {
+  const put = new Map<string, AttachedBundle>();
+  const byHash = new Map<string, AttachedBundle>();
   for (const [file, bundle] of bundles) {
     let one = byHash.get(bundle.hash);
     if (one === undefined) byHash.set(bundle.hash, (one = await putBundle(file, bundle, place)));
@@ -40,7 +40,7 @@ async function putBundle(
   file: string,
   { hash, source, bytes }: Bundle,
   place: BlobPlace | undefined,
-): Promise<PutBundle> {
+): Promise<AttachedBundle> {
   if (bytes <= BUNDLE_IN_LOG_BYTES_MAX) return { name: hash, carried: source };
   const what = `the bundle of ${quote(file)}`;
   if (place === undefined)

@@ -15,7 +15,7 @@ import {
   type GivenFiles,
 } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
-import { FilesProblem, findFiles, stillTheSame, type FoundTree } from './find-files.ts';
+import { FilesProblem, findFiles, checkUnchanged, type FoundTree } from './find-files.ts';
 import type { BlobPlace } from './param-files.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
@@ -41,7 +41,7 @@ export interface SourceProgress {
   readonly leftOut: readonly string[];
 }
 
-export interface WantedFiles {
+export interface ParamFiles {
   readonly param: string;
   readonly type: FileParamType;
   readonly given:
@@ -55,13 +55,13 @@ export interface WantedFiles {
  * @param given The values that the user gave. Any other parameter has its default.
  * @throws SkeinError PARAM_INVALID, listing every problem.
  */
-export async function wantedFiles(
+export async function findParamFiles(
   pipeline: Pick<Pipeline, 'params' | 'origin'>,
   params: Readonly<Record<string, Json>>,
   given: Readonly<Record<string, Json>>,
   { place, directory = process.cwd() }: FileOptions,
-): Promise<WantedFiles[]> {
-  const wanted: WantedFiles[] = [];
+): Promise<ParamFiles[]> {
+  const wanted: ParamFiles[] = [];
   const problems: { param: string; message: string; hint: string }[] = [];
   for (const [param, { type }] of Object.entries(pipeline.params)) {
     const value = params[param] ?? null;
@@ -97,7 +97,7 @@ async function located(
   type: FileParamType,
   directory: string | null,
   place: BlobPlace | undefined,
-): Promise<WantedFiles['given']> {
+): Promise<ParamFiles['given']> {
   if (given.from === 'ref') return given;
   if (place === undefined)
     throw new FilesProblem('refers to files, but there is no node to upload them to');
@@ -136,7 +136,7 @@ function refuseUnreadable(file: string): never {
  * @throws SkeinError PARAM_INVALID, or an error from `place` prefixed with the parameter name.
  */
 export async function putFiles(
-  wanted: readonly WantedFiles[],
+  wanted: readonly ParamFiles[],
   place: BlobPlace | undefined,
 ): Promise<Record<string, Json>> {
   const values: Record<string, Json> = {};
@@ -166,7 +166,7 @@ export async function putFiles(
  * unavailable.
  */
 export async function namesOfFiles(
-  { given }: WantedFiles,
+  { given }: ParamFiles,
   place: BlobPlace | undefined,
 ): Promise<string | undefined> {
   if (given.from === 'found') {
@@ -181,7 +181,7 @@ export async function namesOfFiles(
 }
 
 async function refOf(
-  { param, type, given }: WantedFiles,
+  { param, type, given }: ParamFiles,
   place: BlobPlace | undefined,
 ): Promise<FilesRef> {
   if (given.from === 'ref') return given.ref;
@@ -211,7 +211,7 @@ async function refOfFound(
   for (const one of found) {
     const { path: where, executable, marks, link } = one;
     const { cid, size } = blobOf.get(one.file)!;
-    await stillTheSame(one, size);
+    await checkUnchanged(one, size);
     files.push({
       path: where,
       cid,

@@ -2,7 +2,7 @@
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { SOURCE_FOLDERS_MAX } from '../limits.ts';
+import { SOURCE_DIRECTORIES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { Problems, quote } from '../text/problems.ts';
 import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
@@ -52,10 +52,10 @@ export async function putSource(
   if (found === undefined || folders.size === 0) return {};
   if (place === undefined)
     return refuse(pipeline, 'refers to files, but there is no node to upload them to');
-  if (folders.size > SOURCE_FOLDERS_MAX)
+  if (folders.size > SOURCE_DIRECTORIES_MAX)
     return refuse(
       pipeline,
-      `is used with ${folders.size} different directories; the limit is ${SOURCE_FOLDERS_MAX}`,
+      `is used with ${folders.size} different directories; the limit is ${SOURCE_DIRECTORIES_MAX}`,
     );
   // Symlinks may point outside a module's directory, so upload everything if there are any.
   const wanted = [...found.files.values()].filter(

@@ -10,7 +10,7 @@ import type { ParamSpec, ParamSpecs } from './spec.ts';
  * Returns a placeholder for each missing required parameter. A pipeline with a `modules` function
  * gets none, because placeholders would generate the wrong modules.
  */
-export function standInsFor(
+export function placeholdersFor(
   { params, generate }: { readonly params: ParamSpecs; readonly generate?: unknown },
   given: Readonly<Record<string, Json>>,
 ): Record<string, Json> {

@@ -35,7 +35,7 @@ export interface GivenParams {
 /** The parameters of a pipeline at the time when its reusable pipelines are expanded. */
 export interface KnownParams extends GivenParams {
   /** Parameters whose value is a module's output, and so is unknown until that module has run. */
-  readonly left: Readonly<Record<string, Json>>;
+  readonly fromOutputs: Readonly<Record<string, Json>>;
   /** Whether the defaults are in use before submission. Errors that they cause are ignored. */
   readonly isOnlySeen: boolean;
 }

@@ -1,6 +1,6 @@
 /** Converts the model to the file format, with all defaults written out. Loading it gives the same model. */
 import type { Json } from '../../records/json.ts';
-import { withOpen } from '../fields/module/deferred-values.ts';
+import { withDeferredExpressions } from '../fields/module/deferred-values.ts';
 import { jsonOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
@@ -16,5 +16,5 @@ export function pipelineToJson(pipeline: Pipeline): Record<string, Json> {
 function moduleToJson(module: PipelineModule, pipeline: Pipeline): Json {
   const json: Record<string, Json> = {};
   for (const field of jsonOrder) Object.assign(json, field.toJson?.(module, pipeline));
-  return withOpen(json, module);
+  return withDeferredExpressions(json, module);
 }

@@ -6,7 +6,7 @@
  */
 import { literal, withCalls } from '../expressions/renaming.ts';
 
-export interface PartCondition {
+export interface ReusableCondition {
   /**
    * The condition of the including module, or null if it runs when its dependencies have succeeded.
    */
@@ -28,19 +28,19 @@ export interface PartCondition {
  * Returns the module's condition in the expanded pipeline. The module must depend on every module
  * that the condition names.
  */
-export function conditionInPart(condition: PartCondition): string | null {
+export function expandedCondition(condition: ReusableCondition): string | null {
   return condition.innerNeeds.length === 0 ? ofFirst(condition) : ofLater(condition);
 }
 
 /** Handles a module without inner dependencies, which inherits those of the including module. */
-function ofFirst({ outer, inner }: PartCondition): string | null {
+function ofFirst({ outer, inner }: ReusableCondition): string | null {
   if (inner === null) return outer;
   const own = withStanding(inner, [], []);
   if (outer !== null) return `(${outer}) && (${own})`;
   return asksForStanding(inner) ? `success() && (${own})` : inner;
 }
 
-function ofLater(condition: PartCondition): string | null {
+function ofLater(condition: ReusableCondition): string | null {
   const { outer, mayBeLeftOut, inner, innerNeeds, innerBefore, innerFirst } = condition;
   const isAsked = inner !== null && asksForStanding(inner);
   const isOrdinary = outer === null || calledIn(outer).every((name) => name === 'success');

@@ -17,24 +17,24 @@ import {
   type Rename,
 } from '../expressions/renaming.ts';
 import { hasExpression } from '../expressions/syntax.ts';
-import { faultOf, type PartDraft } from '../fields/module/action/with.ts';
+import { withValueFault, type ReusableDraft } from '../fields/module/action/with.ts';
 import type { PipelineForeach } from '../fields/module/items/foreach.ts';
 import { combinations, sourceOfParams } from '../fields/module/items/lists.ts';
 import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../limits.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { isFileType } from '../params/given-files.ts';
-import { readsAny, standInsFor } from '../params/placeholders.ts';
+import { readsAny, placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
 import type { KnownParams } from '../params/spec.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
 import { chargePipeline, PipelineTooLarge } from '../work-limit.ts';
 
-export interface UsedPart extends PartDraft {
+export interface ReusableUse extends ReusableDraft {
   readonly pipeline: Pipeline;
   readonly span: Span;
 }
 
-export interface PartCopy extends UsedPart {
+export interface ReusableCopy extends ReusableUse {
   /** The name of the including module, which all copies share. */
   readonly of: string;
   /** The name of this copy, including its item, such as `deploy (eu)`. */
@@ -47,13 +47,15 @@ const ITEM_NAME_MAX = 60;
 const ITEM_NAME_MIN = 12;
 
 /** Returns the parameters to use before submission: defaults, and placeholders for the rest. */
-export function seenParams(pipeline: Pick<Pipeline, 'name' | 'params' | 'generate'>): KnownParams {
-  const standIns = standInsFor({ params: pipeline.params }, {});
-  return { params: resolveParams(pipeline, standIns), standIns, left: {}, isOnlySeen: true };
+export function previewParams(
+  pipeline: Pick<Pipeline, 'name' | 'params' | 'generate'>,
+): KnownParams {
+  const standIns = placeholdersFor({ params: pipeline.params }, {});
+  return { params: resolveParams(pipeline, standIns), standIns, fromOutputs: {}, isOnlySeen: true };
 }
 
 /** Whether the modules that this reusable pipeline expands to depend on parameters. */
-export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: UsedPart): boolean {
+export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: ReusableUse): boolean {
   const type = foreach?.source.type;
   return type === 'expression' || type === 'matrix' || pipeline.settle !== undefined;
 }
@@ -61,7 +63,7 @@ export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: UsedP
 /** The cost of one copy, or of one module or parameter in it, without its text. */
 export const STEPS_PER_COPY = 100;
 
-export function chargeParts(steps: number): void {
+export function chargeExpansion(steps: number): void {
   chargePipeline(steps, 'expanding its reusable pipelines');
 }
 
@@ -85,17 +87,17 @@ export class ModuleCount {
  */
 export function copiesOf(
   module: PipelineModule,
-  part: UsedPart,
+  part: ReusableUse,
   whole: Pipeline,
   known: KnownParams,
   count: ModuleCount,
   problems: Problems,
-): readonly PartCopy[] {
+): readonly ReusableCopy[] {
   const { name, condition, foreach } = module;
   // Copies that get the same values share one expansion.
   const expansions = new Map<string, Pipeline>();
-  const settled = (copy: PartCopy): PartCopy => {
-    chargeParts(STEPS_PER_COPY * (1 + Object.keys(part.pipeline.params).length));
+  const settled = (copy: ReusableCopy): ReusableCopy => {
+    chargeExpansion(STEPS_PER_COPY * (1 + Object.keys(part.pipeline.params).length));
     const own = withOwnParams(copy, known, expansions, problems);
     count.add(own.pipeline.modules.length);
     return own;
@@ -107,7 +109,8 @@ export function copiesOf(
     const rename = itemAsValue(item, index);
     const given = Array.from(part.given, ([param, { value, span }]) => {
       const text = settledText(renamedTemplate(value, rename));
-      const fault = text === value ? undefined : faultOf(param, part.pipeline.params[param]!, text);
+      const fault =
+        text === value ? undefined : withValueFault(param, part.pipeline.params[param]!, text);
       if (fault !== undefined)
         problems.add(span, `module ${quote(names[index]!)}: \`with\`: ${fault}`);
       return [param, { value: text, span }] as const;
@@ -125,7 +128,7 @@ export function copiesOf(
 function itemsOf(
   module: string,
   { source, isMatrix = false }: PipelineForeach,
-  { file, span }: UsedPart,
+  { file, span }: ReusableUse,
   { params }: Pipeline,
   known: KnownParams,
   problems: Problems,
@@ -151,7 +154,7 @@ function itemsOf(
             source.matrix.exclude,
           ].filter((list) => typeof list === 'string')
         : [];
-  if (texts.some((text) => readsAny(text, known.left)))
+  if (texts.some((text) => readsAny(text, known.fromOutputs)))
     return refuse("item of another module's output");
   try {
     const list =
@@ -254,22 +257,23 @@ function settledText(template: string): string {
 
 /** Expands the copy's pipeline for the values of `with`, if its modules depend on them. */
 function withOwnParams(
-  copy: PartCopy,
+  copy: ReusableCopy,
   known: KnownParams,
   expansions: Map<string, Pipeline>,
   problems: Problems,
-): PartCopy {
+): ReusableCopy {
   const { pipeline, given, span, name } = copy;
   if (pipeline.settle === undefined) return copy;
   const values: Record<string, Json> = {};
   const standIns: Record<string, Json> = {};
   const left: Record<string, Json> = {};
-  const open = standInsFor({ params: pipeline.params }, {});
+  const open = placeholdersFor({ params: pipeline.params }, {});
   for (const [param, { value }] of given) {
     if (isFileType(pipeline.params[param]!.type)) continue;
     const names = namesOf(value);
     const isLeft = names.some(
-      ({ context, path: [first = ''] }) => context !== 'params' || Object.hasOwn(known.left, first),
+      ({ context, path: [first = ''] }) =>
+        context !== 'params' || Object.hasOwn(known.fromOutputs, first),
     );
     const isOpen = names.some(({ path: [first = ''] }) => Object.hasOwn(known.standIns, first));
     if (isLeft) left[param] = null;
@@ -279,7 +283,8 @@ function withOwnParams(
   try {
     const params = resolveParams(pipeline, { ...open, ...values });
     const key = JSON.stringify([params, standIns, left]);
-    const expanded = expansions.get(key) ?? pipeline.settle({ ...known, params, standIns, left });
+    const expanded =
+      expansions.get(key) ?? pipeline.settle({ ...known, params, standIns, fromOutputs: left });
     expansions.set(key, expanded);
     return { ...copy, pipeline: expanded };
   } catch (error) {

@@ -7,7 +7,7 @@ import { modulesIn } from '../fields/pipeline/modules.ts';
 import { PIPELINE_MODULES_MAX } from '../limits.ts';
 import { entryOf, type InputNode } from '../text/input.ts';
 import { quote, type Problems } from '../text/problems.ts';
-import { partUsedBy } from './load.ts';
+import { reusableUsedBy } from './load.ts';
 
 /**
  * @param read parses the file at an absolute path.
@@ -32,13 +32,13 @@ export async function checkModuleCount(
     return count;
   };
   const countModule = async (module: InputNode, from: string): Promise<number> => {
-    const use = partUsedBy(module);
+    const use = reusableUsedBy(module);
     const copies = use === undefined ? 0 : copiesOf(module);
     return copies > 0 ? copies * (await countFile(path.resolve(from, use!.text))) : 1;
   };
   let total = 0;
   for (const module of modulesOf(root)) {
-    const use = partUsedBy(module);
+    const use = reusableUsedBy(module);
     total += use === undefined ? 1 : await countModule(module, directory);
     if (use === undefined || total <= PIPELINE_MODULES_MAX) continue;
     problems.add(

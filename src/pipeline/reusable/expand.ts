@@ -19,7 +19,7 @@ import {
   type Name,
   type Rename,
 } from '../expressions/renaming.ts';
-import { ExpressionProblem, hasExpression, isOneName } from '../expressions/syntax.ts';
+import { ExpressionProblem, hasExpression, isSingleReference } from '../expressions/syntax.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import type { PipelineInput } from '../fields/module/files.ts';
 import { expressionSource, type PipelineForeach } from '../fields/module/items/foreach.ts';
@@ -31,18 +31,25 @@ import { isFileType } from '../params/given-files.ts';
 import type { KnownParams, ParamSpec } from '../params/spec.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { PipelineTooLarge } from '../work-limit.ts';
-import { conditionInPart } from './conditions.ts';
+import { expandedCondition } from './conditions.ts';
 import {
-  chargeParts,
+  chargeExpansion,
   copiesOf,
   dependsOnParams,
   ModuleCount,
-  seenParams,
+  previewParams,
   STEPS_PER_COPY,
-  type PartCopy,
-  type UsedPart,
+  type ReusableCopy,
+  type ReusableUse,
 } from './copies.ts';
-import { amongCopies, beforeOf, lastOf, listOfValues, resultOf, withoutItems } from './results.ts';
+import {
+  withCopyLimits,
+  upstreamModulesOf,
+  finalModulesOf,
+  listOfValues,
+  resultOf,
+  withoutItems,
+} from './results.ts';
 import { rewrittenModule } from './rewrite-module.ts';
 
 /** This stays below the expression library's length limit, with space for surrounding text. */
@@ -66,9 +73,9 @@ interface FilesFrom {
  * Expands the reusable pipelines and reports any problems.
  * @param parts The reusable pipelines, by the name of the including module.
  */
-export function putParts(
+export function expandReusable(
   pipeline: Pipeline,
-  parts: ReadonlyMap<string, UsedPart>,
+  parts: ReadonlyMap<string, ReusableUse>,
   problems: Problems,
 ): Pipeline {
   if (parts.size === 0) return pipeline;
@@ -77,7 +84,7 @@ export function putParts(
     const part = parts.get(module.name);
     return part !== undefined && dependsOnParams(module, part);
   });
-  const whole = assemble(pipeline, parts, seenParams(pipeline), problems);
+  const whole = assemble(pipeline, parts, previewParams(pipeline), problems);
   if (!isOpen) return whole;
   const settle = (known: KnownParams): Pipeline => {
     const found = new Problems(file, text);
@@ -91,7 +98,7 @@ export function putParts(
 /** Values of `with` are written into expressions, which can make them too long, too deep or too expensive to evaluate. */
 function assemble(
   pipeline: Pipeline,
-  parts: ReadonlyMap<string, UsedPart>,
+  parts: ReadonlyMap<string, ReusableUse>,
   known: KnownParams,
   problems: Problems,
 ): Pipeline {
@@ -111,7 +118,7 @@ function assemble(
 class Assembly {
   readonly #pipeline: Pipeline;
   /** The copies of each reusable pipeline, by the name of the including module. */
-  readonly #parts: ReadonlyMap<string, readonly PartCopy[]>;
+  readonly #parts: ReadonlyMap<string, readonly ReusableCopy[]>;
   readonly #problems: Problems;
   /** The pipeline's parameters, plus those added for the file parameters of reusable pipelines. */
   readonly #params: Record<string, ParamSpec>;
@@ -121,7 +128,7 @@ class Assembly {
 
   constructor(
     pipeline: Pipeline,
-    parts: ReadonlyMap<string, UsedPart>,
+    parts: ReadonlyMap<string, ReusableUse>,
     known: KnownParams,
     problems: Problems,
   ) {
@@ -150,7 +157,7 @@ class Assembly {
         return [this.#ownModule({ ...module, env: { ...env, ...module.env } })];
       if (copies.length === 0) return [this.#ownModule(withoutItems(module))];
       const put = copies.flatMap((part, at) => {
-        const user = amongCopies(module, copies, at);
+        const user = withCopyLimits(module, copies, at);
         return part.pipeline.modules.map((inner) => this.#partModule(user, part, inner));
       });
       for (const { name } of put) spans.set(name, copies[0]!.span);
@@ -172,7 +179,7 @@ class Assembly {
     };
   }
 
-  #checkLength({ of, file, span }: PartCopy, modules: readonly PipelineModule[]): void {
+  #checkLength({ of, file, span }: ReusableCopy, modules: readonly PipelineModule[]): void {
     const long = modules.find(({ name }) => name.length > NAME_LENGTH_MAX);
     if (long !== undefined)
       this.#problems.add(
@@ -206,7 +213,7 @@ class Assembly {
     );
   }
 
-  #partModule(user: PipelineModule, part: PartCopy, inner: PipelineModule): PipelineModule {
+  #partModule(user: PipelineModule, part: ReusableCopy, inner: PipelineModule): PipelineModule {
     const { description } = user;
     const { pipeline, name, condition } = part;
     const rename = this.#insideOf(part);
@@ -217,12 +224,12 @@ class Assembly {
     return this.#withNeeds(
       {
         ...rewritten,
-        condition: conditionInPart({
+        condition: expandedCondition({
           outer: condition === null ? null : renamed(condition, this.#outside),
           mayBeLeftOut: user.needs.length > 0 || user.together.length > 0,
           inner: rewritten.condition,
           innerNeeds: within,
-          ...beforeOf(name, inner, pipeline.modules),
+          ...upstreamModulesOf(name, inner, pipeline.modules),
         }),
         writtenCondition: writtenOf([user, inner]),
         name: `${name}/${inner.name}`,
@@ -263,7 +270,9 @@ class Assembly {
       name.endsWith('/*') ? this.#allOf(name.slice(0, -2)) : [name],
     );
     const unique = [...new Set(all)];
-    chargeParts(STEPS_PER_COPY + Object.keys(module.env).length + all.length + module.after.length);
+    chargeExpansion(
+      STEPS_PER_COPY + Object.keys(module.env).length + all.length + module.after.length,
+    );
     this.#needsCount += Math.max(unique.length, module.after.length);
     if (this.#needsCount > NEEDS_PER_RUN_MAX)
       throw new PipelineTooLarge(
@@ -289,7 +298,7 @@ class Assembly {
   #endsOf(need: string): readonly string[] {
     const copies = this.#parts.get(need) ?? [];
     if (copies.length === 0) return [need];
-    const ends = this.#ends.get(need) ?? copies.flatMap(lastOf);
+    const ends = this.#ends.get(need) ?? copies.flatMap(finalModulesOf);
     this.#ends.set(need, ends);
     return ends;
   }
@@ -328,7 +337,7 @@ class Assembly {
   }
 
   /** Rewrites a reusable pipeline's references to its own modules and parameters. */
-  #insideOf(part: PartCopy): Rename {
+  #insideOf(part: ReusableCopy): Rename {
     const { name } = part;
     return (context, [first, property]) => {
       if (context === 'needs' && first !== undefined)
@@ -347,7 +356,7 @@ class Assembly {
     };
   }
 
-  #boundOf(part: PartCopy): ReadonlyMap<string, Bound> {
+  #boundOf(part: ReusableCopy): ReadonlyMap<string, Bound> {
     const { name } = part;
     const known = this.#bound.get(name);
     if (known !== undefined) return known;
@@ -361,7 +370,7 @@ class Assembly {
     return bound;
   }
 
-  #bind(part: PartCopy, param: string, spec: ParamSpec): Bound {
+  #bind(part: ReusableCopy, param: string, spec: ParamSpec): Bound {
     const given = part.given.get(param);
     if (isFileType(spec.type)) return this.#bindFiles(part, param, spec);
     const isText = spec.type === 'string';
@@ -373,10 +382,11 @@ class Assembly {
     return { type: 'value', text: isText ? literal(given.value) : numberText(given.value) };
   }
 
-  #bindFiles(part: PartCopy, param: string, spec: ParamSpec): Bound {
+  #bindFiles(part: ReusableCopy, param: string, spec: ParamSpec): Bound {
     const { name } = part;
     const given = part.given.get(param);
-    const [reference] = given !== undefined && isOneName(given.value) ? namesOf(given.value) : [];
+    const [reference] =
+      given !== undefined && isSingleReference(given.value) ? namesOf(given.value) : [];
     const [first = '', section, output = ''] = reference?.path ?? [];
     if (reference?.context === 'params' && section === undefined) {
       const { type } = this.#pipeline.params[first]!;
@@ -401,7 +411,7 @@ class Assembly {
    * path.
    */
   #ownParam(
-    { name, pipeline }: PartCopy,
+    { name, pipeline }: ReusableCopy,
     param: string,
     spec: ParamSpec,
     given: string | undefined,
@@ -434,7 +444,7 @@ class Assembly {
     );
   }
 
-  #inputsOf(part: PartCopy, input: PipelineInput): readonly PipelineInput[] {
+  #inputsOf(part: ReusableCopy, input: PipelineInput): readonly PipelineInput[] {
     const { variable } = input;
     if ('module' in input)
       return [{ variable, module: `${part.name}/${input.module}`, output: input.output }];
@@ -445,7 +455,7 @@ class Assembly {
   }
 
   /** Rebases the path in `uses`, which is relative to the reusable pipeline's file. */
-  #actionOf(module: PipelineModule, { pipeline }: PartCopy): PipelineModule['action'] {
+  #actionOf(module: PipelineModule, { pipeline }: ReusableCopy): PipelineModule['action'] {
     const action = fileActionOf(module.action);
     if (action === undefined) return module.action;
     const from = path.relative(this.#pipeline.origin.directory!, pipeline.origin.directory!);
@@ -460,7 +470,7 @@ class Assembly {
     const value = part?.pipeline.outputs[output];
     if (value === undefined) return foreach;
     const [from, ...more] = this.#filesOf(foreach.source);
-    if (isOneName(value) && from !== undefined && more.length === 0)
+    if (isSingleReference(value) && from !== undefined && more.length === 0)
       return { ...foreach, source: { type: 'need', ...from } };
     this.#problems.add(
       part!.span,
@@ -471,7 +481,7 @@ class Assembly {
   }
 
   #partForeach(
-    part: PartCopy,
+    part: ReusableCopy,
     { foreach: given }: PipelineModule,
     rename: Rename,
   ): PipelineForeach | null {
@@ -502,7 +512,7 @@ class Assembly {
   }
 
   #partMatrix(
-    part: PartCopy,
+    part: ReusableCopy,
     { dimensions, include, exclude }: Matrix,
     rename: Rename,
   ): PipelineForeach['source'] {

@@ -4,20 +4,20 @@
  */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import { isPart } from '../fields/module/action/action.ts';
+import { isReusablePath } from '../fields/module/action/action.ts';
 import type { CommonSource } from '../fields/pipeline/field.ts';
 import { modulesIn } from '../fields/pipeline/modules.ts';
 import type { Pipeline } from '../model.ts';
 import { entryOf, type InputMap, type InputNode } from '../text/input.ts';
 import { quote, type Problems, type Span } from '../text/problems.ts';
-import { nearFile } from './suggest-file.ts';
+import { suggestFile } from './suggest-file.ts';
 
 /** The reusable pipelines, by their path as written in `uses`. */
-export type Parts = ReadonlyMap<string, Pipeline>;
+export type ReusablePipelines = ReadonlyMap<string, Pipeline>;
 
-export const NO_PARTS: Parts = new Map();
+export const NO_REUSABLE_PIPELINES: ReusablePipelines = new Map();
 
-export interface PartPlace {
+export interface ReusableLocation {
   /** The source files of the outermost pipeline, if this one is itself a reusable pipeline. */
   readonly common?: CommonSource | undefined;
   /** Null if only the pipeline's text is available. Validation then refuses `uses` with a file. */
@@ -30,14 +30,14 @@ export interface PartPlace {
  * Loads the reusable pipelines and reports missing files and cycles.
  * @param read Loads the pipeline at an absolute path.
  */
-export async function loadParts(
+export async function loadReusablePipelines(
   root: InputNode | undefined,
-  { directory, within, common = sourceOf(root, directory) }: PartPlace,
+  { directory, within, common = sourceOf(root, directory) }: ReusableLocation,
   read: (file: string, within: readonly string[], common: CommonSource) => Promise<Pipeline>,
   problems: Problems,
-): Promise<Parts> {
+): Promise<ReusablePipelines> {
   const uses = directory === null || root?.kind !== 'map' ? [] : partsIn(root);
-  if (uses.length === 0) return NO_PARTS;
+  if (uses.length === 0) return NO_REUSABLE_PIPELINES;
   const parts = new Map<string, Pipeline>();
   for (const { text, span } of uses) {
     if (parts.has(text)) continue;
@@ -50,7 +50,7 @@ export async function loadParts(
     }
     if (!(await isFile(file))) {
       problems.add(span, `\`uses\`: file ${quote(text)} does not exist`, {
-        hint: await nearFile(file, text, /\.(?:ya?ml|json)$/),
+        hint: await suggestFile(file, text, /\.(?:ya?ml|json)$/),
       });
       continue;
     }
@@ -67,7 +67,7 @@ export function isFile(file: string): Promise<boolean> {
 }
 
 function partsIn(root: InputMap): PartUse[] {
-  return modulesIn(root).flatMap((module) => partUsedBy(module) ?? []);
+  return modulesIn(root).flatMap((module) => reusableUsedBy(module) ?? []);
 }
 
 interface PartUse {
@@ -76,9 +76,9 @@ interface PartUse {
 }
 
 /** The path of the reusable pipeline that an unchecked module names, if any. */
-export function partUsedBy(module: InputNode): PartUse | undefined {
+export function reusableUsedBy(module: InputNode): PartUse | undefined {
   const uses = module.kind === 'map' ? entryOf(module, 'uses') : undefined;
-  return uses?.kind === 'scalar' && typeof uses.value === 'string' && isPart(uses.value)
+  return uses?.kind === 'scalar' && typeof uses.value === 'string' && isReusablePath(uses.value)
     ? { text: uses.value, span: uses.span }
     : undefined;
 }

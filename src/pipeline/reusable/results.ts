@@ -3,8 +3,8 @@
  * final modules.
  */
 import type { PipelineModule } from '../model.ts';
-import { chargeParts, type PartCopy } from './copies.ts';
-import type { PartCondition } from './conditions.ts';
+import { chargeExpansion, type ReusableCopy } from './copies.ts';
+import type { ReusableCondition } from './conditions.ts';
 import { literal } from '../expressions/renaming.ts';
 
 /** An `if` can list about forty modules. Longer results use `NAME/*`, which requires level 3. */
@@ -15,17 +15,17 @@ const STEPS_PER_NAME = 10;
 const modulesByName = new WeakMap<readonly PipelineModule[], ReadonlyMap<string, PipelineModule>>();
 
 /** Returns the final modules of a copy. Once they have finished, all of its modules have. */
-export function lastOf({ name, pipeline: { modules } }: PartCopy): string[] {
+export function finalModulesOf({ name, pipeline: { modules } }: ReusableCopy): string[] {
   const inner = new Set(modules.flatMap(({ needs, after }) => [...needs, ...after]));
   return modules.filter((each) => !inner.has(each.name)).map((each) => `${name}/${each.name}`);
 }
 
 /** Returns an expression for the combined result of all copies. */
-export function resultOf(copies: readonly PartCopy[]): string {
+export function resultOf(copies: readonly ReusableCopy[]): string {
   const results = copies.flatMap(({ name, pipeline }) =>
     pipeline.modules.map((module) => `needs[${literal(`${name}/${module.name}`)}].result`),
   );
-  chargeParts(STEPS_PER_NAME * results.length);
+  chargeExpansion(STEPS_PER_NAME * results.length);
   const all = `format(${literal(results.map((_, at) => `{${at}}`).join(' '))}, ${results.join(', ')})`;
   const words = ['failure', 'cancelled', 'success'];
   const written = `case(${words.map((word) => `contains(${all}, '${word}'), '${word}'`).join(', ')}, 'skipped')`;
@@ -46,18 +46,18 @@ export function listOfValues(values: readonly string[]): string {
 }
 
 /** Returns the modules of a reusable pipeline that are upstream of a module with a condition. */
-export function beforeOf(
+export function upstreamModulesOf(
   part: string,
   { needs, condition }: PipelineModule,
   modules: readonly PipelineModule[],
-): Pick<PartCondition, 'innerBefore' | 'innerFirst'> {
+): Pick<ReusableCondition, 'innerBefore' | 'innerFirst'> {
   if (condition === null) return { innerBefore: [], innerFirst: [] };
   const byName = modulesByName.get(modules) ?? new Map(modules.map((each) => [each.name, each]));
   modulesByName.set(modules, byName);
   const before = new Set(needs);
   for (const name of before) {
     const earlier = byName.get(name)!.needs;
-    chargeParts(1 + earlier.length);
+    chargeExpansion(1 + earlier.length);
     for (const need of earlier) before.add(need);
   }
   const placed = (name: string): string => `${part}/${name}`;
@@ -84,9 +84,9 @@ export function withoutItems(module: PipelineModule): PipelineModule {
  * Returns the including module with `fail-fast` and `max-parallel` applied to one copy, as
  * `together` and `after`.
  */
-export function amongCopies(
+export function withCopyLimits(
   module: PipelineModule,
-  copies: readonly PartCopy[],
+  copies: readonly ReusableCopy[],
   at: number,
 ): PipelineModule {
   const { foreach, together, after, name } = module;
@@ -97,6 +97,6 @@ export function amongCopies(
   return {
     ...module,
     together: failFast ? [...together, name] : together,
-    after: before === undefined ? after : [...after, ...lastOf(before)],
+    after: before === undefined ? after : [...after, ...finalModulesOf(before)],
   };
 }

@@ -8,7 +8,7 @@ import { suggest } from '../text/suggest.ts';
  * Returns a hint that keeps the directory as it was written.
  * @param kind Matches the file names that are candidates.
  */
-export async function nearFile(
+export async function suggestFile(
   file: string,
   written: string,
   kind: RegExp,

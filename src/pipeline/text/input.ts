@@ -18,7 +18,7 @@ import {
 import { ALIAS_NODES_MAX, ALIAS_TEXT_LENGTH_MAX, NESTING_MAX } from '../limits.ts';
 import { withoutJsonComments } from './json-comments.ts';
 import { NOWHERE, quote, type Problems, type Span } from './problems.ts';
-import { explainSyntax, lossOf, oddSpaceAt, type Slip } from './yaml-pitfalls.ts';
+import { explainSyntax, findDroppedText, oddSpaceAt, type YamlMistake } from './yaml-pitfalls.ts';
 
 export type Scalar = string | number | boolean | null;
 
@@ -178,7 +178,7 @@ class YamlReader {
       };
     if (isScalar(node)) {
       const { value } = node;
-      const loss = lossOf(node, this.#text, this.#key === 'run');
+      const loss = findDroppedText(node, this.#text, this.#key === 'run');
       if (loss !== undefined) this.#problems.add(loss.span, loss.message, loss.detail);
       if (
         value === null ||
@@ -246,7 +246,7 @@ class YamlReader {
   }
 
   /** Detects an unusual space character in a key or value that starts its line. */
-  #oddSpace(at: number): Slip | undefined {
+  #oddSpace(at: number): YamlMistake | undefined {
     const line = this.#text.lastIndexOf('\n', at - 1) + 1;
     return /^[ \t]*(?:- +)*$/.test(this.#text.slice(line, at))
       ? oddSpaceAt(this.#text, at)

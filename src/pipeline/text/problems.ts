@@ -74,12 +74,12 @@ export class Problems {
   }
 
   /** The warnings, each as one line that starts with its position. */
-  get doubts(): readonly string[] {
+  get warnings(): readonly string[] {
     return this.#doubts;
   }
 
   /** Records a warning. It does not count as a problem. */
-  doubt(span: Span, message: string): void {
+  warn(span: Span, message: string): void {
     if (this.#doubts.length < PROBLEMS_MAX)
       this.#doubts.push(
         `${placeOf({ file: this.#file, ...this.position(span.start) })} ${message}`,

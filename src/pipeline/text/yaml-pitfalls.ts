@@ -5,7 +5,7 @@
 import type { Scalar as YamlScalar, YAMLError } from 'yaml';
 import { quote, type ProblemDetail, type Span } from './problems.ts';
 
-export interface Slip {
+export interface YamlMistake {
   readonly span: Span;
   readonly message: string;
   readonly detail: ProblemDetail;
@@ -26,7 +26,7 @@ const indicators: Readonly<Record<string, string>> = {
 };
 
 /** Explains a syntax error, or returns undefined if the parser's own message must be used. */
-export function explainSyntax(error: YAMLError, text: string): Slip | undefined {
+export function explainSyntax(error: YAMLError, text: string): YamlMistake | undefined {
   const start = text.lastIndexOf('\n', error.pos[0] - 1) + 1;
   const line = text.slice(start, lineEnd(text, error.pos[0]));
   const fence = /^[ \t]*(```|~~~)/.exec(line);
@@ -44,7 +44,7 @@ export function explainSyntax(error: YAMLError, text: string): Slip | undefined 
 }
 
 /** Explains the errors whose position the parser reports correctly. */
-function explainPlace({ code, pos, message }: YAMLError, text: string): Slip | undefined {
+function explainPlace({ code, pos, message }: YAMLError, text: string): YamlMistake | undefined {
   const span = { start: pos[0], end: pos[1] };
   const missing = /end with a (.)$/.exec(message)?.[1];
   if (missing !== undefined)
@@ -85,7 +85,7 @@ function explainPlace({ code, pos, message }: YAMLError, text: string): Slip | u
  * Detects a closing bracket that became part of a comment, as in `{ run: echo "a # b" }`.
  * @param before The offset at which the parser expected the bracket.
  */
-function endInComment(text: string, before: number, missing: string): Slip | undefined {
+function endInComment(text: string, before: number, missing: string): YamlMistake | undefined {
   const line = text.slice(0, before).trimEnd().split('\n').at(-1)!;
   const comment = /[ \t](#.*)$/.exec(line)?.[1];
   if (comment?.includes(missing) !== true) return undefined;
@@ -98,7 +98,7 @@ function endInComment(text: string, before: number, missing: string): Slip | und
 }
 
 /** Explains `run: echo a: b`, or a line that is indented as if it continued the previous value. */
-function nestedMap(text: string, start: number): Slip | undefined {
+function nestedMap(text: string, start: number): YamlMistake | undefined {
   const key = /([^\s{[,"']+|"[^"\n]*"|'[^'\n]*'):[ \t]+$/.exec(
     text.slice(Math.max(0, start - 200), start),
   );
@@ -120,7 +120,7 @@ function nestedMap(text: string, start: number): Slip | undefined {
 
 const BEHIND_QUOTES = 'there is more text after the closing quote';
 
-function cannotBeText(key: string, value: string, span: Span, why: string): Slip {
+function cannotBeText(key: string, value: string, span: Span, why: string): YamlMistake {
   return {
     span,
     message: `the value of ${quote(key.replaceAll(/^["']|["']$/g, ''))} cannot be read as a string: ${why}`,
@@ -128,7 +128,11 @@ function cannotBeText(key: string, value: string, span: Span, why: string): Slip
   };
 }
 
-function explainValue({ code, message }: YAMLError, line: string, start: number): Slip | undefined {
+function explainValue(
+  { code, message }: YAMLError,
+  line: string,
+  start: number,
+): YamlMistake | undefined {
   const [, indent = '', key = '', space = '', value = ''] = keyAndValue.exec(line) ?? [];
   const at = start + indent.length + key.length + 1 + space.length;
   const span = { start: at, end: at + value.length };
@@ -162,7 +166,7 @@ function explainValue({ code, message }: YAMLError, line: string, start: number)
  * Detects an unusual space character at the start of a key or directly after its colon.
  * @param at The offset of the line's first character after the indentation.
  */
-export function oddSpaceAt(text: string, at: number): Slip | undefined {
+export function oddSpaceAt(text: string, at: number): YamlMistake | undefined {
   const found = /(?:[\w-]+:)?(?=([^\w\s]|\s))/y;
   found.lastIndex = at;
   const match = found.exec(text);
@@ -187,9 +191,13 @@ function quotesHint(value: string): string {
  * Detects text that valid YAML silently drops from a scalar.
  * @param isCommand Whether the value is a shell command, in which ` #` starts a comment anyway.
  */
-export function lossOf(node: YamlScalar, text: string, isCommand: boolean): Slip | undefined {
+export function findDroppedText(
+  node: YamlScalar,
+  text: string,
+  isCommand: boolean,
+): YamlMistake | undefined {
   const [start, end] = node.range ?? [0, 0];
-  const lost = (from: number, until: number, what: string): Slip => {
+  const lost = (from: number, until: number, what: string): YamlMistake => {
     const isInFlow = /[{[][^\n]*$/.test(text.slice(text.lastIndexOf('\n', from) + 1, from));
     const line = text.slice(from, isInFlow ? Math.max(until, end) : lineEnd(text, until)).trimEnd();
     return { span: { start: from, end: until }, message: what, detail: { hint: quotesHint(line) } };

@@ -2,7 +2,7 @@
 import { runPolicy } from '../../../core/cell/spec/policy.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
-import { paramsAgain, textOf } from '../../../pipeline/compile/origin.ts';
+import { paramsForRerun, textOf } from '../../../pipeline/compile/origin.ts';
 import { isFinalPhase } from '../../../runtime/node-api.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
@@ -48,7 +48,7 @@ export async function rerunSubmission(
   const body = {
     pipeline,
     file: spec.origin?.file,
-    params: { ...paramsAgain(spec), ...params },
+    params: { ...paramsForRerun(spec), ...params },
     from: runId,
     priority,
     maxParallel: parallelMax,

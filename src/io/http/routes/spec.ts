@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import { evaluateEnv } from '../../../pipeline/expressions/expressions.ts';
-import { paramsAgain } from '../../../pipeline/compile/origin.ts';
+import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import { abortOf } from '../server/abort-signal.ts';
@@ -53,7 +53,7 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
         name: spec.name,
         file: spec.origin?.file ?? null,
         text: text ?? null,
-        params: { ...paramsAgain(spec) },
+        params: { ...paramsForRerun(spec) },
       };
     },
   );

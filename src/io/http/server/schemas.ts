@@ -176,7 +176,7 @@ export const runSpecSchema = z
   .strictObject({
     name,
     // The pipeline's source directories are passed as extra parameters.
-    params: record(json, pipeline.PARAMS_MAX + pipeline.SOURCE_FOLDERS_MAX),
+    params: record(json, pipeline.PARAMS_MAX + pipeline.SOURCE_DIRECTORIES_MAX),
     env,
     modules: z.array(moduleSpec).min(1).max(pipeline.PIPELINE_MODULES_MAX),
     bundles: record(

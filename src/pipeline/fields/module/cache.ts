@@ -21,7 +21,7 @@ import * as types from '../value-types.ts';
 import { actionField, kindOfAction, type PipelineAction } from './action/action.ts';
 import { defineField } from './field.ts';
 import { homeCache } from './home-caches.ts';
-import { plainPath } from './source.ts';
+import { normalizeRelativePath } from './source.ts';
 
 /** A template and its position in the file. */
 interface Written {
@@ -221,7 +221,7 @@ function checkKeyed(
     cache: {
       key: key.text,
       restoreKeys: restoreKeys.map(({ text }) => text),
-      paths: paths.map(({ text }) => plainPath(text)),
+      paths: paths.map(({ text }) => normalizeRelativePath(text)),
       policy: oneOf(fields, 'policy', cachePolicies),
       when: oneOf(fields, 'when', cacheEnds),
     },
@@ -307,7 +307,7 @@ function checkPath({ text, span }: Written, fields: Fields, problems: Problems):
     refuse('contains a backslash, a control character or an unpaired surrogate');
   else if (/^(?:~|\/|[A-Za-z]:)/.test(text) || text.split('/').includes('..'))
     refuse('is outside the working directory', insteadOf(text));
-  else if (plainPath(text) === '')
+  else if (normalizeRelativePath(text) === '')
     refuse('is the whole working directory', 'list the paths inside it');
 }
 

@@ -18,12 +18,12 @@ import type { InputEntry, InputMap } from '../../text/input.ts';
 import { quote, type Problems } from '../../text/problems.ts';
 import { checkTemplate, type Scope } from '../references.ts';
 import { withField } from './action/with.ts';
-import { defineField, type OpenDraft, type OpenWord } from './field.ts';
+import { defineField, type DeferredDraft, type DeferredKey } from './field.ts';
 import type { PipelineForeach } from './items/foreach.ts';
 import { itemsField } from './items/items.ts';
 
 /** The values that replace the expressions while the rest of the module is checked. */
-const placeholders: Readonly<Record<OpenWord, boolean | number>> = {
+const placeholders: Readonly<Record<DeferredKey, boolean | number>> = {
   'continue-on-error': false,
   'timeout-minutes': 30,
   'fail-fast': true,
@@ -31,7 +31,7 @@ const placeholders: Readonly<Record<OpenWord, boolean | number>> = {
 };
 const MINUTE_MS = 60_000;
 
-type OpenWords = Readonly<Partial<Record<OpenWord, string>>>;
+type OpenWords = Readonly<Partial<Record<DeferredKey, string>>>;
 
 export interface Deferred {
   /** Expressions, without `${{ }}`, whose values replace the placeholders of these keys. */
@@ -62,19 +62,22 @@ export const deferredField = defineField({
  * Replaces the expressions in these keys with placeholders, including under `strategy`. Returns the
  * new map and the expressions.
  */
-export function takeOpenWords(map: InputMap): { plain: InputMap; open: readonly OpenDraft[] } {
-  const open: OpenDraft[] = [];
+export function extractDeferred(map: InputMap): {
+  plain: InputMap;
+  open: readonly DeferredDraft[];
+} {
+  const open: DeferredDraft[] = [];
   const entries = map.entries.map((entry): InputEntry => {
     const { key, value } = entry;
     if (key === 'strategy' && value.kind === 'map') {
-      const inner = takeOpenWords(value);
+      const inner = extractDeferred(value);
       open.push(...inner.open);
       return { ...entry, value: inner.plain };
     }
     if (!Object.hasOwn(placeholders, key) || value.kind !== 'scalar') return entry;
     const text = onlyExpression(value.value);
     if (text === undefined) return entry;
-    const word = key as OpenWord;
+    const word = key as DeferredKey;
     open.push({ word, text, written: String(value.value), span: value.span });
     return { ...entry, value: { ...value, value: placeholders[word] } };
   });
@@ -89,7 +92,7 @@ function checkOpenWords(
     isPart,
   }: {
     module: { name: string; foreach: PipelineForeach | null };
-    open: readonly OpenDraft[];
+    open: readonly DeferredDraft[];
     isPart: boolean;
   },
   file: string,
@@ -150,7 +153,10 @@ function evaluateOpenWords(
 }
 
 /** Replaces the placeholders in a module's JSON form with their expressions. */
-export function withOpen(json: Readonly<Record<string, Json>>, { open }: Deferred): Json {
+export function withDeferredExpressions(
+  json: Readonly<Record<string, Json>>,
+  { open }: Deferred,
+): Json {
   if (open === undefined) return json;
   const { strategy, timeout, ...rest } = json;
   const words = Object.entries(open).map(([word, text]) => [word, `\${{ ${text} }}`] as const);
@@ -199,14 +205,14 @@ class Values {
     this.#given = given;
   }
 
-  flag(word: OpenWord, item?: Item): boolean | undefined {
+  flag(word: DeferredKey, item?: Item): boolean | undefined {
     const value = this.#of(word, item);
     if (value === undefined || typeof value === 'boolean') return value;
     if (value === 'true' || value === 'false') return value === 'true';
     throw this.wrong(word, value, 'true or false');
   }
 
-  number(word: OpenWord, min: number, max: number): number | undefined {
+  number(word: DeferredKey, min: number, max: number): number | undefined {
     const value = this.#of(word);
     if (value === undefined) return undefined;
     const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : NaN;
@@ -214,16 +220,16 @@ class Values {
     throw this.wrong(word, value, `a number from ${min} to ${max}`);
   }
 
-  wrong(word: OpenWord, value: Json, wanted: string): SkeinError {
+  wrong(word: DeferredKey, value: Json, wanted: string): SkeinError {
     return this.#refusal(word, `is ${quote(jsonText(value))}, but must be ${wanted}`);
   }
 
-  #refusal(word: OpenWord, says: string): SkeinError {
+  #refusal(word: DeferredKey, says: string): SkeinError {
     const what = `module ${quote(this.#module)}: ${quote(word)}`;
     return new SkeinError('PARAM_INVALID', `${what}: ${quote(this.#open[word]!)} ${says}`);
   }
 
-  #of(word: OpenWord, item?: Item): Json | undefined {
+  #of(word: DeferredKey, item?: Item): Json | undefined {
     const text = this.#open[word];
     if (text === undefined || readsAny(text, this.#given.standIns)) return undefined;
     // In a reusable pipeline, a parameter may have been replaced with another module's output.

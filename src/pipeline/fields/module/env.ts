@@ -65,7 +65,7 @@ export const envField = defineField({
     if (env.size === 0) return;
     const label = `${context.scope.label}: \`env\``;
     checkEnvValues(env, label, context);
-    checkEnvCircles(
+    checkEnvCycles(
       new Map([...pipeline.env, ...env]),
       new Set(env.keys()),
       label,
@@ -152,7 +152,7 @@ export function checkEnvValues(
  * @param own Only cycles through one of these variables are reported, so that a cycle in the
  * pipeline's variables is not repeated for every module.
  */
-export function checkEnvCircles(
+export function checkEnvCycles(
   env: WrittenValues,
   own: ReadonlySet<string>,
   label: string,

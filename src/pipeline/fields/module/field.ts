@@ -53,7 +53,7 @@ export interface ModuleField<
   /** Returns the keys as a pipeline file has them. Reading them must give the same value again. */
   toJson?(
     module: NoInfer<Value & ValuesOf<Others>>,
-    pipeline: Pick<Surroundings, 'source'>,
+    pipeline: Pick<EnclosingPipeline, 'source'>,
   ): Readonly<Record<string, Json>>;
 }
 
@@ -75,14 +75,14 @@ export type Reading<List extends readonly AnyField[]> = DraftsOf<List> & {
   readonly module: Named & ValuesOf<List>;
   readonly keySpan: Span;
   /** The expressions that `deferred-values.ts` has replaced with placeholders. */
-  readonly open: readonly OpenDraft[];
-  readonly pipeline: Surroundings;
+  readonly open: readonly DeferredDraft[];
+  readonly pipeline: EnclosingPipeline;
 };
 
-export type OpenWord = 'continue-on-error' | 'timeout-minutes' | 'fail-fast' | 'max-parallel';
+export type DeferredKey = 'continue-on-error' | 'timeout-minutes' | 'fail-fast' | 'max-parallel';
 
-export interface OpenDraft {
-  readonly word: OpenWord;
+export interface DeferredDraft {
+  readonly word: DeferredKey;
   /** The expression without `${{ }}`. */
   readonly text: string;
   readonly written: string;
@@ -90,7 +90,7 @@ export interface OpenDraft {
 }
 
 /** The parts of the enclosing pipeline that a module's fields read. */
-export interface Surroundings {
+export interface EnclosingPipeline {
   readonly source: readonly string[];
   readonly env: WrittenValues;
   readonly envFiles: EnvFiles;

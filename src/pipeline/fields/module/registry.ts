@@ -1,6 +1,6 @@
 /** The fields of a module. Messages and the reference page list the keys in this order. */
 import type { Vocabulary } from '../../text/map-reader.ts';
-import { foreignModuleKeys, laterModuleKeys } from '../unsupported-keys.ts';
+import { foreignModuleKeys, reservedModuleKeys } from '../unsupported-keys.ts';
 import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
 import { withField } from './action/with.ts';
@@ -56,7 +56,7 @@ export const moduleKeys = keysOf(moduleFields);
 
 export const moduleVocabulary: Vocabulary = {
   known: Object.keys(moduleKeys),
-  later: laterModuleKeys,
+  later: reservedModuleKeys,
   foreign: foreignModuleKeys,
   expressions: `a module accepts expressions only in ${expressionKeysText(moduleKeys)}`,
 };

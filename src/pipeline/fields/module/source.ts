@@ -7,7 +7,7 @@ import type { Problems } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 
-export interface SourceFolder {
+export interface SourceDirectory {
   /** The source directory that becomes the working directory: '' for the root, null for none. */
   readonly source: string | null;
 }
@@ -29,7 +29,7 @@ export const sourceField = defineField({
       default: 'all source files',
     },
   },
-  read: (fields, problems, { pipeline }): SourceFolder => ({
+  read: (fields, problems, { pipeline }): SourceDirectory => ({
     source: checkModuleSource(fields, pipeline.source, problems),
   }),
   compile({ source }, _context, { files = { inputs: [], outputs: [] } }) {
@@ -99,7 +99,7 @@ function checkModuleSource(
         hint: 'add `source: .` to the pipeline',
       },
     );
-  return plainPath(folder);
+  return normalizeRelativePath(folder);
 }
 
 function folderOf(node: InputNode): string | undefined {
@@ -125,7 +125,7 @@ export function pathFault(text: string, fields: Fields): string | undefined {
 }
 
 /** Normalises a relative path: `./web/` becomes `web`, and `.` becomes ''. */
-export function plainPath(text: string): string {
+export function normalizeRelativePath(text: string): string {
   return text
     .split('/')
     .filter((part) => part !== '' && part !== '.')

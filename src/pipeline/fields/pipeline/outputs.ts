@@ -2,7 +2,7 @@
  * Reads the top-level `outputs`, which a pipeline exposes when another one includes it with `uses`.
  */
 import { renamedTemplate } from '../../expressions/renaming.ts';
-import { ExpressionProblem, isOneName } from '../../expressions/syntax.ts';
+import { ExpressionProblem, isSingleReference } from '../../expressions/syntax.ts';
 import { KEY_LENGTH_MAX } from '../../limits.ts';
 import type { InputEntry } from '../../text/input.ts';
 import { describe, isReserved } from '../../text/map-reader.ts';
@@ -55,7 +55,7 @@ export const outputsField = definePipelineField({
     for (const [name, { value, span }] of outputs) {
       const label = `\`outputs\`: ${quote(name)}`;
       // An artifact has no value, but a plain reference may pass it on.
-      const files = isOneName(value) ? new Set<string>() : scope.files;
+      const files = isSingleReference(value) ? new Set<string>() : scope.files;
       checkTemplate(value, span, text, { ...afterAll, label, files }, problems);
     }
   },

@@ -1,6 +1,6 @@
 /** The top-level fields of a pipeline. Messages and the reference page list the keys in this order. */
 import type { Vocabulary } from '../../text/map-reader.ts';
-import { foreignPipelineKeys, laterPipelineKeys } from '../unsupported-keys.ts';
+import { foreignPipelineKeys, reservedPipelineKeys } from '../unsupported-keys.ts';
 import { dependenciesFirst, expressionKeysText, keysOf } from '../registry.ts';
 import { concurrencyField } from './concurrency.ts';
 import { defaultsField } from './defaults.ts';
@@ -31,7 +31,7 @@ export const pipelineKeys = keysOf(pipelineFields);
 
 export const pipelineVocabulary: Vocabulary = {
   known: Object.keys(pipelineKeys),
-  later: laterPipelineKeys,
+  later: reservedPipelineKeys,
   foreign: foreignPipelineKeys,
   expressions: `the top level accepts expressions only in ${expressionKeysText(pipelineKeys)}`,
 };

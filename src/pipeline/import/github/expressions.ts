@@ -14,7 +14,7 @@ import {
 } from '../../expressions/syntax.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { asExpression, enclosed, renamed } from '../../expressions/renaming.ts';
+import { asExpression, parenthesized, renamed } from '../../expressions/renaming.ts';
 import { subtreeText } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
 import { QuoteScan, escapeInDoubleQuotes, word } from '../shell-text.ts';
@@ -263,7 +263,8 @@ export class Expressions {
         return { text: params.input(first, node), parts: 1 };
       case 'env': {
         const definition = inlined.get(first);
-        if (definition !== undefined) return { text: enclosed(asExpression(definition)), parts: 1 };
+        if (definition !== undefined)
+          return { text: parenthesized(asExpression(definition)), parts: 1 };
         return env.has(first) && !changesEnv ? undefined : { shell: `\${${first}}` };
       }
       case 'secrets':

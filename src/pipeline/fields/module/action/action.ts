@@ -134,7 +134,7 @@ export function fileActionOf(action: PipelineAction): UsesAction | undefined {
 }
 
 /** Whether a value of `uses` names a reusable pipeline. */
-export function isPart(text: string): boolean {
+export function isReusablePath(text: string): boolean {
   return /^\.\.?\/.*\.(?:ya?ml|json)$/.test(text);
 }
 
@@ -220,7 +220,7 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
   const allowed =
     './file.ts#function, fn:NAME for a registered function, or ./other.yaml for a reusable pipeline';
   // The modules of the reusable pipeline replace this one later.
-  if (isPart(text)) return { type: 'uses', file: text, export: 'default' };
+  if (isReusablePath(text)) return { type: 'uses', file: text, export: 'default' };
   if (/^\.\.?\//.test(text)) {
     const [file = '', exported = 'default', ...rest] = text.split('#');
     const ok = rest.length === 0 && exportPattern.test(exported) && !file.includes('\0');

@@ -8,7 +8,7 @@ import {
 import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../../../limits.ts';
 import { bytesOf } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
-import { placeOf } from '../../references.ts';
+import { spanInTemplate } from '../../references.ts';
 import { compileCommand } from './command.ts';
 import type { RunAction } from './run-action.ts';
 import { programOf } from './shell.ts';
@@ -33,7 +33,7 @@ export function checkCommand(
   const expression = parts.find(({ kind }) => kind === 'expression');
   if (interpreter !== undefined && expression !== undefined)
     problems.add(
-      placeOf(command, (expression as TemplateExpression).start - 3, span, text),
+      spanInTemplate(command, (expression as TemplateExpression).start - 3, span, text),
       `${label}: expressions are passed as shell variables, but this command is run by ${quote(interpreter)}`,
       { hint: 'move the expression to `env` and read the environment variable in the script' },
     );
@@ -52,7 +52,7 @@ export function checkCommand(
   const quoted = interpreter === undefined ? singleQuotedOffsets(command, parts) : [];
   for (const at of quoted) {
     problems.add(
-      placeOf(command, at, span, text),
+      spanInTemplate(command, at, span, text),
       `${label}: an expression inside single quotes would not be expanded`,
       {
         hint: 'expressions are passed as shell variables, so use double quotes: "${{ … }}"',

@@ -1,7 +1,7 @@
 /** Compiles the command of `run` into the text that a node's shell receives. */
 import { hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
 import type { RunAction } from './run-action.ts';
-import { startOf } from './services.ts';
+import { servicesPrefix } from './services.ts';
 import { asScriptFile, interpreterOf } from './shebang.ts';
 
 /**
@@ -34,7 +34,7 @@ export function compileCommand({ command, shell, folder, services = [] }: RunAct
     interpreterOf(command) === undefined && hasExpression(command)
       ? asShellText(command, (text) => text)
       : command;
-  const start = startOf(services, (text) => asShellText(text, (literal) => literal));
+  const start = servicesPrefix(services, (text) => asShellText(text, (literal) => literal));
   const program = shell ?? (interpreterOf(command) === undefined ? undefined : '{0}');
   return {
     command: enter + start.command + (program === undefined ? own : asScriptFile(own, program)),

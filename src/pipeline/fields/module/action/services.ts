@@ -137,7 +137,7 @@ function readService(
  * keys depend on the result, so it may contain only frozen text and what the user wrote.
  * @param asShellText Replaces expressions with environment variables.
  */
-export function startOf(
+export function servicesPrefix(
   services: readonly Service[],
   asShellText: (template: string) => string,
 ): { readonly command: string; readonly env: Readonly<Record<string, string>> } {

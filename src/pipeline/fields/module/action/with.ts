@@ -2,7 +2,7 @@
 import type { OutputSpec } from '../../../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../../../errors.ts';
 import { namesOf } from '../../../expressions/renaming.ts';
-import { hasExpression, isOneName } from '../../../expressions/syntax.ts';
+import { hasExpression, isSingleReference } from '../../../expressions/syntax.ts';
 import { isFileType } from '../../../params/given-files.ts';
 import { resolveParams } from '../../../params/resolve.ts';
 import type { ParamSpec } from '../../../params/spec.ts';
@@ -12,11 +12,11 @@ import { didYouMean, quote, type Problems, type Span } from '../../../text/probl
 import { suggest } from '../../../text/suggest.ts';
 import { checkTemplate, type Scope, type WrittenValues } from '../../references.ts';
 import * as types from '../../value-types.ts';
-import { defineField, type ReusablePipeline, type Surroundings } from '../field.ts';
+import { defineField, type ReusablePipeline, type EnclosingPipeline } from '../field.ts';
 import { filesField, type FilesDraft } from '../files.ts';
-import { isPart } from './action.ts';
+import { isReusablePath } from './action.ts';
 
-export interface PartDraft {
+export interface ReusableDraft {
   readonly file: string;
   readonly pipeline: ReusablePipeline;
   /** The values under `with`, by parameter name. */
@@ -25,7 +25,7 @@ export interface PartDraft {
 
 export interface Included {
   /** Set if the module is replaced by the modules of a reusable pipeline. */
-  readonly part: PartDraft | undefined;
+  readonly part: ReusableDraft | undefined;
   readonly files: FilesDraft;
 }
 
@@ -72,12 +72,12 @@ const keys: readonly string[] = [
  */
 function checkPart(
   fields: Fields,
-  parts: Surroundings['parts'],
+  parts: EnclosingPipeline['parts'],
   problems: Problems,
-): PartDraft | undefined {
+): ReusableDraft | undefined {
   const node = fields.get('uses');
   const file = node?.kind === 'scalar' ? node.value : undefined;
-  if (typeof file !== 'string' || !isPart(file)) {
+  if (typeof file !== 'string' || !isReusablePath(file)) {
     if (fields.get('with') !== undefined)
       problems.add(
         fields.keySpan('with'),
@@ -114,7 +114,7 @@ function checkPart(
 function filesOfPart({ outputs, modules }: ReusablePipeline): OutputSpec[] {
   const files = new Map(modules.map((module) => [module.name, module.files.outputs]));
   return Object.entries(outputs).flatMap(([name, value]) => {
-    const [reference] = isOneName(value) ? namesOf(value) : [];
+    const [reference] = isSingleReference(value) ? namesOf(value) : [];
     const [module = '', section, output] = reference?.path ?? [];
     const found =
       section === 'outputs'
@@ -150,7 +150,7 @@ function readGiven(
     });
     return [];
   }
-  const fault = faultOf(key, spec, value.source);
+  const fault = withValueFault(key, spec, value.source);
   if (fault !== undefined) problems.add(value.span, `${label}: ${fault}`);
   return [[key, { value: value.source, span: value.span }]];
 }
@@ -159,7 +159,7 @@ function readGiven(
  * Returns the error for an invalid literal value. Expressions are skipped because they have no
  * value yet.
  */
-export function faultOf(name: string, spec: ParamSpec, value: string): string | undefined {
+export function withValueFault(name: string, spec: ParamSpec, value: string): string | undefined {
   if (hasExpression(value) || isFileType(spec.type)) return undefined;
   try {
     resolveParams({ name: '', params: { [name]: spec } }, { [name]: value });
@@ -171,10 +171,10 @@ export function faultOf(name: string, spec: ParamSpec, value: string): string | 
 }
 
 /** Checks the expressions under `with`. */
-function checkGiven(part: PartDraft, scope: Scope, text: string, problems: Problems): void {
+function checkGiven(part: ReusableDraft, scope: Scope, text: string, problems: Problems): void {
   for (const [name, { value, span }] of part.given) {
     const label = `${scope.label}: \`with\`: ${quote(name)}`;
-    const isFiles = isFileType(part.pipeline.params[name]!.type) && isOneName(value);
+    const isFiles = isFileType(part.pipeline.params[name]!.type) && isSingleReference(value);
     const passed: Partial<Scope> = isFiles
       ? {
           files: new Set(),

@@ -143,7 +143,7 @@ function listSource(
       allowed: `at most ${FOREACH_ITEMS_MAX}`,
     });
   const before = problems.count;
-  const list = spelledList(items.map((item) => notedOf(item, fields, problems)));
+  const list = spelledList(items.map((item) => readSpelledValue(item, fields, problems)));
   return problems.count > before ? undefined : { type: 'list', ...list };
 }
 
@@ -151,7 +151,7 @@ function listSource(
  * Converts an item to JSON and keeps the spelling of its numbers.
  * @param key The key that contains the item, for messages.
  */
-export function notedOf(
+export function readSpelledValue(
   node: InputNode,
   fields: Fields,
   problems: Problems,
@@ -167,7 +167,9 @@ export function notedOf(
       }
       return typeof node.value === 'number' ? spelledNumber(node.source) : { value: node.value };
     case 'list': {
-      const list = spelledList(node.items.map((item) => notedOf(item, fields, problems, key)));
+      const list = spelledList(
+        node.items.map((item) => readSpelledValue(item, fields, problems, key)),
+      );
       return list.written === undefined
         ? { value: list.values }
         : { value: list.values, written: list.written };
@@ -180,7 +182,7 @@ export function notedOf(
           `${fields.label(key)}: ${quote(reserved.key)} is not a valid field name`,
         );
       return spelledMap(
-        node.entries.map(({ key, value }) => [key, notedOf(value, fields, problems, key)]),
+        node.entries.map(({ key, value }) => [key, readSpelledValue(value, fields, problems, key)]),
       );
     }
     default:

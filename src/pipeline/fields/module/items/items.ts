@@ -12,7 +12,7 @@ import * as types from '../../value-types.ts';
 import { defineField, type CompileContext } from '../field.ts';
 import { checkForeach, itemKeys, type ForeachDraft, type PipelineForeach } from './foreach.ts';
 import { requiresOfItems, withRequires } from './item-requires.ts';
-import { combinations, isStoodFor, sourceOfParams, withFields } from './lists.ts';
+import { combinations, hasPlaceholderList, sourceOfParams, withFields } from './lists.ts';
 import { checkStrategy, strategyType } from './strategy.ts';
 
 export interface Items {
@@ -66,7 +66,7 @@ function compileForeach(
   const { failFast, parallelMax, requires: written } = foreach;
   const source = withFields(foreachSource(name, foreach, context));
   // A placeholder item has no fields from which `requires` could be evaluated.
-  if (written === null || source.type !== 'list' || isStoodFor(foreach, context.standIns))
+  if (written === null || source.type !== 'list' || hasPlaceholderList(foreach, context.standIns))
     return { foreach: { source, failFast, parallelMax } };
   const items = source.values.map((value, at) => ({
     value,

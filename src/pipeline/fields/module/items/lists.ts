@@ -54,7 +54,7 @@ export function combinations(
 }
 
 /** Whether the list depends on a missing parameter, so that one placeholder item represents it. */
-export function isStoodFor({ source }: PipelineForeach, standIns: Params): boolean {
+export function hasPlaceholderList({ source }: PipelineForeach, standIns: Params): boolean {
   if (source.type === 'matrix') return readsStandIns(source.matrix, standIns);
   return source.type === 'expression' && readsAny(source.text, standIns);
 }
@@ -68,7 +68,7 @@ function readsStandIns(matrix: Matrix | string, standIns: Params): boolean {
 }
 
 /** Returns the warning for a key under `exclude` that is not among the `names` of the matrix's lists. */
-export function strayExclude(key: string, names: readonly string[]): string {
+export function unknownExcludeWarning(key: string, names: readonly string[]): string {
   const allowed =
     names.length === 0
       ? 'the matrix has no keys, and entries from `include` are never excluded'
@@ -85,7 +85,7 @@ function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Spelle
   const told = (names: readonly string[], exclude: Json = []): string[] =>
     [...new Set((exclude as readonly object[]).flatMap((entry) => Object.keys(entry)))]
       .filter((key) => !names.includes(key))
-      .map((key) => strayExclude(key, names));
+      .map((key) => unknownExcludeWarning(key, names));
   if (typeof matrix === 'string') {
     const whole = parsed(matrix).value as Readonly<Record<string, Json>>;
     const { include: _include, exclude, ...lists } = whole;

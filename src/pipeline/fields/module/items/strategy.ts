@@ -19,11 +19,11 @@ import * as types from '../../value-types.ts';
 import {
   expressionSource,
   itemKeys,
-  notedOf,
+  readSpelledValue,
   type ForeachDraft,
   type PipelineForeach,
 } from './foreach.ts';
-import { strayExclude } from './lists.ts';
+import { unknownExcludeWarning } from './lists.ts';
 
 const FORM =
   'a list, or a single expression that returns a list, such as ${{ fromJSON(params.NAME) }}';
@@ -136,7 +136,7 @@ function doubtExcludes(
   for (const item of list?.kind === 'list' ? list.items : [])
     for (const { key, keySpan } of item.kind === 'map' ? item.entries : [])
       if (!names.includes(key))
-        problems.doubt(keySpan, `${strategy.label('matrix')}: ${strayExclude(key, names)}`);
+        problems.warn(keySpan, `${strategy.label('matrix')}: ${unknownExcludeWarning(key, names)}`);
 }
 
 function literalCombinations(matrix: Matrix): readonly SpelledValue[] | string {
@@ -206,7 +206,7 @@ function readList(
       allowed: 'letters, digits, _ and -',
     });
   if (value.kind === 'list')
-    return value.items.map((item) => notedOf(item, strategy, problems, 'matrix'));
+    return value.items.map((item) => readSpelledValue(item, strategy, problems, 'matrix'));
   const text = value.kind === 'scalar' ? onlyExpression(value.value) : undefined;
   if (text !== undefined) return text;
   problems.add(value.span, `${label} must be a list`, { found: describe(value), allowed: FORM });
