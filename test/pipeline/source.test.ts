@@ -16,7 +16,7 @@ import { filesReadFirst } from '../../src/pipeline/files/missing-sources.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { BlobPlace } from '../../src/pipeline/files/param-files.ts';
-import { largestDirectory } from '../../src/pipeline/files/source-weight.ts';
+import { largestDirectory } from '../../src/pipeline/files/largest-directory.ts';
 import { testBlobs } from '../support/node-blobs.ts';
 import { failure, folderWith } from './helpers.ts';
 

@@ -11,7 +11,7 @@ import { normalizeRelativePath } from '../fields/module/source.ts';
 import { IgnoreRules, patternFrom, repositoryOf } from './ignore-rules.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
-import { largestDirectory } from './source-weight.ts';
+import { largestDirectory } from './largest-directory.ts';
 
 /** A file's state when it was found. */
 export interface LocalFile {
