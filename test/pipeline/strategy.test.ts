@@ -166,3 +166,14 @@ modules:
     'PIPELINE_INVALID',
   );
 });
+
+test('fail-fast and max-parallel apply beside strategy, unless it sets them too', async () => {
+  const settingsWith = async (inside: object): Promise<unknown[]> => {
+    const strategy = { matrix: { n: [1, 2] }, ...inside };
+    const a = { strategy, 'fail-fast': false, 'max-parallel': 1, run: 'echo' };
+    const { modules } = await compileRun(await load(JSON.stringify({ modules: { a } })));
+    return [modules[0]?.foreach?.failFast, modules[0]?.foreach?.parallelMax];
+  };
+  assert.deepEqual(await settingsWith({}), [false, 1]);
+  assert.deepEqual(await settingsWith({ 'fail-fast': true, 'max-parallel': 2 }), [true, 2]);
+});

@@ -182,7 +182,10 @@ export function readSpelledValue(
           `${fields.label(key)}: ${quote(reserved.key)} is not a valid field name`,
         );
       return spelledMap(
-        node.entries.map(({ key, value }) => [key, readSpelledValue(value, fields, problems, key)]),
+        node.entries.map((entry) => [
+          entry.key,
+          readSpelledValue(entry.value, fields, problems, key),
+        ]),
       );
     }
     default:

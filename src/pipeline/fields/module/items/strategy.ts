@@ -61,8 +61,11 @@ export function checkStrategy(fields: Fields, problems: Problems): ForeachDraft 
     return undefined;
   }
   const source = sourceOf(node, strategy, problems);
-  const failFast = strategy.flag('fail-fast') ?? true;
-  const parallelMax = strategy.integer('max-parallel', { min: 1, max: PARALLEL_MAX }) ?? 0;
+  // These two keys may also be written beside `strategy`, as they are beside `foreach`.
+  const owner = (key: string): Fields => (strategy.get(key) === undefined ? fields : strategy);
+  const failFast = owner('fail-fast').flag('fail-fast') ?? true;
+  const parallelMax =
+    owner('max-parallel').integer('max-parallel', { min: 1, max: PARALLEL_MAX }) ?? 0;
   return source === undefined
     ? undefined
     : {
