@@ -1,6 +1,6 @@
 /**
- * Detects inputs that no online node has. A node that claimed such a module would fail to fetch
- * them and requeue it.
+ * Detects input files that no online node has. If a module with such inputs were claimed, its node
+ * would fail to fetch them and requeue the module.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { isNeverRebuilt, presentHolders } from '../cell/state/copies.ts';
@@ -26,9 +26,9 @@ export function* absentSources(state: CellState, module: ModuleRecord): Generato
 }
 
 /**
- * Whether the module should wait for unavailable inputs, because they will be rebuilt or a node
- * that has them may return. If they will not be rebuilt, as for a cleanup module, it runs without
- * them after LOST_INPUTS_WAIT_MS.
+ * Whether the module should wait for unavailable inputs, which may be rebuilt or may reappear with
+ * an offline node. Some inputs are never rebuilt, such as those of a cleanup module. In that case
+ * the module waits only LOST_INPUTS_WAIT_MS and then runs without them.
  */
 export function waitsForInputs(state: CellState, module: ModuleRecord, now: number): boolean {
   const isPatient = now - readyAt(module) < LOST_INPUTS_WAIT_MS;

@@ -1,15 +1,16 @@
 /**
- * Priority with aging. Priorities are strict until a queue has waited too long, so no queue
- * starves.
+ * Priority aging. Higher priorities are served first, but a queue's priority rises while it waits,
+ * so no queue starves.
  */
 import { PRIORITY_MAX } from '../cell/spec/policy.ts';
 
-/** A queue gains one priority level for each interval of this length in which it gets no claim. */
+/** A queue gains one priority level each time it goes this long without a module being claimed. */
 export const AGING_STEP_MS = 30_000;
 
 /**
- * The level above all priorities. Queues at this level get one claim each, least recently served
- * first. New work always enters below it.
+ * The level that a long-waiting queue finally reaches, above every configurable priority. Queues at
+ * this level get one claim each, least recently served first. New queues always start below this
+ * level.
  */
 export const OVERDUE = PRIORITY_MAX + 1;
 

@@ -1,7 +1,7 @@
 /**
- * Prepares newly submitted runs for planning: computes durations, paths and order, and fills the
- * queues. The work is sliced so that a large graph does not block the leader. Small runs are
- * prepared before large ones.
+ * Prepares newly submitted runs for planning: estimates module durations, ranks the modules and
+ * fills the queues. The work is done in short slices so that a large graph does not block the
+ * leader. Small runs are prepared before large ones.
  */
 import { isRunFinal, type CellState, type RunRecord } from '../cell/state/state.ts';
 import type { RunNumber } from '../lib/ids.ts';
@@ -11,7 +11,10 @@ import { bestRanks } from './order-search.ts';
 import type { Placer } from './placer.ts';
 import type { ReadyModules } from './ready.ts';
 
-/** Cost in `Slice` steps of enqueuing one module, and the fixed cost per run. */
+/**
+ * Work is counted against a `Slice` budget: enqueuing a module costs 10 steps, and each run costs
+ * another 50.
+ */
 const QUEUE_STEPS = 10;
 const RUN_STEPS = 50;
 
@@ -20,13 +23,13 @@ export class Arrivals {
   private readonly small = new Map<RunNumber, Generator<undefined, void>>();
   private readonly large = new Map<RunNumber, Generator<undefined, void>>();
   /**
-   * Remaining work to enqueue the `foreach` items of runs that are already planned. Each list has
-   * its own key object.
+   * The remaining work of enqueuing `foreach` items for runs that are already prepared. The keys
+   * are objects so that one run can have several entries, one per `foreach`.
    */
   private readonly items = new Map<{ readonly run: RunNumber }, Generator<undefined, void>>();
   /**
-   * Counts added runs, so that a long order search can detect a run that arrived and finished
-   * between two of its slices.
+   * Number of runs added so far. A long search for the best module order compares this counter to
+   * detect a run that arrived and finished while the search was paused.
    */
   private added = 0;
   private readonly slice = new Slice(0);
@@ -58,8 +61,8 @@ export class Arrivals {
   }
 
   /**
-   * Enqueues the items of a `foreach`, which all become ready at once. If the run is still being
-   * prepared, that pass finds them instead.
+   * Enqueues the items of a `foreach`, which all become ready together. Does nothing if the run is
+   * still being prepared, because `arrive` will enqueue the items.
    */
   addItems(state: CellState, run: RunRecord, first: number, count: number): void {
     if (isRunFinal(run.phase) || this.small.has(run.number) || this.large.has(run.number)) return;
@@ -96,9 +99,9 @@ export class Arrivals {
   }
 
   /**
-   * Prepares one run. Module states may change between slices. Module events are ignored until the
-   * run is added to the ready set, because the scan of all modules comes later. After that, both
-   * events and the scan enqueue ready modules, each exactly once.
+   * Prepares one run, yielding between slices. Module states may change while it is paused. Events
+   * that occur before `ready.add` can be ignored, because every module is scanned afterwards. From
+   * then on, a ready module is enqueued exactly once, either by its event or by the scan.
    */
   private *arrive(state: CellState, run: RunRecord): Generator<undefined, void> {
     const { number, spec, modules, childStart } = run;

@@ -13,9 +13,9 @@ export interface Release extends Size {
 }
 
 /**
- * Estimates the remaining time of an execution. An overdue execution is assumed to continue for as
- * long as it is already late. A waiting module therefore gives up once the wait has cost about as
- * much as moving to another node, and loses at most twice that.
+ * Estimates the remaining time of an execution. One that is 10 s overdue is assumed to need another
+ * 10 s. A module waiting for that node therefore gives up once the wait has cost about as much as
+ * moving to another node, and loses at most twice the cost of moving.
  */
 export function remainingMs(now: number, startedAt: number, lastsMs: number): number {
   return Math.abs(startedAt + lastsMs - now);
@@ -27,7 +27,7 @@ export function remainingMs(now: number, startedAt: number, lastsMs: number): nu
  */
 export class Backlog {
   private readonly releases: Release[];
-  /** CPU that is free from `fromMs` on. It is negative if the node is overcommitted. */
+  /** The CPU that will be free `fromMs` ms from now. Negative if the node is overcommitted. */
   private milliCpu: number;
   private memory: number;
   private fromMs = 0;
@@ -39,8 +39,8 @@ export class Backlog {
   }
 
   /**
-   * Returns the time in ms until this size fits, behind all waiting modules, or Infinity if it
-   * never will.
+   * Returns the time in ms until this much CPU and memory is free, after all waiting modules have
+   * been served. Returns Infinity if it never will be.
    */
   waitMs({ milliCpu, memory }: Size): number {
     let freeCpu = this.milliCpu;

@@ -1,7 +1,7 @@
 /**
- * Estimates module durations and the remaining path behind each module. The functions are
- * generators so that a leader can process a large graph in slices. Other callers run them to
- * completion with `runToCompletion`.
+ * Estimates each module's duration and its remaining path, the longest chain of work from that
+ * module to the end of the run. The functions are generators so that a leader can process a large
+ * graph in slices. Other callers use `runToCompletion`.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { learnedDurationMs } from '../cell/state/duration-history.ts';
@@ -17,19 +17,22 @@ export type Graph = readonly Pick<ModuleSpec, 'needs' | 'durationMs'>[];
 /** Number of modules processed between checks of the slice budget. */
 const CHUNK = 1_000;
 /**
- * Elements of a new array per step. Allocation has a cost because fresh memory is paged in on first
- * access.
+ * Allocating an array costs one `Slice` step per 8 elements, because fresh memory is paged in on
+ * first access.
  */
 const NEW_PER_STEP = 8;
 
 /** How long each module of a graph is expected to take. */
 export interface Durations {
   readonly eachMs: Float64Array;
-  /** The duration assumed for modules with no declared or learned duration. */
+  /** The duration assumed for modules that declare none and have no history from earlier runs. */
   readonly averageMs: number;
 }
 
-/** Returns the declared or learned duration of a module, or undefined if it has neither. */
+/**
+ * Returns the duration that a module declares, else the one learned from earlier runs, else
+ * undefined.
+ */
 export function knownDurationMs(state: CellState, module: ModuleRecord): number | undefined {
   const { durationMs, name } = specOf(module);
   return durationMs > 0 ? durationMs : learnedDurationMs(state, module.run.spec.name, name);
@@ -96,8 +99,8 @@ export function remainingPaths(
 }
 
 /**
- * Computes the remaining paths in reverse topological order. A module's path is final once those of
- * all its dependents are.
+ * Computes each module's remaining path: its duration plus the longest path through its dependents.
+ * Modules are visited in reverse topological order, so their dependents are always computed first.
  */
 export function* remainingInSlices(
   modules: Graph,

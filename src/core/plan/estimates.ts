@@ -12,11 +12,11 @@ export interface Estimate {
   readonly bytes: number;
   /** The node's measured download rate, or BYTES_PER_SECOND_UNKNOWN. */
   readonly bytesPerSecond: number;
-  /** Time to fetch the missing inputs, after the transfers already in progress. */
+  /** Time to fetch the missing inputs, including the wait for transfers already in progress. */
   readonly moveMs: number;
   /**
-   * The module's declared or learned duration, or the average of its run. It is the same on every
-   * node.
+   * The module's expected duration, which is the same on every node. It is declared, learned from
+   * earlier runs, or else the average over the run's modules.
    */
   readonly predictedMs: number;
   readonly sumMs: number;

@@ -39,9 +39,15 @@ interface Comparison extends Tally {
 interface Streak {
   /** Number of failed modules by pipeline name. */
   readonly failures: Map<string, number>;
-  /** How many times this streak has caused the node to be avoided. */
+  /**
+   * How many backoff periods this streak has triggered. The planner avoids the node during each
+   * one.
+   */
   times: number;
-  /** Wall-clock ms at which the node was first avoided. `until` is when it may next be probed. */
+  /**
+   * `since` is when the planner first avoided the node, and `until` is when it may next send a
+   * module as a probe. Both are wall-clock ms.
+   */
   since: number;
   until: number;
   /** Whether a probe module has been sent to the node. */
@@ -51,18 +57,26 @@ interface Streak {
 interface Suspect {
   readonly bootId: string;
   /**
-   * The streak across all pipelines. It only counts once it covers more than one pipeline, and any
-   * success resets it.
+   * The node's failure streak across all pipelines. It has no effect until it spans more than one
+   * pipeline, and any success resets it.
    */
   whole: Streak;
-  /** The streak of each pipeline, by name. A success of the same pipeline resets it. */
+  /**
+   * The node's failure streak for each pipeline, by name. A success resets only that pipeline's
+   * streak.
+   */
   readonly pipelines: Map<string, Streak>;
 }
 
-/** A node that is being avoided or probed. */
+/**
+ * A node where modules keep failing. The planner avoids it, or tests it with one module at a time.
+ */
 export interface FailingNode {
   readonly nodeId: NodeId;
-  /** Wall-clock ms. Once `until` has passed, the node is given one module at a time. */
+  /**
+   * The planner avoids the node from `since` to `until` (wall-clock ms). After that, it sends the
+   * node one module at a time.
+   */
   readonly since: number;
   readonly until: number;
   /** Number of consecutive module failures by pipeline name. */
@@ -96,7 +110,7 @@ function forgetOldest<K>(map: Map<K, unknown>, sizeMax: number): void {
 }
 
 export class FailingNodes {
-  /** Counts by pipeline name, least recently updated first. */
+  /** Success and failure counts by pipeline name, least recently updated first. */
   private readonly comparisons = new Map<string, Comparison>();
   private readonly suspects = new Map<NodeId, Suspect>();
 
@@ -124,8 +138,9 @@ export class FailingNodes {
     const { nodeId, outcome, reusedFrom, executions } = module;
     if (nodeId === '' || outcome === null) return;
     if (phase === 'succeeded' && reusedFrom === 0) this.succeeded(module.run.spec.name, nodeId);
-    // A module that was requeued for another reason is also `ready` and still has the outcome of an
-    // earlier attempt, so compare the fence.
+    // The `ready` phase does not prove that this execution failed: a module requeued for another
+    // reason still carries an earlier attempt's outcome. Comparing fences tells the two cases
+    // apart.
     const hasFailed =
       phase === 'failed' || (phase === 'ready' && executions.at(-1)?.fence === fence);
     if (!hasFailed || outcome.ok || !blamedCodes.has(outcome.error?.code ?? '')) return;
@@ -136,8 +151,8 @@ export class FailingNodes {
 
   /**
    * Records that a module of this pipeline was placed on the node.
-   * @returns which modules to withhold from the node if this one is a probe: all, or those of the
-   * same pipeline.
+   * @returns undefined unless the module is a probe of a failing node. During a probe, the node
+   * gets no further modules at all ('all') or none of this pipeline ('pipeline').
    */
   placed(node: NodeId, pipeline: string, now: number): 'all' | 'pipeline' | undefined {
     const suspect = this.suspects.get(node);
@@ -173,7 +188,10 @@ export class FailingNodes {
     return row !== undefined && row.until > now && this.isFailing(node, row);
   }
 
-  /** Returns the wall-clock ms of the next probe, or Infinity if none is scheduled. */
+  /**
+   * Returns when an avoided node may next be tested with a module (wall-clock ms), or Infinity if
+   * no node is being avoided.
+   */
   nextAt(now: number): number {
     let next = Infinity;
     for (const { whole, pipelines } of this.suspects.values())
@@ -182,7 +200,9 @@ export class FailingNodes {
     return next;
   }
 
-  /** Lists the avoided and probed nodes for display. */
+  /**
+   * Lists, for display, the nodes that get few or no modules because modules keep failing on them.
+   */
   list(now: number): FailingNode[] {
     const list: FailingNode[] = [];
     for (const [nodeId, { whole, pipelines }] of this.suspects) {
@@ -271,8 +291,8 @@ export class FailingNodes {
       const own = all?.nodes.get(node);
       const succeeded = (all?.succeeded ?? 0) - (own?.succeeded ?? 0);
       const failed = (all?.failed ?? 0) - (own?.failed ?? 0);
-      // If the pipeline also fails elsewhere, failures here beyond the number of outcomes elsewhere
-      // only show that this node fails faster.
+      // If the pipeline also fails on other nodes, count at most one more failure than those nodes
+      // have outcomes. Further failures only show that this node fails faster.
       const counted = failed === 0 ? count : Math.min(count, succeeded + failed + 1);
       chance *= ((failed + 1) / (failed + succeeded + 4)) ** counted;
     }

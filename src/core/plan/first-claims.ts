@@ -1,6 +1,6 @@
 /**
- * Tracks the claims of runs whose Submit is proposed but not yet applied. They reserve capacity
- * until they are applied or abandoned.
+ * Tracks the claims of runs whose Submit is proposed but not yet applied. Each claim reserves
+ * capacity until it is applied or abandoned.
  */
 import { newRun } from '../cell/state/run-record.ts';
 import { specProblem } from '../cell/spec/run-spec.ts';
@@ -10,7 +10,8 @@ import { runOfEntry, type LogIndex, type RunNumber } from '../lib/ids.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
 
 /**
- * Larger runs are not planned ahead, because their first claims are a small part of the total work.
+ * A run with more modules than this gets no claims until its Submit is applied. Claiming early
+ * would gain little, because the first claims are a small part of such a run.
  */
 const FORESEEN_MODULES_MAX = 64;
 
@@ -43,14 +44,14 @@ export interface FirstClaim {
 
 export class FirstClaims {
   private readonly unapplied: Unapplied;
-  /** Claims by the run number that the Submit is expected to get. */
+  /** The pending claims, keyed by the number that their run will get when its Submit is applied. */
   private readonly runs = new Map<RunNumber, readonly FirstClaim[]>();
 
   constructor(unapplied: Unapplied) {
     this.unapplied = unapplied;
   }
 
-  /** @param claims Claims whose capacity is already reserved. */
+  /** Records the first claims of a run. The caller must already have reserved their capacity. */
   add(run: RunNumber, claims: readonly FirstClaim[]): void {
     if (claims.length > 0) this.runs.set(run, [...(this.runs.get(run) ?? []), ...claims]);
   }

@@ -18,7 +18,10 @@ import { Heap } from '../lib/heap.ts';
 import type { Slice } from '../lib/slice.ts';
 import type { Graph } from './durations.ts';
 
-/** Cost in `Slice` steps of passing one module through both heaps. */
+/**
+ * Simulating one module costs 6 steps of the `Slice` work budget, for its pass through the ready
+ * heap and the running heap.
+ */
 const MODULE_STEPS = 6;
 
 export interface Lanes {

@@ -29,11 +29,17 @@ export type Arriving = ReadonlyMap<ModuleRecord, Pick<ResultItem, 'outcome' | 'h
 
 interface Input {
   readonly files: FilesRef;
-  /** The nodes that have the files according to the log. Empty for files submitted with the run. */
+  /**
+   * The nodes that have the files according to the log. Empty if the files were submitted with the
+   * run.
+   */
   readonly holders: readonly NodeId[];
 }
 
-/** Yields the inputs of a module, except the file that a `foreach` item iterates over. */
+/**
+ * Yields the inputs of a module. For a `foreach` item, the item's own file from the list is not
+ * included.
+ */
 function* inputsOf(module: ModuleRecord, arriving: Arriving | undefined): Generator<Input> {
   const { run } = module;
   for (const input of filesOf(specOf(module)).inputs) {
@@ -105,12 +111,12 @@ export function moveTimeMs(
 }
 
 /**
- * Tracks which nodes have large inputs because they ran a module that needed them. This is only a
- * hint and is not in the log. A node may evict the files, and a module placed there then fetches
- * them again.
+ * Tracks which nodes have a copy of a large input because they fetched it for an earlier module.
+ * This is only a hint and is not in the log. If a node has evicted its copy, the next module placed
+ * there fetches it again.
  */
 export class FetchedFiles {
-  /** For each file and node, the wall-clock ms at which the node has the file. */
+  /** For each file, the nodes that fetch it and the wall-clock ms at which it arrives on each. */
   private readonly nodes = new Map<Cid, Map<NodeId, number>>();
 
   clear(): void {

@@ -18,11 +18,14 @@ import { lanesOf, simulateLanes, simulationSteps, type Lanes } from './lanes.ts'
 import { SEARCH_STEPS_MAX, SEARCH_STEPS_PER_MS } from './limits.ts';
 
 const BEGINNINGS = 12;
-/** Forward simulations per restart. More rarely find an improvement. */
+/**
+ * Number of forward simulations each time the search restarts. Further simulations rarely find an
+ * improvement.
+ */
 const TURNS = 3;
 /**
- * Relative perturbation of the durations, cycled per restart. The values reorder many modules, only
- * ties, and near ties, respectively.
+ * How much to perturb the durations; each restart of the search uses the next value. 0.5 reorders
+ * many modules, 0.001 only breaks ties, and 0.2 reorders near ties.
  */
 const BEGINNINGS_OFF = [0.5, 0.001, 0.2];
 /** A ranking is validated against TRIALS sets of durations, each perturbed by up to TRIALS_OFF. */
@@ -37,7 +40,7 @@ export interface SearchInit {
   readonly state: CellState;
   readonly run: RunRecord;
   readonly durationsMs: Float64Array;
-  /** The remaining path of each module. */
+  /** For each module, its duration plus the longest path through its dependents. */
   readonly pathsMs: Float64Array;
   readonly slice: Slice;
   /**
@@ -47,8 +50,8 @@ export interface SearchInit {
 }
 
 /**
- * Returns the rank of each module, in ms until the end of the run. These are the remaining paths
- * unless the search finds a better ranking.
+ * Returns each module's rank, an estimate of the ms from its start to the end of the run. Higher
+ * ranks start first. The result is `pathsMs` unless the search finds a better ranking.
  */
 export function* bestRanks(init: SearchInit): Generator<undefined, Float64Array> {
   const { state, run, durationsMs, pathsMs, slice, isAlone } = init;
@@ -56,7 +59,7 @@ export function* bestRanks(init: SearchInit): Generator<undefined, Float64Array>
   const playsFor = (gainMs: number): number =>
     Math.min(SEARCH_STEPS_MAX, gainMs * SEARCH_STEPS_PER_MS) / steps;
   if (playsFor(Infinity) < PLAYS_MIN || !isAlone()) return pathsMs;
-  // Identical durations indicate that none of them is actually known.
+  // If all durations are equal, they are presumably defaults rather than real estimates.
   if (durationsMs.every((ms) => ms === durationsMs[0])) return pathsMs;
   const criticalMs = pathsMs.reduce((longest, ms) => Math.max(longest, ms));
   // A greedy schedule exceeds the optimum by at most the critical path (Graham's bound).
@@ -71,7 +74,10 @@ class Search {
   readonly #init: SearchInit;
   readonly #lanes: Lanes;
   #plays = 0;
-  /** Total makespan of the path ranking over all trials, computed lazily. */
+  /**
+   * The baseline that a new ranking must match: the simulated run length with the default ranking
+   * (`pathsMs`), summed over all trials. Computed lazily.
+   */
   #pathsTriedMs: number | undefined;
 
   constructor(init: SearchInit, lanes: Lanes) {

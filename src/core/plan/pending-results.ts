@@ -1,9 +1,9 @@
 /**
- * Speculative planning: predicts the effect of results that are proposed but not yet applied. The
- * claims that they enable are appended directly behind them, so a dependent module costs one commit
- * instead of two. The prediction never causes an action by itself. The reducer checks each claim
- * again after applying the earlier results, and only committed claims are assigned. If a result is
- * rejected, its prediction is dropped.
+ * Speculative planning: predicts the effect of results that are proposed but not yet applied.
+ * Claims that depend on such a result are appended to the log directly after it, so starting a
+ * dependent module takes one commit instead of two. A wrong prediction is harmless: the reducer
+ * checks each claim again after applying the earlier results, and only committed claims are
+ * assigned. If a result is rejected, its prediction is dropped.
  */
 import { specOf } from '../cell/state/accessors.ts';
 import { followsSuccess } from '../cell/state/conditions.ts';
@@ -11,15 +11,15 @@ import type { ModuleRecord } from '../cell/state/state.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
 
 /**
- * A module with more dependents than this is not planned ahead, because visiting them all would
- * delay its result.
+ * If a module has more dependents than this, they are not planned until its result is applied.
+ * Visiting them all earlier would delay the result.
  */
 const FORESEEN_CHILDREN_MAX = 1000;
 
 interface Ending {
   /** The resources that the result will release, or undefined if they are already released. */
   holding: Holding | undefined;
-  /** Whether dependents count this dependency as met. */
+  /** Whether the planner already treats this module as a satisfied dependency of its dependents. */
   readonly meets: boolean;
 }
 
@@ -77,7 +77,8 @@ export class PendingResults {
   }
 
   /**
-   * Records that the module's claim released its capacity before the pending result was applied.
+   * Records that the module's claim has released its capacity early, so that its pending result
+   * does not release the capacity a second time.
    */
   freed(module: ModuleRecord): void {
     const ending = this.ended.get(module);

@@ -35,8 +35,8 @@ export interface NodeCapacity {
   /** The node's measured download rate, or a default until it has been measured. */
   readonly bytesPerSecond: number;
   /**
-   * Whether modules keep failing on this node. If so, it is used only when no other node meets the
-   * requirements.
+   * Whether modules keep failing on this node. If so, the node is used only for modules that no
+   * other node can run.
    */
   readonly isAvoided: boolean;
   milliCpu: number;
@@ -119,8 +119,8 @@ interface Choice {
 }
 
 /**
- * Orders heap entries by their stored free CPU. The live value cannot be used, because other
- * buckets consume capacity too.
+ * Orders heap entries by the free CPU recorded in each entry. The node's current value cannot be
+ * used, because modules with other requirements change it without updating this heap.
  */
 function firstChoice(a: Choice, b: Choice): boolean {
   const difference = a.milliCpu * b.room.totalMilliCpu - b.milliCpu * a.room.totalMilliCpu;
@@ -137,7 +137,7 @@ export class Choices {
   private readonly rooms: readonly NodeCapacity[];
   /** The nodes that had capacity when this object was created. */
   private readonly open: readonly NodeCapacity[];
-  /** The result of `all`, computed lazily. */
+  /** The cached result of `all()`. */
   private fitting: readonly NodeCapacity[] | undefined;
   private readonly heap: Heap<Choice>;
   private readonly requirement: Requirement;
@@ -171,8 +171,8 @@ export class Choices {
   }
 
   /**
-   * Returns the best node with capacity: fewest failures of this module, then earliest arrival of
-   * the inputs, then fewest bytes to fetch, then the order of `take`.
+   * Returns the best node with capacity. Nodes are compared by fewest failures of this module, then
+   * earliest arrival of the inputs, then fewest bytes to fetch, then lowest load.
    */
   nearest(moves: PlacementCosts): Offer | undefined {
     let best: NodeCapacity | undefined;
@@ -198,7 +198,8 @@ export class Choices {
 
   /**
    * Returns the full node where the module could start soonest. Ties go to the oldest session.
-   * @param beforeMs Only nodes that start sooner than this are worth waiting for.
+   * @param beforeMs A node is considered only if the module could start there in less than this
+   * time.
    * @param waitMs Returns the time until a node has capacity.
    */
   nearestFull(
@@ -225,8 +226,8 @@ export class Choices {
   }
 
   /**
-   * Reserves capacity for one module on the best node. Returns undefined if no node has capacity,
-   * which then holds for the rest of the planner call.
+   * Reserves capacity for one module on the best node, or returns undefined if no node has
+   * capacity. Once it returns undefined, it does so until this planner call ends.
    */
   take(): NodeCapacity | undefined {
     const room = this.emptiest();
@@ -237,7 +238,8 @@ export class Choices {
   emptiest(): NodeCapacity | undefined {
     for (let top = this.heap.peek(); top !== undefined; top = this.heap.peek()) {
       const { room } = top;
-      // Capacity only decreases during a call, so a full node can be dropped permanently.
+      // Capacity only decreases during a planner call, so a full node can be dropped from the heap
+      // for good.
       if (!hasCapacity(room, this.requirement)) this.heap.pop();
       else if (top.milliCpu === room.milliCpu) return room;
       else {

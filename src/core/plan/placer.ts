@@ -1,9 +1,9 @@
 /**
  * Decides where the next module runs. A module with small inputs goes to the least loaded node. A
  * module with large inputs goes to the node where it finishes soonest, counting the wait for
- * capacity and the time to fetch missing inputs. If that node is full, the module waits for it for
- * up to HOLDER_WAIT_MS_MAX while other modules are placed. No usable capacity is left idle on its
- * behalf.
+ * capacity and the time to fetch missing inputs. If that node is full, the module waits up to
+ * HOLDER_WAIT_MS_MAX. Other modules are placed in the meantime, so the wait leaves no usable
+ * capacity idle.
  */
 import { sessionFits } from '../cell/state/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
@@ -52,8 +52,8 @@ export interface Placement {
    */
   readonly waits: boolean;
   /**
-   * Whether the module has failed on every node with capacity. It then either waits or is placed
-   * on such a node anyway.
+   * Whether the module has failed on every free node. If so, it either waits for another node or
+   * runs on one of the free nodes anyway.
    */
   readonly hasFailed: boolean;
   /** How long the module has waited for a better node. */
@@ -76,12 +76,15 @@ export interface PlanContext {
   readonly rooms: readonly NodeCapacity[];
   readonly failing: FailingNodes;
   /**
-   * Names of the pipelines that avoid some node. `narrowed` caches their remaining choices by
-   * pipeline and requirement.
+   * `avoiding` names the pipelines that keep failing on some node. `narrowed` caches the nodes that
+   * those pipelines may still use, by pipeline and requirement.
    */
   readonly avoiding: Set<string>;
   readonly narrowed: Map<string, Choices>;
-  /** The smallest input size that affects placement, based on the slowest node. */
+  /**
+   * The smallest input size that affects placement, derived from the download rate of the slowest
+   * node.
+   */
   readonly bytesMin: number;
   readonly backlogs: Map<NodeCapacity, Backlog>;
   /** Number of modules left waiting for a better node in this call. */
@@ -205,8 +208,8 @@ export class Placer {
   }
 
   /**
-   * Returns a placement for display. For a running module, this is the decision recorded when it
-   * was claimed.
+   * Returns a module's placement for display. For a running module, this is the decision recorded
+   * when it was claimed. Otherwise it is the decision that would be made now.
    */
   placement(look: PlanContext, module: ModuleRecord): Placement | undefined {
     if (module.phase === 'claimed') return this.placements.get(module);
@@ -290,8 +293,8 @@ export class Placer {
   }
 
   /**
-   * Locates the inputs of a module. The result is cached briefly for a waiting module, because it
-   * may have many inputs and every plan needs them.
+   * Locates the inputs of a module. The result is cached briefly for a waiting module, because the
+   * module may have many inputs and every planner call looks them up.
    */
   private placesOf({ now }: PlanContext, module: ModuleRecord): InputLocations {
     const wait = this.waits.get(module);
@@ -313,7 +316,7 @@ export class Placer {
     const releases: Release[] = [];
     for (const [fence, module] of room.record.claims) {
       const { milliCpu, memory } = module.requirement;
-      // The capacity of these claims is already counted as free.
+      // Skip claims that have finished. Their capacity is already counted as free.
       if (this.foresight.isEnding(module) || look.state.awaitingCopies.has(fence)) continue;
       const { startedAt } = module.hedge?.fence === fence ? module.hedge : module;
       releases.push({
@@ -393,8 +396,9 @@ export class Placer {
 }
 
 /**
- * Returns the names of the nodes with capacity if all of them are avoided for this module while
- * other nodes meet its requirements.
+ * Returns the names of the free nodes that the module avoids because modules keep failing on them.
+ * The list is empty unless every free node is avoided and some other node meets the module's
+ * requirements.
  */
 export function onlyAvoided(
   { rooms, failing, now }: PlanContext,
@@ -410,8 +414,8 @@ export function onlyAvoided(
 }
 
 /**
- * Returns the candidate nodes for a module, excluding those where its pipeline fails unless there
- * are no others.
+ * Returns the candidate nodes for a module. Nodes where its pipeline keeps failing are excluded,
+ * unless no other node can run the module.
  */
 export function choicesFor({ rooms, failing, now }: PlanContext, module: ModuleRecord): Choices {
   const { name } = module.run.spec;
@@ -422,7 +426,10 @@ export function choicesFor({ rooms, failing, now }: PlanContext, module: ModuleR
   );
 }
 
-/** Like `movesTo`, but inputs that are too small to affect placement cost nothing. */
+/**
+ * Returns the per-node costs of placing a module. Fetching counts as free if the inputs are too
+ * small to affect placement.
+ */
 function costsOn(look: PlanContext, module: ModuleRecord, places: InputLocations): PlacementCosts {
   const moves = movesTo(look, module, places);
   return isCompared(look, places) ? moves : { ...moves, ms: () => 0, bytes: () => 0 };

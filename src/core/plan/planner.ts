@@ -1,8 +1,8 @@
 /**
- * Chooses the next claims on the leader by repeatedly placing the first ready module in line on its
- * best node. Plans are only hints: the reducer checks every claim again, so a stale planner costs
- * time but never correctness. The work per call is proportional to the number of claims made, plus
- * nodes times distinct waiting requirements.
+ * Chooses the next claims on the leader by repeatedly taking the highest-ranked ready module and
+ * placing it on its best node. Plans are only hints: the reducer checks every claim again, so a
+ * stale planner costs time but never correctness. One call takes O(claims made + nodes × distinct
+ * requirements of waiting modules).
  */
 import { queueIsPaused } from '../cell/state/admission.ts';
 import { limitIsFull } from '../cell/state/permits.ts';
@@ -48,7 +48,10 @@ interface Choice {
   readonly seen: PlanContext;
 }
 
-/** The best queue of one bucket, with its candidate nodes computed lazily. */
+/**
+ * A bucket (the queues that share a requirement and limits) and its best queue. `choices` holds the
+ * candidate nodes and is computed lazily.
+ */
 interface Front {
   readonly bucket: Bucket;
   queue: Queue;
@@ -74,8 +77,9 @@ export class Planner {
   private areWaiting = false;
 
   /**
-   * @param stepsPerSlice The budget of one `advance` call. Tests use a smaller one.
-   * @param sight State shared with another planner.
+   * @param stepsPerSlice The work budget of one `advance` call. Tests use a smaller budget.
+   * @param sight Pending claims, pending results and failing nodes. `planFirst` passes them to its
+   * temporary planner.
    */
   constructor(stepsPerSlice = STEPS_PER_SLICE, sight: SharedState = newSharedState()) {
     this.unapplied = sight.unapplied;
@@ -120,9 +124,9 @@ export class Planner {
   }
 
   /**
-   * Prepares new runs for one slice, a few ms at most. A run of up to a few thousand modules needs
-   * only one slice unless the order search runs, and does not wait for larger runs. Called by
-   * `plan`.
+   * Spends one slice, a few ms at most, on preparing new runs. A run of up to a few thousand
+   * modules needs only one slice, unless the planner searches for a better module order. Such a run
+   * does not wait for larger ones. Called by `plan`.
    */
   advance(): void {
     this.arrivals.advance();
@@ -182,8 +186,8 @@ export class Planner {
   }
 
   /**
-   * Registers proposed results, so that the capacity and dependents that they free can be claimed
-   * directly behind them in the log.
+   * Registers results that were proposed to the log. The planner can then reuse their capacity and
+   * claim their dependents without waiting for the results to commit.
    */
   resultsProposed(state: CellState, items: readonly ResultItem[]): void {
     for (const item of items) {
@@ -220,10 +224,11 @@ export class Planner {
   }
 
   /**
-   * Plans the first claims of a run whose Submit is being proposed, so that they can follow it
-   * directly in the log. Returns none if modules that are already ready could use the capacity.
+   * Plans the first claims of a run whose Submit is being proposed, so that the claims can directly
+   * follow the Submit in the log. Returns no claims if ready modules of other runs could use the
+   * capacity.
    * @param index The log index that the Submit will get.
-   * @returns claims like those of `plan`. They must also be passed to `settled`.
+   * @returns the claims. They reserve capacity until they are passed to `settled`.
    */
   planFirst(
     state: CellState,
@@ -281,8 +286,8 @@ export class Planner {
 
   /**
    * Returns up to `max` hedges of slow modules for a HedgeBatch. Call this after `plan` has run out
-   * of claims, so that hedges only use leftover capacity. They are confirmed and settled like the
-   * claims of `plan`.
+   * of claims, so that hedges only use leftover capacity. Pass the hedges to `proposed` and later
+   * to `settled`, as with ordinary claims.
    */
   planHedges(
     state: CellState,
@@ -316,8 +321,8 @@ export class Planner {
   settled(state: CellState, items: readonly ClaimItem[]): void {
     for (const item of items) {
       this.first.end(item.run, (other) => other === item);
-      // These proposals may have held the run at its parallelism limit, so recheck it even if none
-      // of them became a claim.
+      // The proposal may have kept its run at the max-parallel limit, so recheck the run even if
+      // the claim was refused.
       this.ready.touch(item.run);
       const proposal = this.proposals.takeItem(item);
       if (proposal !== undefined) this.takeBack(state, proposal);
@@ -415,7 +420,7 @@ export class Planner {
   /**
    * Yields the next queue to serve and the node for its first module. The caller must take that
    * module before resuming the generator. Capacity, permits and queue ranks only decrease during a
-   * call, so a skipped bucket stays skipped.
+   * planner call, so a bucket that cannot be served now is not revisited.
    */
   private *choose(
     state: CellState,
@@ -445,7 +450,8 @@ export class Planner {
         const room = this.placer.chooseNode(seen, choices, queue.modules.peek()!);
         if (room === 'wait') asides.push(this.ready.setAside(queue, now));
         else if (room !== undefined) yield { queue, room, seen };
-        // Other runs in this bucket can still use the nodes where this pipeline fails.
+        // Only this pipeline avoids the free nodes. Skip its queue, because other runs in the
+        // bucket can still use them.
         else if (narrowed !== undefined && passedOver++ < SKIPPED_RUNS_MAX)
           this.ready.passOver(queue);
         else fronts.pop();
@@ -457,8 +463,8 @@ export class Planner {
   }
 
   /**
-   * Returns the reduced set of candidate nodes for a pipeline that fails on some node, or undefined
-   * for any other pipeline.
+   * Returns the candidate nodes for the queue's first module, without the nodes where its pipeline
+   * keeps failing. Returns undefined if the pipeline avoids no node.
    */
   private narrowed(seen: PlanContext, { run, modules }: Queue): Choices | undefined {
     const { name } = run.record.spec;

@@ -1,4 +1,7 @@
-/** Tracks claims between the planner and the log. Each is planned, then proposed, then settled. */
+/**
+ * Tracks claims on their way from the planner into the log. A claim is first planned, then
+ * proposed, and finally settled (applied, refused or lost).
+ */
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { ClaimItem } from '../cell/spec/types.ts';
 import type { SessionId } from '../lib/ids.ts';
@@ -7,7 +10,7 @@ import type { Holding } from './unapplied.ts';
 export interface Proposal {
   readonly module: ModuleRecord;
   readonly item: ClaimItem;
-  /** The resources reserved for this claim until it is settled. */
+  /** The resources reserved for this claim until it is applied, refused or lost. */
   readonly holding: Holding;
 }
 
@@ -15,8 +18,8 @@ export class Proposals {
   /** Claims returned by `plan` and not yet confirmed with `proposed`. */
   private planned = new Map<ClaimItem, Proposal>();
   /**
-   * Proposed claims, indexed by item and by module. The index by item is needed because the run may
-   * be removed before a late reply settles the claim.
+   * Proposed claims, indexed by item and by module. The index by item is needed because a
+   * proposal's reply may arrive after its run and modules have been removed.
    */
   private readonly byItem = new Map<ClaimItem, Proposal>();
   private readonly byModule = new Map<ModuleRecord, Proposal>();

@@ -21,7 +21,10 @@ export interface Bucket {
   readonly queues: IndexedHeap<Queue>;
 }
 
-/** The modules of one run and one priority in one bucket, longest remaining path first. */
+/**
+ * A queue of ready modules that share a run, a priority, a requirement and limits. The module with
+ * the longest remaining path comes first.
+ */
 export interface Queue extends Positioned {
   readonly key: string;
   readonly run: PlannedRun;
@@ -33,28 +36,36 @@ export interface Queue extends Positioned {
   /** Wall-clock ms at which the queue last got a claim or became non-empty. */
   since: number;
   /**
-   * Sort keys, as of the last time the queue was ordered. `share` is the CPU that its run holds.
+   * Sort keys, recorded when the queue was last positioned in its bucket. `level` is the priority
+   * after aging, and `share` is the CPU that the queue's run holds.
    */
   level: number;
   share: number;
-  /** Remaining path of the queue's first module in ms. `best` is that module's position. */
+  /**
+   * Sort keys taken from the queue's first module: `pathMs` is its remaining path, and `best` is
+   * its position in the run.
+   */
   pathMs: number;
   best: number;
 }
 
 export interface PlannedRun {
   readonly record: RunRecord;
-  /** The effect of proposed entries that are not yet applied. */
+  /**
+   * How proposed entries that are not yet applied will change the run's claim count and CPU use.
+   */
   readonly change: RunChange;
   /**
-   * The remaining path of each module, or a better rank from the order search. Indexed by position
-   * in the specification; `foreach` items use the rank of their module.
+   * Each module's rank: the estimated ms from its start to the end of the run, possibly refined by
+   * order-search.ts. Indexed by position in the specification; `foreach` items use the rank of
+   * their parent module.
    */
   readonly remainingMs: Float64Array;
-  /** The duration assumed for modules with no declared or learned duration. */
+  /** The duration assumed for modules that declare none and have no history from earlier runs. */
   readonly averageMs: number;
   /**
-   * The queueing state of each module (see ready.ts). The array grows when a `foreach` adds items.
+   * Each module's queueing state: IDLE, QUEUED or PROPOSED (see ready.ts). The array grows when a
+   * `foreach` adds items.
    */
   marks: Uint8Array;
   /** Number of modules that are queued or waiting for a retry. */
@@ -69,8 +80,8 @@ export interface PlannedRun {
   /** Whether all ready modules of the run have been enqueued. */
   complete: boolean;
   /**
-   * Whether the run cannot claim, because it is paused or at its parallelism limit, for example.
-   * Its queues are then in no bucket.
+   * Whether the run's modules cannot be claimed now, for example because the run is paused or at
+   * its max-parallel limit. A parked run's queues are removed from their buckets.
    */
   parked: boolean;
 }
@@ -194,13 +205,15 @@ export class Queues {
     if (bucket.queues.size === 0) this.buckets.delete(bucket.key);
   }
 
-  /** Deletes an empty queue. Its replacement starts aging when it gets its first module. */
+  /**
+   * Deletes an empty queue. If the queue is created again later, its waiting time starts from zero.
+   */
   drop(queue: Queue): void {
     this.takeOut(queue);
     queue.run.queues.delete(queue.key);
   }
 
-  /** Raises the levels of the queues according to how long they have waited. */
+  /** Raises each queue's effective priority according to how long it has waited. */
   age(now: number): void {
     for (const { queues } of this.buckets.values()) {
       let changed = false;

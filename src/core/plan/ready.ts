@@ -1,6 +1,7 @@
 /**
- * Holds the ready modules of all planned runs. Each module is in one queue, waiting for a retry, or
- * in a proposal. A run that cannot claim modules is parked until an event unblocks it.
+ * Holds the ready modules of all planned runs. Each module is either in one queue, waiting for a
+ * retry, or part of a proposed claim. A run whose modules cannot be claimed is set aside ("parked")
+ * until an event unblocks it.
  */
 import { runProblem } from '../cell/state/admission.ts';
 import {
@@ -20,14 +21,14 @@ import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue }
 import type { Unapplied } from './unapplied.ts';
 
 /**
- * The queueing states of a module: not queued, queued or waiting for a retry, and planned or
- * proposed.
+ * The queueing states of a module. IDLE: not queued. QUEUED: in a queue or waiting for a retry.
+ * PROPOSED: its claim has been planned or proposed.
  */
 const IDLE = 0;
 const QUEUED = 1;
 const PROPOSED = 2;
 
-/** Interval at which queue levels are recomputed for aging. */
+/** Interval at which the priorities of waiting queues are recomputed (see aging.ts). */
 const AGE_EVERY_MS = 1_000;
 
 interface Retry {
@@ -50,7 +51,7 @@ function newRetries(): Heap<Retry> {
   });
 }
 
-/** Grows the state array after a `foreach` has added items. */
+/** Grows the array of per-module queueing states after a `foreach` has added items. */
 function growMarks(run: PlannedRun): void {
   const marks = new Uint8Array(Math.max(run.record.modules.length, 2 * run.marks.length));
   marks.set(run.marks);
@@ -88,8 +89,8 @@ export class ReadyModules {
   }
 
   /**
-   * Starts queueing the modules of a run. None is claimed before `complete` is called, because
-   * otherwise the first modules enqueued would win regardless of their rank.
+   * Starts queueing the modules of a run. No module is claimed until `complete` is called.
+   * Otherwise the modules enqueued first would start first, regardless of their rank.
    */
   add(record: RunRecord, remainingMs: Float64Array, averageMs: number): void {
     assert(!this.runs.has(record.number), 'the run was already added to the planner');
@@ -120,20 +121,27 @@ export class ReadyModules {
     if (run.queued > 0) this.retries.filter((retry) => retry.module.run.number !== number);
   }
 
-  /** Marks a run for review after a claim, a result or a pause. */
+  /**
+   * Marks a run so that the next planner call rechecks its queue positions and whether it can claim
+   * modules. Called after a claim, a result or a pause.
+   */
   touch(number: RunNumber): void {
     const run = this.runs.get(number);
     if (run !== undefined) this.touched.add(run);
   }
 
-  /** Marks all runs for review after a change that may affect any of them. */
+  /**
+   * Marks all runs to be rechecked by the next planner call, after a change that may affect any of
+   * them.
+   */
   touchAll(): void {
     for (const run of this.runs.values()) this.touched.add(run);
   }
 
   /**
-   * Re-sorts modules into queues after nodes joined, left or were drained. A raised memory request
-   * may have shrunk as a result, which moves the module to another bucket.
+   * Reassigns modules to queues after nodes joined, left or were drained. Such a change can lower a
+   * memory request that `retry.memoryFactor` had raised, and the module then belongs in another
+   * bucket.
    */
   sortAgain(now: number): void {
     for (const run of this.runs.values()) {
@@ -149,8 +157,8 @@ export class ReadyModules {
   }
 
   /**
-   * Restarts aging when the cluster queue is resumed, because paused time does not count as
-   * waiting.
+   * Resets the waiting time of all queues when scheduling resumes, because paused time must not
+   * raise their priority.
    */
   restart(now: number): void {
     for (const run of this.runs.values()) {
@@ -171,8 +179,8 @@ export class ReadyModules {
   }
 
   /**
-   * Moves a retry forward if its due time has become earlier. This happens when the module's node
-   * returned during the backoff and was then lost. It is rare, so scanning all retries is
+   * Reschedules a module's retry if it is now due earlier. This happens when the module's node
+   * returned during the backoff and was then lost. That case is rare, so scanning all retries is
    * acceptable.
    */
   private hasten(run: PlannedRun, module: ModuleRecord, now: number): void {
@@ -223,9 +231,8 @@ export class ReadyModules {
   }
 
   /**
-   * Returns the best queue of a bucket whose first module is still ready, dropping stale entries on
-   * the way. A queue's rank only gets worse within one plan, so only the top queue has to be
-   * rechecked.
+   * Returns the bucket's best queue, first dropping any leading modules that are no longer ready. A
+   * queue's rank only gets worse during a planner call, so only the top queue has to be rechecked.
    */
   head(state: CellState, bucket: Bucket, now: number): Queue | undefined {
     for (let queue = bucket.queues.peek(); queue !== undefined; queue = bucket.queues.peek()) {
@@ -323,8 +330,8 @@ export class ReadyModules {
   }
 
   /**
-   * Parks the run if it cannot claim modules. Otherwise updates the positions of its queues in
-   * their buckets.
+   * Takes the run's queues out of planning if its modules cannot be claimed now. Otherwise updates
+   * the positions of the queues in their buckets.
    */
   private review(state: CellState, run: PlannedRun, now: number): void {
     if (!run.complete) return;
@@ -334,7 +341,7 @@ export class ReadyModules {
       return;
     }
     for (const queue of run.queues.values()) {
-      // Time spent parked does not count towards aging.
+      // Time during which the run could not claim modules does not raise its queues' priority.
       if (run.parked) queue.since = Math.max(queue.since, now);
       this.queues.place(queue, now);
     }

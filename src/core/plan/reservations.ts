@@ -11,7 +11,10 @@ export interface Reservation {
 const NOTHING: Reservation = { milliCpu: 0, memory: 0 };
 
 export class Reservations {
-  /** Each entry has a count, because a reservation may be for no CPU and no memory. */
+  /**
+   * The reserved totals per session. `count` tells when an entry can be deleted. The totals cannot,
+   * because a reservation may be for zero CPU and zero memory.
+   */
   private readonly bySession = new Map<
     SessionId,
     { count: number; milliCpu: number; memory: number }

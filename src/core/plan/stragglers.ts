@@ -1,6 +1,6 @@
 /**
- * Plans hedges for stragglers: executions of modules with `hedge` that take much longer than
- * predicted. Each claim gets at most one hedge, even if that hedge fails.
+ * Plans hedges for stragglers. A straggler is an execution that takes much longer than predicted
+ * and whose module sets `hedge`. Each claim gets at most one hedge, even if that hedge fails.
  */
 import { runProblem } from '../cell/state/admission.ts';
 import { hedgeProblem, isHedgeable } from '../cell/rules/hedges.ts';
@@ -18,7 +18,10 @@ import { Proposals } from './proposals.ts';
 import { triedNodes } from './tried.ts';
 import type { Unapplied } from './unapplied.ts';
 
-/** The watch heap is never swept while it has fewer entries than this. */
+/**
+ * Finished executions are not purged from the `watched` heap until it has at least this many
+ * entries.
+ */
 const WATCHED_MIN = 1_000;
 
 /** An execution is never hedged before it has run this long, regardless of the prediction. */
@@ -54,12 +57,12 @@ export class Stragglers {
   private readonly foresight: PendingResults;
   private watched = newWatch();
   /**
-   * The heap size that triggers a sweep of finished modules, which would otherwise stay until they
-   * are due.
+   * When `watched` reaches this size, finished executions are purged from it. They would otherwise
+   * stay until their deadlines.
    */
   private sweepAt = WATCHED_MIN;
   /**
-   * Stragglers that are waiting for a node for their hedge, with the fence of their original
+   * Stragglers whose hedge has not found a node yet. Each maps to the fence of its original
    * execution.
    */
   private readonly late = new Map<ModuleRecord, Fence>();
@@ -87,7 +90,7 @@ export class Stragglers {
         if (module.fence === fence) this.watch(state, module);
   }
 
-  /** Starts watching a newly claimed module if it can be hedged. */
+  /** Starts checking a newly claimed module for slowness, if the module can be hedged. */
   watch(state: CellState, module: ModuleRecord): void {
     if (specOf(module).policy === undefined || !isHedgeable(module)) return;
     const at = lateAt(state, module);

@@ -10,8 +10,8 @@ export type Tried = ReadonlyMap<NodeId, number>;
 const nowhere: Tried = new Map();
 
 /**
- * Counts only the current generation, because earlier ones may have had different inputs. Each
- * `foreach` item is counted separately.
+ * Counts a module's failed or lost executions per node. Only the current generation counts, because
+ * earlier generations may have had different inputs. Each `foreach` item is counted separately.
  */
 export function triedNodes({ executions, staleFence }: ModuleRecord): Tried {
   if (executions.length === 0) return nowhere;

@@ -1,7 +1,7 @@
 /**
- * Accounts for proposed entries that are not yet applied. A proposed claim holds capacity on its
- * node, permits of its limits and part of its run's CPU share, and a proposed result releases them.
- * Each adjustment is removed once the state reflects it. The amounts are copied into holdings,
+ * Accounts for proposed entries that are not yet applied. A proposed claim takes node capacity,
+ * limit permits and part of its run's CPU share. A proposed result releases those resources. Each
+ * adjustment is removed once the state reflects it. The amounts are copied into `Holding` objects,
  * because a finished run drops most of its specification.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
@@ -11,7 +11,9 @@ import type { Limit } from '../cell/spec/types.ts';
 import type { RunNumber, SessionId } from '../lib/ids.ts';
 import { Reservations } from './reservations.ts';
 
-/** The pending change to a run's claims and CPU, relative to the state. It may be negative. */
+/**
+ * How unapplied entries will change a run's claim count and CPU use. Both amounts may be negative.
+ */
 export interface RunChange {
   readonly run: RunNumber;
   claims: number;

@@ -1,6 +1,6 @@
 /**
- * Counts the ready modules with a higher priority that compete for the same capacity. Aging is
- * ignored, because it depends on the in-memory state of the planner.
+ * Counts the higher-priority ready modules that compete with a module for capacity. Priority aging
+ * is ignored, because it depends on the planner's in-memory state.
  */
 import { admissionProblem } from '../../cell/state/admission.ts';
 import { specOf } from '../../cell/state/accessors.ts';
@@ -27,7 +27,7 @@ const ownPriorities = new WeakMap<RunSpec, boolean>();
 
 /**
  * Whether any module overrides the priority of its run. The result is cached per run. Most runs
- * have no overrides, and then their per-phase counts are sufficient.
+ * have no overrides, so callers can use the run's module counts instead of visiting each module.
  */
 export function hasOwnPriorities(spec: RunSpec): boolean {
   let own = ownPriorities.get(spec);
@@ -48,7 +48,7 @@ export class Competition {
   #left = EXPLAIN_SCAN_MODULES_MAX;
 
   /**
-   * Scans the oldest runs first.
+   * Counts the ready modules of all runs, oldest run first, until the scan limit is reached.
    * @param now Wall-clock time in ms.
    */
   constructor(state: CellState, now: number) {

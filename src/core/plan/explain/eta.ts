@@ -15,8 +15,8 @@ import { runToCompletion } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
 
 /**
- * Returns the progress that an execution reported: undefined if it reported nothing, null if it
- * reported no fraction.
+ * Returns the completed fraction (0 to 1) that an execution reported. The result is null if the
+ * report had no fraction, and undefined if there was no report.
  */
 export type FractionOf = (fence: Fence) => number | null | undefined;
 
@@ -65,8 +65,8 @@ export function runEtaMs(
   let workMs = 0;
   for (const module of run.modules) {
     const { template, item, phase } = module;
-    // The items of a `foreach` come after their module in the list. The longest item counts for the
-    // critical path, and all items count as work.
+    // In `run.modules`, the items of a `foreach` come after their parent module. Only the longest
+    // item counts towards the critical path, but every item counts towards the total work.
     const own =
       isFinal(phase) || phase === 'expanded'
         ? 0

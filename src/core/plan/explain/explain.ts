@@ -91,13 +91,14 @@ export interface ExplainInit {
    */
   readonly progress?: (fence: Fence) => { readonly message: string } | undefined;
   /**
-   * Returns the full specification of a module whose run has finished and keeps only a summary.
+   * Looks up the full specification of a module in a finished run. The state itself keeps only a
+   * summary of such runs.
    * @default not available
    */
   readonly keptSpec?: (module: ModuleRecord) => ModuleSpec | undefined;
 }
 
-/** Cost, in `Slice` steps, of assigning one module to its group. */
+/** Grouping one module costs 50 steps of the `Slice` work budget. */
 const GROUPED_STEPS = 50;
 
 interface NodesView {
@@ -107,7 +108,8 @@ interface NodesView {
 }
 
 /**
- * Explains modules of one state at one point in time. Results that modules share are computed once.
+ * Explains why modules are or are not running, for a fixed cell state and time. Results that
+ * several modules share are computed once.
  */
 export class Explainer {
   readonly #state: CellState;
@@ -168,7 +170,8 @@ export class Explainer {
     const isHeld = kept.length > 0 || files.some(({ code }) => code === 'inputs');
     // Do not report full nodes for a module that is blocked anyway and could not use the capacity.
     if (placement !== undefined && (!isHeld || placement.code !== 'full')) kept.push(placement);
-    // Few modules ever wait for a better node, so the placement is computed only for those.
+    // Computing a placement is only worthwhile for the few modules that have waited for a better
+    // node.
     if (!isHeld && kept.length === 0 && this.#placements?.hasWaited(module) === true)
       kept.push(...holderReason(this.#placements.of(module)!));
     if (!isHeld && kept.length === 0)
@@ -241,8 +244,8 @@ export class Explainer {
   }
 
   /**
-   * Returns the node verdicts, which are shared by all modules with the same priority and
-   * requirement.
+   * Returns each node's verdict on whether it can take the module. The result is cached for all
+   * modules with the same priority and requirement.
    */
   #view(module: ModuleRecord): NodesView {
     const { requirement, run } = module;
@@ -315,14 +318,17 @@ export class Explainer {
   }
 }
 
-/** Describes the fetch phase, which includes looking up and fetching caches after the inputs. */
+/**
+ * Returns the status text for a module that is still fetching. Its caches, if any, are looked up
+ * and fetched after its inputs.
+ */
 function fetchedText({ caches }: ModuleSpec): string {
   return caches === undefined ? 'fetching inputs' : 'fetching inputs and caches';
 }
 
 /**
- * Returns the failure message to show next to the error code. It matters because `retry` can also
- * match on exit codes.
+ * Returns the failure message to show next to the error code. The error code alone is not enough,
+ * because `retry` can also match on exit codes.
  */
 function failureText({ outcome, note }: ModuleRecord): string {
   const message = shownError(outcome?.error)?.message ?? '';

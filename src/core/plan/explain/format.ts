@@ -36,10 +36,7 @@ export function moduleLabel(module: ModuleRecord): string {
   return `${module.run.shortId}/${moduleTitle(module)}`;
 }
 
-/**
- * Formats where and for how long a claimed module or its hedge has been running: `on node-b for 3
- * min`.
- */
+/** Formats where and for how long an execution has been running, such as "on node-b for 3 min". */
 export function onNode(
   state: CellState,
   { nodeId, startedAt }: Pick<ModuleRecord, 'nodeId' | 'startedAt'>,

@@ -9,8 +9,9 @@ import { nodeName, formatSpan } from './format.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 /**
- * Describes a claimed module that has exceeded its timeout, or returns '' if it has time left. The
- * node stops the module without reporting that, so this is inferred from the clock.
+ * Describes a claimed module that has exceeded its timeout, or returns '' if it has time left. A
+ * node does not report when it signals a module to stop, so the signal is inferred from the elapsed
+ * time.
  */
 export function overdueText(module: ModuleRecord, now: number): string {
   const spec = specOf(module);
@@ -36,7 +37,7 @@ export function isStopping(
 
 /**
  * Describes a cancelled module that is still running.
- * @param spec Undefined if the specification was not retained.
+ * @param spec The module's specification, or undefined if it is no longer stored.
  */
 export function stoppingText(
   state: CellState,

@@ -17,7 +17,9 @@ export interface LeadLoss {
   readonly leads: boolean;
   /** Names of the remaining live voters, or empty if they would not form a quorum. */
   readonly successors: readonly string[];
-  /** How many further failures the remaining voters tolerate until the node is replaced. */
+  /**
+   * How many more voters could fail before the failed node is replaced, without losing the quorum.
+   */
   readonly lossesTolerated: number;
 }
 

@@ -32,8 +32,8 @@ export interface WorkLoss {
   /** Modules running on the node, which would restart on other nodes. */
   readonly restarted: Affected;
   /**
-   * Effectful modules running on the node. They restart only after they are known to have stopped
-   * there.
+   * Effectful modules running on the node. They restart elsewhere only once it is certain that they
+   * have stopped on this node.
    */
   readonly effectful: Affected;
   /**
@@ -48,13 +48,11 @@ export interface WorkLoss {
   readonly failing: Affected;
   /** Modules of finished runs whose artifacts have no other copy. */
   readonly gone: Affected;
-  /**
-   * Unfinished modules whose requirements only this node meets. They would wait for it to return.
-   */
+  /** Unfinished modules that no other node can run. They would wait for this node to return. */
   readonly stranded: Affected;
 }
 
-/** Cost, in `Slice` steps, of finding the consumers of one module's artifacts. */
+/** Finding the consumers of one module's artifacts costs 10 steps of the `Slice` work budget. */
 const FILE_STEPS = 10;
 
 class Tally implements Affected {
@@ -94,7 +92,7 @@ export function* workLoss(
   const session = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
   const isStranded = onlyFor(state, node);
   for (const module of session?.claims.values() ?? []) {
-    // A hedged module continues on the other node.
+    // A hedged module also runs on a second node, so it survives the loss of this one.
     if (liveFences(module).length > 1) continue;
     if (!isStranded(module.requirement))
       (specOf(module).effectful ? loss.effectful : loss.restarted).add(module);
@@ -125,7 +123,7 @@ function isOnlyOn(state: CellState, module: ModuleRecord, node: NodeId): boolean
   return holders.length === 1 && holders[0] === node;
 }
 
-/** Returns a predicate for requirements that only this node meets. */
+/** Returns a function that tests whether `node` is the only node that meets a requirement. */
 function onlyFor(state: CellState, node: NodeId): (requirement: Requirement) => boolean {
   const known = new Map<string, boolean>();
   const sessions = [...state.sessions.values()];
@@ -152,7 +150,10 @@ function* remade(
 ): Generator<undefined, ReadonlySet<ModuleRecord>> {
   const isLost = new Set(lost);
   const again = new Set<ModuleRecord>();
-  /** Cached per pipeline module, because all items of a `foreach` have the same consumers. */
+  /**
+   * Whether a module's artifacts would have to be rebuilt, by its position in the pipeline. All
+   * items of a `foreach` share one entry, because they have the same consumers.
+   */
   const missed = new Map<number, boolean>();
   for (const module of lost) {
     let isMissed = missed.get(module.template);

@@ -1,5 +1,6 @@
 /**
- * Determines whether each node could take a module now, and summarises the verdicts as one reason.
+ * Determines whether each node could take a module now. If none can, summarises why in one
+ * sentence.
  */
 import { lacking, MILLI, totalMilliCpu, type Requirement } from '../../cell/spec/matching.ts';
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
@@ -18,15 +19,15 @@ export interface SessionStatus {
   /** Time in ms since an unresponsive node was last seen; 0 if the node is responding. */
   readonly silentMs: number;
   /**
-   * Claims on the node that are still fetching their inputs. `awaitingCopies` holds those that
-   * succeeded and are waiting for their artifacts to be replicated.
+   * The node's claims that are still fetching their inputs. The next field, `awaitingCopies`, lists
+   * its claims that have succeeded and are waiting for their artifacts to be replicated.
    * @default none
    */
   readonly fetching?: ReadonlySet<Fence>;
   readonly awaitingCopies?: ReadonlySet<Fence>;
   /**
-   * For claims whose inputs took a noticeable time to fetch, the time in ms since the fetch
-   * completed.
+   * The time in ms since each claim finished fetching its inputs. Claims with a negligible fetch
+   * time are omitted.
    * @default none
    */
   readonly fetchedAgoMs?: ReadonlyMap<Fence, number>;
@@ -67,11 +68,17 @@ export interface NodeExplanation {
   readonly text: string;
 }
 
-/** The verdict of one node for one requirement, with the details needed to summarise it. */
+/**
+ * Whether one node can take a module, plus the details needed to summarise the verdicts of all
+ * nodes.
+ */
 export interface NodeAssessment extends NodeExplanation {
   /** The requirements that the node does not meet. Empty unless the verdict is `unfit`. */
   readonly lacks: readonly string[];
-  /** Number of higher-priority modules waiting for this node; 0 if the node cannot take any. */
+  /**
+   * Number of higher-priority modules waiting for this node; 0 if the node is not accepting
+   * modules.
+   */
   readonly ahead: number;
 }
 
@@ -82,8 +89,9 @@ export interface Rank {
 }
 
 /**
- * Returns the verdict of every node, sorted by name.
- * @param outlook Undefined if only the log is available, in which case all sessions count as
+ * Returns each node's verdict on whether it can take a module with this requirement, sorted by node
+ * name.
+ * @param outlook The leader's view of the sessions. If it is undefined, all nodes are assumed to be
  * responding.
  */
 export function assessNodes(

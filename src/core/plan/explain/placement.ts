@@ -12,12 +12,14 @@ import type { NodeEstimate, Placement } from '../placer.ts';
 export interface PlacementSource {
   of(module: ModuleRecord): Placement | undefined;
   /**
-   * Whether the module has waited for a better node. This is cheaper than computing its placement.
+   * Whether the module has passed up a free node to wait for a better one. This check is cheaper
+   * than calling `of`.
    */
   hasWaited(module: ModuleRecord): boolean;
   /**
-   * Returns the names of the nodes with free capacity if all of them are avoided because modules
-   * fail there, and other nodes meet the requirements. Otherwise returns an empty list.
+   * Returns the names of the free nodes that the module avoids because modules keep failing on
+   * them. The list is empty unless every free node is avoided and some other node meets the
+   * module's requirements.
    */
   avoided(module: ModuleRecord): readonly string[];
 }
@@ -115,8 +117,7 @@ function why(
 }
 
 /**
- * Returns the reason for a module that waits because the only nodes with capacity keep failing
- * modules.
+ * Explains that a module is waiting because modules keep failing on every node that has capacity.
  */
 export function avoidedReason(names: readonly string[]): Reason[] {
   if (names.length === 0) return [];
@@ -130,8 +131,8 @@ export function avoidedReason(names: readonly string[]): Reason[] {
 }
 
 /**
- * Returns the reason for a module that waits only for a better node: one that has its inputs, or
- * one where it has not failed.
+ * Explains that a module is waiting for a better node: one that has its inputs, or one where it has
+ * not failed.
  */
 export function holderReason({ waits, hasFailed, nodes, nodeId, waitedMs }: Placement): Reason[] {
   const chosen = nodes.find((one) => one.nodeId === nodeId);

@@ -26,13 +26,13 @@ export type ReasonCode =
   | 'closed'
   | 'full'
   /**
-   * Other nodes have capacity, but the module waits for a full node that has its inputs, or it has
-   * failed on those other nodes.
+   * Some nodes have capacity, but the module is waiting for a better one. Either a full node has
+   * its inputs, or the module has failed on the free nodes.
    */
   | 'holder'
   /** Nothing blocks the module. */
   | 'soon'
-  /** There is no leader. The runtime adds this reason; the explainer never does. */
+  /** There is no leader. This reason is added by the runtime, never by `Explainer`. */
   | 'no-leader'
   /** The items of the module's `foreach` are running. */
   | 'items'

@@ -97,8 +97,8 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
 }
 
 /**
- * Returns the reasons related to lost artifacts: the module's own, which explain why it runs again,
- * and its inputs, which it has to wait for.
+ * Returns the reasons caused by lost artifacts. A module runs again if its own artifacts were lost,
+ * and waits if its inputs were lost.
  */
 export function fileReasons(state: CellState, module: ModuleRecord): Reason[] {
   const { generation, phase } = module;
@@ -129,8 +129,8 @@ export function memoryReason({ memoryRaised, outcome }: ModuleRecord): Reason[] 
 }
 
 /**
- * Describes inputs that no online node has. Unless a node that has them returns, their producer
- * runs again.
+ * Describes the module's inputs that no online node has. The module that produced them runs again,
+ * unless a node with a copy comes back online.
  */
 function inputsText(state: CellState, module: ModuleRecord): string {
   const texts = new Set<string>();
@@ -238,8 +238,8 @@ function parallelReason(run: RunRecord): Reason[] {
 }
 
 /**
- * Returns the reason for a module that is blocked by a partition, because the other side is
- * unreachable or has only just reconnected.
+ * Explains that a module is blocked by a network partition: the other side is either unreachable or
+ * has only just reconnected.
  */
 function apartReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
   const isLeft = yieldProblem(state, module.run) !== '';
@@ -303,8 +303,9 @@ function limitText(
 }
 
 /**
- * Describes the holder of a limit, such as `run ab3d/encode on node-c for 14 s`. A claim that was
- * signalled to stop keeps its permit until its node confirms that it has stopped.
+ * Describes the claim that holds one permit of a limit, such as `run ab3d/encode on node-c for 14
+ * s`. A claim that was signalled to stop keeps its permit until its node confirms that the module
+ * has stopped.
  */
 export function holderText(state: CellState, seat: Permit, now: number): string {
   const module = moduleAt(state, seat.run, seat.module);

@@ -16,13 +16,15 @@ export interface ClusterCounts {
   /** Number of responding nodes of any kind. */
   readonly machines: number;
   /**
-   * Whether the sole voter has no standby with a complete copy of the log. Only that voter can
-   * determine this; it is undefined on other nodes.
+   * Whether the cluster's only voter also has the only complete copy of the log. Only that voter
+   * knows, so the field is undefined on other nodes.
    */
   readonly oneCopy: boolean | undefined;
   /** Whether the reporting node can reach a quorum. */
   readonly quorum: boolean;
-  /** Retained files that lack a second copy, if the leader has reported them. */
+  /**
+   * Statistics on stored files that lack a second copy. Absent until the leader has reported them.
+   */
   readonly files?: {
     readonly singleCopyFiles: number;
     readonly singleCopyBytes: number;

@@ -1,6 +1,6 @@
 /**
- * Explains modules that are held up by their services. Services start inside the module's command,
- * so their state is known only from its progress and from what it printed.
+ * Explains modules that are held up by their services. Services are started by the module's
+ * command, so their state can only be read from the module's progress messages and output.
  */
 import type { Outcome } from '../../cell/spec/types.ts';
 import { serviceMessages } from '../../lib/service-script.ts';
@@ -8,13 +8,17 @@ import { serviceMessages } from '../../lib/service-script.ts';
 const NAME = String.raw`[\w.-]+`;
 const SECONDS = String.raw`\d+`;
 const waiting = new RegExp(`^${serviceMessages.waiting(NAME, SECONDS)}$`);
-// The service's own output may precede the message on the same line, and follow it on later lines.
+// The pattern is not anchored at the start, because the service's own output may precede the
+// message on the same line. More output may follow on later lines.
 const failed = new RegExp(
   `(?:${serviceMessages.exited(NAME)}|${serviceMessages.timedOut(NAME, SECONDS)})$`,
   'm',
 );
 
-/** Describes the service that an execution is waiting for, given its progress message, or ''. */
+/**
+ * Describes the service that an execution is waiting for, based on its progress message. Returns ''
+ * if it is not waiting for a service.
+ */
 export function awaitedService(progress = ''): string {
   return waiting.test(progress) ? `its command has not started: ${progress}` : '';
 }

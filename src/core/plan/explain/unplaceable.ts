@@ -20,7 +20,10 @@ export interface Unplaceable {
   readonly text: string;
 }
 
-/** Returns the unplaceable modules grouped by reason, for at most `EXPLAIN_GROUPS_MAX` reasons. */
+/**
+ * Returns the modules that no node could take, grouped by reason. There are at most
+ * `EXPLAIN_GROUPS_MAX` groups.
+ */
 export function unplaceable(
   modules: readonly Pick<ModuleSpec, 'requires' | 'action' | 'foreach'>[],
   nodes: readonly OfferedNode[],

@@ -64,12 +64,12 @@ export interface DryRunResult {
   /** The zero-based worker index of each module; -1 if it never starts. */
   readonly workerOf: Int32Array;
   /**
-   * The bytes that each module's worker had to fetch. `moveMs` is the time from the module's start
-   * until they arrived.
+   * `movedBytes` is the number of input bytes that each module's worker had to fetch. `moveMs` is
+   * the time from the module's start until those bytes arrived.
    */
   readonly movedBytes: Float64Array;
   readonly moveMs: Float64Array;
-  /** Time until the last started module has finished. */
+  /** Time from the start of the run until every module that started has finished. */
   readonly makespanMs: number;
   /** Modules whose dependencies have finished but that no worker can take. */
   readonly unplaced: readonly number[];
@@ -84,8 +84,8 @@ interface Execution {
 
 const STARTED_AT = 1;
 /**
- * Replaces a duration of 0, which the planner would treat as unknown. The value vanishes in any
- * sum, so equal paths stay equal.
+ * The duration used instead of 0, which the planner would treat as unknown. It is too small to
+ * change any sum, so paths of equal length stay equal.
  */
 const SHORTEST_MS = Number.MIN_VALUE;
 const CLAIMS_PER_CALL = 2048;

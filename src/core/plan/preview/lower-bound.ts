@@ -1,4 +1,4 @@
-/** Computes a lower bound on the makespan of any schedule. */
+/** Computes a lower bound on a run's total duration (its makespan) under any schedule. */
 
 export interface Lengths {
   /** For each module, the longest path through its dependencies, in ms. */
@@ -27,10 +27,10 @@ export function pathLengths(
 }
 
 /**
- * Returns the largest of three bounds. The first is the critical path. The second takes each time
- * before which some modules cannot start, and adds their work spread over all slots. The third does
- * the same from the end of the run. The last two account for idle slots while the graph is narrow
- * at its start or end.
+ * Returns a lower bound on a run's duration: the largest of three bounds. The first is the critical
+ * path. The second is, for any time t, t plus the work that cannot start before t divided by the
+ * number of slots. The third is the mirror image of the second, measured from the end of the run.
+ * The last two account for idle slots while the graph is narrow at its start or end.
  * @param workMs Duration × CPU slots for each module.
  */
 export function lowerBoundMs(

@@ -22,7 +22,7 @@ interface Numbered extends SimulatedFile {
 export class SimulatedFiles {
   readonly #left = new Map<number, Numbered[]>();
   readonly #taken = new Map<number, Numbered[]>();
-  /** For each worker, the time at which it has each file. */
+  /** For each worker, a map from file number to the time at which the file is available there. */
   readonly #there: readonly Map<number, number>[];
   /** For each worker, the time at which its pending downloads finish. */
   readonly #idleAt: number[];

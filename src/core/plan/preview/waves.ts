@@ -1,5 +1,5 @@
 /**
- * Groups modules into waves for display. Waves only act as barriers in runs that set `barrier:
+ * Groups modules into waves for display. Waves act as barriers only if the run sets `barrier:
  * wave`.
  */
 import type { ModuleSpec } from '../../cell/spec/types.ts';
