@@ -97,8 +97,8 @@ export interface NodeOptions {
   readonly httpAllowHost: readonly string[];
   /**
    * A secret bearer token that every HTTP request over TCP must carry. If it is '', the token is
-   * read from `httpTokenFile`, and the node's own user needs none where the operating system can
-   * identify the caller.
+   * read from `httpTokenFile`. In that case, the user who runs the node needs no token, provided
+   * that the operating system can identify the caller.
    * @default ''
    */
   readonly httpToken: string;

@@ -11,13 +11,13 @@ const O_WRONLY = 1;
 
 export function ignoresHangup(env: Readonly<Record<string, string | undefined>>): boolean {
   return (
-    // Shells set `_` to the program that they start, and `nohup` then replaces itself with this
-    // process.
+    // After `nohup skein`, `$_` is the path of `nohup`: the shell sets it to the program that it
+    // starts, and `nohup` then execs Skein.
     basename(env['_'] ?? '') === 'nohup' || hasUnreadableInput() || parentIgnoresHangup()
   );
 }
 
-/** Whether stdin is write-only, which is how `nohup` replaces a terminal. */
+/** Whether stdin is open for writing only. `nohup` sets up stdin that way if it was a terminal. */
 function hasUnreadableInput(): boolean {
   const flags = /^flags:\s*([0-7]+)$/m.exec(textOf('/proc/self/fdinfo/0'))?.[1];
   return flags !== undefined && (Number.parseInt(flags, 8) & O_ACCMODE) === O_WRONLY;

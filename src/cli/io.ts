@@ -12,7 +12,7 @@ export interface CliIo {
   /** Returns the wall-clock time in Unix milliseconds. */
   readonly now: () => number;
   /**
-   * Calls `listener` on each such signal instead of exiting.
+   * Calls `listener` whenever the process receives `signal`, instead of exiting.
    * @returns A function that removes the listener.
    */
   readonly onSignal: (signal: StopSignal, listener: () => void) => () => void;
@@ -23,8 +23,8 @@ export interface CliIo {
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
 
 /**
- * Signals closer together than this count as one. Under the wrapper of reexecute.ts, one Ctrl-C
- * arrives twice: from the terminal and from the wrapper.
+ * Signals that arrive within this interval count as one. If reexecute.ts restarted the program as a
+ * child process, one Ctrl-C arrives twice: from the terminal, and forwarded by the parent.
  */
 const DOUBLED_SIGNAL_MS = 100;
 

@@ -15,7 +15,9 @@ export const PARAMS_FILE_BYTES_MAX = 4 * 1024 * 1024;
 export const EXPLAINED_NODES_MAX = 50;
 /** Modules that `logs -f RUN` follows concurrently. @limit cli */
 export const LOG_STREAMS_MAX = 32;
-/** When lines are prefixed with module names, a longer line is split into parts. */
+/**
+ * The maximum length of a log line that is prefixed with its module's name. Longer lines are split.
+ */
 export const LOG_LINE_BYTES_MAX = 64 * 1024;
 /**
  * The maximum width to which module names are padded in log prefixes. Longer names are not

@@ -11,7 +11,8 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
   // A closed pipe is not an error, as in `skein runs list | head`.
   const onError = (error: NodeJS.ErrnoException): void => {
     isHeard = false;
-    // A node keeps running its modules even if its log has no reader or the disk is full.
+    // If this process is a node, ignore the write error. A node must keep running its modules even
+    // if nothing reads its log or the disk is full.
     if (startsNode) return;
     if (error.code === 'EPIPE') process.exit(0);
     throw error;
@@ -30,8 +31,8 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
 }
 
 /**
- * Returns whether the wrapper of reexecute.ts started this process. If so, this process exits with
- * the wrapper, since it would no longer receive signals.
+ * Returns whether reexecute.ts started this process as its child. If so, this process is set to
+ * exit when the parent does, because the parent forwards its signals.
  */
 function followWrapper(): boolean {
   const isWrapped =

@@ -54,8 +54,8 @@ export function reexecute({ script, argv, problem }: ReexecuteInit): void {
 }
 
 /**
- * Returns the binary of the npm package `node`, if it is recent enough. Module resolution also
- * finds it when Skein is a dependency.
+ * Returns the path of the Node.js binary from the npm package `node`, if that version is recent
+ * enough. Resolving it as a module also works when Skein is installed as a dependency.
  */
 function bundledNode(script: string): string | undefined {
   try {

@@ -6,7 +6,10 @@ export const OPTION_VALUES_MAX = 256;
 export const SLOTS_MAX = 65_536;
 /** The longest delay that a Node.js timer supports: 2^31 - 1 ms, about 24 days. */
 export const DURATION_MS_MAX = 2_147_483_647;
-/** The maximum length of an address. It catches a file that was pasted by mistake. */
+/**
+ * The maximum length of a node address. The limit catches mistakes such as pasting a whole file as
+ * the value.
+ */
 export const ADDRESS_LENGTH_MAX = 1024;
 /** Retention period of blobs (`--blob-retention`). @limit files */
 export const RETENTION_MS_MAX = 3650 * 86_400_000;

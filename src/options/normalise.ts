@@ -1,6 +1,6 @@
 /**
- * Normalises option values that no shell has expanded. Env files keep quotes, carriage returns and
- * `~`, and `--flag=~/x` keeps its `~`.
+ * Normalises option values that no shell has processed. For example, a value from an env file may
+ * still contain quotes, a carriage return or `~`, and shells do not expand the `~` in `--flag=~/x`.
  */
 import { homedir } from 'node:os';
 import { expandHome } from '../pipeline/files/find-files.ts';

@@ -66,13 +66,19 @@ export interface Call {
   readonly bytes?: () => Readable;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
-  /** The request changes only the node that receives it, so it must not be repeated on another one. */
+  /**
+   * Set if the request changes only the node that receives it. Such a request is not repeated on
+   * another node.
+   */
   readonly oneNode?: true;
 }
 
 const REQUEST_MS = 15_000;
 const WRITE_MS = 35_000;
-/** A large submission gets more time: it may cross a slow link to the leader, and another to the followers. */
+/**
+ * A write's timeout grows by 1 ms per this many body bytes. A large submission may have to cross
+ * one slow link to the leader and another to the followers.
+ */
 const WRITE_BYTES_PER_MS = 50;
 const PATIENCE_MS = 10_000;
 /** How long a request is repeated when the node refuses it because it is busy with other submissions. */
@@ -179,7 +185,8 @@ export class Client {
     try {
       return await this.get<UploadState<T>>(`/api/v1/uploads/${key}`);
     } catch (error) {
-      // The upload is unknown here: this is another node, or the node has restarted.
+      // The responding node has no record of the upload, because it is a different node or has
+      // restarted. Start again from byte 0.
       if (isSkeinError(error, 'BLOB_NOT_FOUND'))
         return { received: 0, finishing: false, stored: null };
       if (isTransient(error)) return undefined;
@@ -337,7 +344,8 @@ export class Client {
         if ((response.statusCode ?? 0) >= 300) throw await failure(response);
         return (await readJson(response)) as T;
       } catch (error) {
-        // A node that is gone now may have received an earlier attempt.
+        // No node is reachable now, but one may have received an earlier attempt. Record that in
+        // the error.
         if (mayBeDelivered && isSkeinError(error) && isUnreached(error))
           throw new SkeinError(error.code, error.message, { ...error.data, mayBeDelivered });
         mayBeDelivered ||= isOutcomeUnknown(error);
@@ -426,8 +434,8 @@ export class Client {
     const { bytes } = call;
     if (bytes === undefined) request.on('error', reject).end(body);
     const isOurTurn = bytes === undefined ? () => false : sendBytes(request, bytes, reject);
-    // An idle socket is not the node's fault while received data is still unread or the upload is
-    // waiting for input.
+    // The timeout handler below restarts this timer if the client itself causes the idleness:
+    // received data is still unread, or the upload is waiting for input.
     request.setTimeout(patience);
     // Listen on the socket, because the request emits only the first timeout.
     request.once('socket', (socket) => {

@@ -79,8 +79,8 @@ interface Why {
 const nothing: Why = { text: '', key: 'nothing' };
 
 /**
- * Whether this check should request an explanation. Requests slow down over time, because the
- * leader examines the whole run for each.
+ * Whether the stall check with this number should ask why the run is stalled. After the first two
+ * checks, only every fourth does, because each request makes the leader examine the whole run.
  */
 function isDue(check: number): boolean {
   return check <= 2 || check % 4 === 0;
@@ -172,8 +172,8 @@ class Follower {
       : undefined;
     try {
       this.#printer.begin(this.#view, this.#tracker);
-      // The run is already known to be waiting for another run, so show the reason without the
-      // usual delay.
+      // The run is waiting for another run in its concurrency group. Show that reason now instead
+      // of at the first periodic check.
       if ((this.#view.concurrency?.waitsFor ?? '') !== '')
         void this.#checkPlacement(ended('unplaced'));
       await this.#consume();

@@ -1,7 +1,7 @@
 /**
- * Returns the bearer token for a URL. SKEIN_HTTP_TOKEN is sent to any URL. Without it, the token of
- * the user's own nodes is used, but only for a URL on this host and never for a port on which
- * another user listens.
+ * Returns the bearer token for a URL. If SKEIN_HTTP_TOKEN is set, it is used for every URL.
+ * Otherwise the token is read from this user's token files, but only if the URL is on this host and
+ * no other user listens on its port.
  */
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 
 /**
- * Returns a new UUIDv7 (RFC 9562). It starts with a timestamp, so a node can detect a key that is
- * older than its deduplication table.
+ * Returns a new UUIDv7 (RFC 9562). The key starts with a timestamp, so a node can tell when a key
+ * is too old to be checked for duplicates.
  */
 export function newRequestKey(now: number): string {
   const bytes = randomBytes(16);

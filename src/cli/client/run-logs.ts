@@ -167,8 +167,9 @@ export class LogFollower {
   }
 
   /**
-   * Adds the modules that no event announced, and waits until every log has been read. Then rejects
-   * with the first error, if any.
+   * Call this when the run has finished. It also reads the logs of modules for which no event
+   * arrived, and resolves once all logs have been read. If a read failed, it then rejects with the
+   * first error.
    */
   async ended(final: RunJson | undefined): Promise<void> {
     for (const name of final === undefined ? [] : modulesWithLogs(final)) this.#add(name);

@@ -57,8 +57,8 @@ export class RunTracker {
   readonly #running = new Map<string, TrackedModule>();
   readonly #nodes = new Set<string>();
   /**
-   * The `foreach` modules whose list is known. Those with at least one item are also in `#hidden`:
-   * their items are counted instead.
+   * The `foreach` modules whose items are known. A module with at least one item is also added to
+   * `#hidden`, so that `counts` includes its items but not the module itself.
    */
   readonly #expanded = new Set<string>();
   readonly #hidden = new Set<string>();
@@ -73,7 +73,7 @@ export class RunTracker {
   constructor(view: RunJson) {
     this.runId = view.runId;
     this.submittedAt = timeOf(view.submittedAt);
-    // Items are added later, by the event that announces them.
+    // Skip `foreach` items. `#expand` adds them when an event reports how many there are.
     for (const { name, needs, item } of view.moduleList)
       if (item === null) this.#add(name, needs.length === 0 ? 'ready' : 'waiting');
   }
@@ -166,8 +166,8 @@ export class RunTracker {
     const { fence, attempt, node, durationMs, note, sequence } = event;
     const at = timeOf(event.at);
     const phase = event.phase as Phase;
-    // A client that attaches late first sees the module as already running. The event then carries
-    // its start time.
+    // The first event that shows an execution as claimed or running supplies its start time. This
+    // also holds for a client that attaches while the module is already running.
     const isNew = isRunning(phase) && !(isRunning(known.phase) && fence === known.fence);
     const startedAt = isNew ? at : known.startedAt;
     return this.#move(

@@ -21,7 +21,10 @@ interface Write {
    * @default a newly generated key
    */
   readonly requestKey?: string | undefined;
-  /** What the user should repeat if the outcome is unknown. @default 'the command' */
+  /**
+   * The command that the error hint tells the user to repeat if the write's outcome is unknown.
+   * @default 'the command'
+   */
   readonly command?: string;
 }
 
@@ -59,7 +62,10 @@ export function repeatAdvice(requestKey: string, command = 'the command'): strin
   return `Repeat ${command} with --request-key ${requestKey} to apply it only once.`;
 }
 
-/** Replaces the hint of an error that leaves the outcome of a write unknown. Returns other errors unchanged. */
+/**
+ * If the failed write may still have been recorded, returns the error with `advice` in its hint.
+ * Returns any other error unchanged.
+ */
 export function withAdvice(error: unknown, advice: string): unknown {
   if (!isSkeinError(error) || !isOutcomeUnknown(error)) return error;
   const hint = unknownOutcomeHint(error.code, advice);

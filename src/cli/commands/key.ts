@@ -36,7 +36,7 @@ function show(io: CliIo, flags: KeyFlags): ExitCode {
     io.cwd,
     flags.keyFile ?? io.env['SKEIN_KEY_FILE'] ?? defaultKeyFile(io.env),
   );
-  // `loadClusterKey` would generate a missing key, and no node would be using that key.
+  // Fail if there is no key. Otherwise `loadClusterKey` would generate a new key that no node uses.
   if ((fromEnvironment ?? '') === '' && !existsSync(keyFile)) {
     throw new SkeinError('OPTION_INVALID', `There is no cluster key at ${keyFile} yet`, {
       option: 'key-file',

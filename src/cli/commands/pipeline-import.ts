@@ -190,7 +190,8 @@ function besideOf(workflow: string): (file: string) => string | undefined {
   return (file) => {
     const path = resolve(root, file.replace(/^\/+/, ''));
     const isInside = !relative(root, path).startsWith('..');
-    // Fall back to the workflow's own directory, in case the files were copied there together.
+    // If the file is not at its path in the repository, look for it next to the workflow file, in
+    // case both were copied to one directory.
     return (isInside ? readWhole(path) : undefined) ?? readWhole(join(folder, basename(file)));
   };
 }

@@ -27,7 +27,8 @@ interface PlanFlags extends ParamFlags, EndpointFlags {
 
 /**
  * Defines the `plan` command.
- * @param command It already has the options for pipeline parameters.
+ * @param command The new command, to which the caller has already added the options for pipeline
+ * parameters.
  */
 export function addPlan(command: DocumentedCommand, context: CommandContext): void {
   withNode(command)

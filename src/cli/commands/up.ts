@@ -125,7 +125,8 @@ async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<Exit
     if (isPretty)
       line(io.stdout, startBlock(node, options, VERSION, painter(hasColour(io, io.stdout))));
     observer.notify({
-      // The banner replaces this event, which has the peer ID and all addresses.
+      // In pretty mode the banner is shown instead, so this event (with the peer ID and all
+      // addresses) is logged only at debug level.
       level: isPretty ? 'debug' : 'info',
       event: 'node-started',
       message: `${node.name} has started`,

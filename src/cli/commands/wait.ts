@@ -9,8 +9,8 @@ import { line, type CliIo } from '../io.ts';
 
 const QUEUE_CHECK_MS = 5000;
 /**
- * How long a pause notice is delayed. Replayed events arrive in a burst, so a past pause is resumed
- * within this time.
+ * How long to wait before printing that a run is paused. A node replays past events in a burst, so
+ * if the pause is already over, its resume event arrives within this time.
  */
 const HISTORY_MS = 200;
 
@@ -68,8 +68,8 @@ export async function waitForRun(
 }
 
 /**
- * Prints one notice per pause of a run or the queue. A pause that is resumed within `HISTORY_MS` is
- * replayed history and is not printed.
+ * Prints one notice each time a run or the queue is paused. Nothing is printed if a resume follows
+ * within `HISTORY_MS`, since both are then replayed past events.
  */
 class PauseNotice {
   readonly #io: CliIo;
@@ -96,9 +96,9 @@ class PauseNotice {
   }
 
   /**
-   * Records a resume.
-   * @param submitted Whether this is the submission event, which a node replays after a reconnect.
-   * It is ignored.
+   * Records that the pause has ended.
+   * @param submitted True for the run's submission event, which a node replays after a reconnect.
+   * That event is not a resume, so the call does nothing.
    */
   resumed(submitted: boolean): void {
     if (submitted) return;

@@ -1,8 +1,7 @@
 /**
- * Chooses file names for the results of a run that are downloaded into one directory. A file keeps
- * its name unless two results share it, in which case each is prefixed with its module's name. The
- * prefix is also used if the pipeline declares such a collision but only one of the files was
- * produced.
+ * Chooses file names for the results of a run that are downloaded into one directory. If two
+ * results have the same name, each is prefixed with its module's name. This also applies if two
+ * modules declare the same file name but only one of them produced the file.
  */
 import { consumedFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
@@ -55,8 +54,9 @@ export function belowPattern(file: string, pattern: string): string {
 }
 
 /**
- * Like `belowPattern`, for a directory. Returns '' if the directory is part of the literal prefix,
- * so its contents go at the top level.
+ * Strips the literal prefix of an output pattern from a directory's path. Returns '' if the
+ * directory is itself part of that prefix, such as `out` for `out/*.jpg`; its contents then go at
+ * the top level.
  */
 export function folderBelowPattern(folder: string, pattern: string): string {
   return `${certainOf(pattern).named}/`.startsWith(`${folder}/`)
@@ -79,7 +79,10 @@ function keyOf(path: string): string {
 }
 
 export class ResultNames {
-  /** The outputs that produce a file at each path. `#folders` holds the same for directories. */
+  /**
+   * Maps each path to the outputs that have a file there. `#folders` maps each path to the outputs
+   * that have a directory there.
+   */
   readonly #files = new Map<string, Set<string>>();
   readonly #folders = new Map<string, Set<string>>();
   readonly #given = new Set<string>();
@@ -134,8 +137,8 @@ export class ResultNames {
   }
 
   /**
-   * Returns the path for a directory. Modules share directories, unless a file has the same name:
-   * then the directory gets the module prefix, like the files in it.
+   * Returns the download path for a directory. Directories of the same name from different modules
+   * are merged. If the name collides with a file, the directory is prefixed with its module's name.
    */
   folderOf({ maker, path }: Pick<ResultFile, 'maker' | 'path'>): string {
     const isFile = this.#files.has(keyOf(path)) || this.#isBelowFile(path);

@@ -1,6 +1,6 @@
 /**
- * Maps one output of a module to its paths in the results directory. Renaming can separate its
- * files, so symlinks are retargeted.
+ * Maps one output of a module to its paths in the results directory. Files may be renamed to avoid
+ * collisions, so symlinks are updated to point to the new names.
  */
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
 import type { ModuleJson } from '../../io/http/views/runs.ts';
@@ -43,7 +43,8 @@ export class ResultTree {
   }
 
   /**
-   * The entries that need a unique name. Modules can share a directory, but not a symlink to one.
+   * The entries that need a unique name: files, and symlinks to directories. Real directories are
+   * excluded, because modules can share them.
    */
   get results(): readonly ResultFile[] {
     return [...this.#files, ...this.#links].map(({ path }) => this.#result(path));

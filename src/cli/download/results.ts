@@ -34,8 +34,8 @@ export async function checkOutputDirectory(folder: string): Promise<void> {
 }
 
 /**
- * Downloads the final artifacts that exist.
- * @param run A finished run. If it failed, the failure has already been reported.
+ * Downloads the final artifacts that a run produced.
+ * @param run The ID of a finished run. If the run failed, the caller has already reported that.
  */
 export async function downloadResults(
   io: CliIo,

@@ -130,8 +130,9 @@ export class FileSaver {
 }
 
 /**
- * Returns a random temporary path next to `file`. A suffix would not do: the name may already have
- * the maximum length, and another process may download to the same path.
+ * Returns a random temporary path in the directory of `file`. Appending a suffix to `file` would
+ * not work: its name may already have the maximum length, and another process may be downloading to
+ * the same path.
  */
 function temporaryFor(file: string): string {
   return path.join(path.dirname(file), `.skein-${randomBytes(6).toString('hex')}.part`);

@@ -8,7 +8,10 @@ export interface CommandDoc {
   readonly details?: readonly string[];
   /** Descriptions of the positional arguments by name. Arguments such as `run` and `node` have a default description. */
   readonly arguments?: Readonly<Record<string, string>>;
-  /** Every command needs at least one. A command with subcommands defaults to the first example of each. */
+  /**
+   * Usage examples. Every command needs at least one. For a command with subcommands, the default
+   * is the first example of each subcommand.
+   */
   readonly examples?: readonly Example[];
   /** Additional lists, which are shown after the options. */
   readonly sections?: readonly HelpSection[];

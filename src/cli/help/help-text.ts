@@ -2,9 +2,15 @@
 import type { HelpSection } from './documented-command.ts';
 import type { HelpPage } from './help-page.ts';
 
-/** Longer lines are hard to read, however wide the terminal is. */
+/**
+ * The maximum width of help text, in columns. Longer lines are hard to read, even on a wide
+ * terminal.
+ */
 const WIDTH_MAX = 120;
-/** If less than this remains to the right of the terms, each description goes below its term. */
+/**
+ * The minimum width of the description column. If the terminal is too narrow for it, each
+ * description is printed below its option or command.
+ */
 const DESCRIPTION_WIDTH_MIN = 36;
 const INDENT = '  ';
 

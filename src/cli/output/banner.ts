@@ -43,21 +43,22 @@ function httpRows(
 }
 
 /**
- * Returns the instructions for adding a node. They include the cluster key only if this start generated it. Otherwise a
- * placeholder stands in, because a node that is started without a key generates its own and cannot join.
+ * Returns the instructions for adding a node. The command includes the cluster key only if the key
+ * was generated during this startup. Otherwise it contains `SKEIN_KEY=<key>`, because a node
+ * started without a key would generate its own and could not join.
  */
 function joinBlock(
   [best, ...others]: readonly JoinLine[],
   { profile, key, keyFile }: NodeOptions,
 ): string[] {
   if (best === undefined) return [];
-  // It is not known which of this host's networks the new node is on, so the command names several.
+  // The new node could be on any of this host's networks, so the command lists several addresses.
   const alternatives = others
     .map(addressOf)
     .filter(isRoutableIPv4)
     .slice(0, JOIN_ADDRESSES_MAX - 1);
   const command = [
-    // Some shells would take the brackets of an IPv6 address for a glob.
+    // Quote an IPv6 address, because some shells would treat its brackets as a glob.
     (best.textWithKey ?? `SKEIN_KEY=<key> ${best.text}`).replace(/\[\S+\]:\d+/, "'$&'"),
     ...alternatives.map((address) => `--bootstrap ${address}`),
     ...(profile === 'default' ? [] : [`--profile ${profile}`]),

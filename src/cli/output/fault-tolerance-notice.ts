@@ -1,12 +1,13 @@
 /**
- * Logs once how many nodes can fail, after the cluster has settled following this node's start. A
- * user who adds a second node thereby learns what it provides, and what a third one would.
+ * Logs how many node failures the cluster tolerates. The message appears once after startup, when
+ * the cluster's status has stopped changing. It shows a user who adds a second node what that node
+ * provides, and what a third would add.
  */
 import type { RunningNode } from '../../io/running-node.ts';
 import type { Observer } from '../../ports/observer.ts';
 
 const LOOK_MS = 1000;
-/** The cluster counts as settled after this many consecutive polls with the same result. */
+/** The message is logged after this many consecutive status polls with the same result. */
 const LOOKS_MIN = 4;
 
 /**

@@ -23,8 +23,8 @@ export interface LogLinesInit {
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 /**
- * The delay before an unterminated line is shown. It doubles each time, so a progress bar visibly
- * advances without filling a log file.
+ * The initial delay before a line without a newline, such as a progress bar, is shown. The delay
+ * doubles each time the line is shown, so the bar visibly advances without flooding a log file.
  */
 const UNENDED_MS_MIN = 1000;
 const UNENDED_MS_MAX = 30_000;
@@ -53,8 +53,8 @@ export class LogLines {
   /** Whether the start of the current line has already been shown. */
   #begun = false;
   /**
-   * A ring buffer of the last `tail` lines, used until all existing output has arrived. The next
-   * line goes to `#heldAt`.
+   * With `--tail`, a ring buffer of the most recent lines, kept until all existing output has
+   * arrived. `#heldAt` is the index for the next line.
    */
   #held: Buffer[] | undefined;
   #heldAt = 0;
@@ -69,7 +69,8 @@ export class LogLines {
         ? ''
         : `${painter(coloured)(colour, oneLine(name).padEnd(Math.min(width, LOG_NAME_WIDTH_MAX)))} | `;
     this.#prefix = Buffer.from(render(this.#label));
-    // A line that is redrawn would overwrite the name in front of it.
+    // Allow redrawing only if lines have no name prefix, because a carriage return would overwrite
+    // the prefix.
     this.#writer = io.stdout.logWriter({ colours: coloured, redraw: name === '' });
     // Reset the colour after each line, so that it does not carry over into another module's line.
     this.#reset = coloured && name !== '';
@@ -93,8 +94,8 @@ export class LogLines {
   }
 
   /**
-   * Shows the unterminated line as it is now. Its remainder, or the text that overwrites it,
-   * follows as a separate line.
+   * Prints the current line although its newline has not arrived yet. Text that later completes or
+   * overwrites the line is printed as a separate line.
    */
   #showUnended(): void {
     this.#unended = undefined;

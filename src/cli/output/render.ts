@@ -244,11 +244,11 @@ export function explainedLines(nodes: ModuleExplanationJson['nodes']): string[] 
 }
 
 /**
- * Formats a module's placement, the reason for it, and the estimated cost on each node. The result
- * is empty if the placement is unknown.
+ * Formats the node chosen for a module, the reason for the choice, and the estimated cost on each
+ * node. Returns no lines if the placement is unknown.
  */
 export function placementLines(placement: ModuleExplanationJson['placement']): string[] {
-  // If no node fits, the lines for the individual nodes already give the reasons.
+  // If no node can run the module, `explainedLines` already gives the reason for each node.
   if (placement === null || placement.nodes.length === 0) return [];
   const { node, why, nodes } = placement;
   const shown = nodes.slice(0, EXPLAINED_NODES_MAX);

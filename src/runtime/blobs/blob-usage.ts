@@ -1,7 +1,7 @@
 /**
- * Determines whether each local blob is needed or pinned. This requires the cell's answer about
- * which blobs its runs refer to, and readable file lists. If either is unavailable, no blob's
- * status can be determined.
+ * Determines whether each local blob is needed or pinned. The leader reports which blobs the runs
+ * refer to, and local file lists are read to find the files in them. If either step fails, the
+ * result is an error for all blobs.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { BlobFile, Json } from '../../core/cell/spec/types.ts';
@@ -35,7 +35,7 @@ export interface BlobUsageInit {
   readonly caches: () => ReadonlySet<Cid>;
 }
 
-/** The references from runs found so far for each blob. */
+/** For each blob, whether and how runs refer to it, as far as determined yet. */
 type Needs = Map<Cid, Need>;
 
 /** The result used when there are no blobs to query. */
@@ -54,8 +54,8 @@ export function* blobUsages(init: BlobUsageInit): Flow<readonly BlobUsage[] | Er
     founded: answered.founded + ahead + answered.leaptMs,
     aheadMs: Math.max(0, ahead) + answered.leaptMs,
   };
-  // These blobs may have been recorded during the query, in which case the response includes them
-  // too.
+  // Treat blobs that the log does not record yet as needed. Some may have been recorded during the
+  // query, so merge them with the leader's response.
   for (const { cid, tree } of unrecorded)
     needs.set(cid, mergeNeeds(needs.get(cid), { live: true, finishedAt: 0, tree }));
   for (const cid of lost) {
@@ -117,7 +117,10 @@ function understood(cids: readonly Cid[], answer: Json): NeedsAnswer | SkeinErro
   }
 }
 
-/** Marks the files in needed file lists as needed. Returns the files in pinned lists. */
+/**
+ * Reads the local file lists. If a list is needed, its files are added to `needs`. Returns the
+ * files that belong to pinned lists.
+ */
 function* readTrees(
   { context, blobs }: BlobUsageInit,
   list: readonly StoredBlob[],
@@ -148,8 +151,9 @@ function* readTrees(
 }
 
 /**
- * Refetches a missing or corrupt file list. Only the list identifies its files, so nothing is
- * removed until it is restored or found to be unavailable.
+ * Starts refetching a missing or corrupt file list, and returns the error that aborts the sweep.
+ * Without the list, it is unknown which files it protects, so no blob is removed until the refetch
+ * succeeds or fails.
  */
 function listGone(blobs: Blobs, cid: Cid, why: string): SkeinError {
   blobs.fetch(cid, (error) => void (error !== undefined && blobs.lost.delete(cid)), {

@@ -40,11 +40,14 @@ export class Blobs implements LocalBlobs {
   readonly inventories: InventoryRequests;
   readonly #inventory: Inventory;
   readonly repairRate = new RateLimit(REPAIR_BYTES_PER_SECOND);
-  /** Blobs that are being fetched only for a repair. */
+  /**
+   * Blobs that are being fetched only to restore a second copy (a repair), not because this node
+   * needs them.
+   */
   readonly #repairing = new Set<Cid>();
   /**
-   * `removals` counts the blobs removed since the process started; `losses` counts those that had
-   * not expired.
+   * `removals` counts the blobs removed since the process started. `losses` counts only the blobs
+   * that were removed before they expired.
    */
   removals = 0;
   losses = 0;
@@ -59,7 +62,10 @@ export class Blobs implements LocalBlobs {
    * entries that are no longer needed.
    */
   readonly lost = new Set<Cid>();
-  /** Unsealed blobs that are being verified, with the callbacks waiting for each result. */
+  /**
+   * Blobs that are being verified because their files may have been modified, with the callbacks
+   * waiting for each result.
+   */
   readonly #comparing = new Map<Cid, ((error?: Error) => void)[]>();
   /**
    * Counts pin operations. When it changes, the housekeeper re-evaluates all blobs, because pinning
@@ -69,8 +75,8 @@ export class Blobs implements LocalBlobs {
   #ticking = false;
   #bytes = 0;
   /**
-   * The wall time at which this process started, adjusted when the clock is changed. A later
-   * last-use time was set by this process.
+   * The wall time at which this process started, adjusted when the clock is changed. A blob with a
+   * later last-use time has been used by this process.
    */
   #startedWall: number;
   /** Frees disk space. The housekeeper replaces this default. */
@@ -80,8 +86,8 @@ export class Blobs implements LocalBlobs {
     spare: (done) => done(Infinity),
   };
   /**
-   * Extends a download error with the offline nodes that store the blob. The runtime replaces this
-   * default.
+   * Adds the names of the offline nodes that store a blob to its download error. The runtime
+   * replaces this default, which adds nothing.
    */
   explain = (error: Error, done: (error: Error) => void): void => done(error);
 
@@ -250,9 +256,9 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Fetches a second copy of a blob whose run finished `ageMs` ago. The copy's last-use time is
-   * backdated by that age, and reading the original does not count as a use, so a repair affects
-   * neither expiry nor eviction order.
+   * Fetches a second copy of a blob whose run finished `ageMs` ago. This must not change when the
+   * blob expires or is evicted. The copy's last-use time is therefore backdated by `ageMs`, and the
+   * source node does not count the read as a use.
    * @returns A function that cancels the fetch.
    */
   fetchForRepair(
@@ -285,8 +291,9 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Reserves memory for a chunk, and rate-limits repairs of large blobs. `Inventory` rate-limits
-   * single-chunk blobs.
+   * Reserves memory for a chunk, and returns whether the chunk may be requested now. When a second
+   * copy of a multi-chunk blob is being restored, the repair rate limit also applies. For
+   * single-chunk blobs, `Inventory` applies that limit.
    */
   #takeChunk(cid: Cid, bytes: number, memory: Memory): boolean {
     if (!memory.take(bytes)) return false;
@@ -297,8 +304,8 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Reports whether the blob is stored locally, unmodified and durable. This does not count as a
-   * use.
+   * Reports whether the blob is stored locally, unmodified and durable. The blob's last-use time is
+   * not updated.
    */
   confirm(cid: Cid, done: (intact: boolean) => void): void {
     if (!this.#here.has(cid)) return done(false);
@@ -359,10 +366,11 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Reports whether the file is unchanged since it was stored. If its seal does not prove that, the
-   * file is checked against its digests.
-   * @param looks The number of checks made for this caller so far. It is bounded because another
-   * process may keep modifying the file.
+   * Reports whether a blob's file is unchanged since it was stored. The store's seal on the file
+   * normally proves this. If the seal is missing or broken, the content is checked against its
+   * digests.
+   * @param looks The number of digest checks made for this caller so far. It is bounded because
+   * another process may keep modifying the file.
    */
   #intact(cid: Cid, done: VerifyDone, looks = 0): void {
     this.#store.sealed(cid, (seal) => {
@@ -371,8 +379,8 @@ export class Blobs implements LocalBlobs {
         error === undefined ? this.#intact(cid, done, looks) : done(false, error);
       const comparing = this.#comparing.get(cid);
       if (!this.#here.has(cid)) done(false);
-      // A check is already in progress. Examine the seal again afterwards, because a later write
-      // would break it.
+      // The file is already being verified. Check its seal again when that finishes, to detect any
+      // write made in the meantime.
       else if (comparing !== undefined) comparing.push(again);
       else if (this.isVerifying(cid)) this.verify(cid, (_fits, error) => again(error));
       else if (seal === 'whole') done(true);
@@ -399,8 +407,9 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * Verifies a file whose seal is broken. Only one check runs at a time: a second one would remove
-   * the seal during the first and hide any writes made in between.
+   * Verifies a file that may have been modified, and seals it again if it is intact. Only one such
+   * check runs per blob: a second one would reset the seal during the first and hide any writes
+   * made in between.
    */
   #compare(cid: Cid, done: (error?: Error) => void): void {
     const waiting = [done];
@@ -409,8 +418,8 @@ export class Blobs implements LocalBlobs {
       this.#comparing.delete(cid);
       for (const each of waiting) each(error);
     };
-    // While unsealed, the blob is not trusted, even after a restart, and further writes can be
-    // detected.
+    // Unseal the file first. An unsealed blob is not trusted, even after a restart, and writes
+    // during the check can be detected.
     this.#store.unseal(cid, () =>
       this.verify(cid, (fits, error) => {
         if (fits)
@@ -447,8 +456,9 @@ export class Blobs implements LocalBlobs {
   }
 
   /**
-   * @param expired Whether the blob's retention has ended, in which case the leader need not
-   * replace the copy.
+   * Removes a blob from this node.
+   * @param expired Whether the blob's retention period has ended. If so, the leader need not
+   * replace this copy.
    */
   remove(cid: Cid, done: (error?: Error) => void, expired = false): void {
     this.removals++;

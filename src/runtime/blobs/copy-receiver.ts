@@ -31,8 +31,8 @@ interface Keeping {
 }
 
 /**
- * The maximum number of blobs whose progress is summed for a response. No more than this are
- * fetched at once.
+ * The maximum number of blobs whose received bytes are added up for a progress response. This is
+ * enough, because no more blobs than this are fetched at once.
  */
 const SUMMED_MAX = 128;
 
@@ -105,8 +105,8 @@ export class CopyReceiver {
   }
 
   /**
-   * Upgrades a background copy to urgent. The missing blobs are requested again before the earlier
-   * requests are cancelled, so their fetches continue.
+   * Upgrades a background copy to urgent. It adds urgent requests for the missing blobs before it
+   * cancels the background requests, so fetches in progress are not interrupted.
    */
   #hurry(keeping: Keeping, holders: readonly NodeId[]): void {
     if (keeping.urgency === 'waited') return;
@@ -153,7 +153,9 @@ export class CopyReceiver {
     if (lives()) keeping.giveUp = giveUp;
   }
 
-  /** Like `fetch`, but verifies a local copy first. A corrupt copy is removed and fetched again. */
+  /**
+   * Fetches a blob. If a local copy exists, it is verified first, and replaced if it is corrupt.
+   */
   #checkedFetch(...[cid, done, options]: Parameters<LocalBlobs['fetch']>): () => void {
     if (this.#blobs.get(cid) === undefined) return this.#blobs.fetch(cid, done, options);
     let giveUp: (() => void) | undefined;

@@ -117,8 +117,8 @@ export class CopyRequests {
   }
 
   /**
-   * Resends or times out open requests.
-   * @returns Whether any request is still open.
+   * Resends each unfinished request, or fails it if it has timed out.
+   * @returns Whether any request is still unfinished.
    */
   #repeat(): boolean {
     const now = this.#context.now();

@@ -9,13 +9,13 @@ export interface BlobUsage {
   /** Whether the blob is a dependency cache (`runtime/caches`). Caches are evicted first. */
   readonly isCache?: boolean;
   /**
-   * When the responding cell was created. Like all times in this file, it is converted to this
-   * node's clock.
+   * The creation time of the cell that reported `need`. Like all times in this file, it is
+   * converted to this node's clock.
    */
   readonly founded: number;
   /**
-   * The time on this node's clock that has not really elapsed, because the clock is ahead of log
-   * time or log time has jumped.
+   * How many milliseconds of a blob's apparent age are not real, because this node's clock is ahead
+   * of the log's clock or the log's clock has jumped forward.
    */
   readonly aheadMs: number;
 }
@@ -23,8 +23,8 @@ export interface BlobUsage {
 export interface RetentionTimes {
   readonly retentionMs: number;
   /**
-   * A blob used within this time is kept however short the retention is, because its purpose may
-   * not be recorded in the log yet.
+   * A blob used within this time is kept even if `retentionMs` is shorter, because the log may not
+   * yet record the run or result that needs it.
    */
   readonly recentMs: number;
 }
@@ -51,9 +51,10 @@ export function isPinned({ blob, need }: BlobUsage): boolean {
 }
 
 /**
- * Returns the start of a blob's retention period: its last use, or the end of the last run that
- * refers to it. A blob that predates the cell may belong to another cell that this node will
- * rejoin, so its period starts with this cell. A fast or adjusted clock does not age a blob.
+ * Returns the start of a blob's retention period: its last use or the end of the last run that
+ * refers to it, whichever is later. The period never starts before this cell was created, because
+ * an older blob may belong to another cell that this node will rejoin. `aheadMs` keeps a fast or
+ * adjusted clock from shortening the period.
  */
 function keptSince({ blob, need, founded, aheadMs }: BlobUsage): number {
   return Math.max(blob.usedAt + aheadMs, need?.finishedAt ?? 0, founded);

@@ -64,7 +64,7 @@ export type SweepDone = (error: Error | undefined, report?: SweepReport) => void
 interface Room {
   readonly at: number;
   readonly quotaBytes: number;
-  /** Free disk space, excluding the share reserved for other uses. */
+  /** Free disk space, minus the reserve that blobs never use. */
   readonly freeBytes: number;
 }
 
@@ -168,8 +168,9 @@ export class Housekeeper {
   }
 
   /**
-   * Returns the space available for repairs. Repairs stay below the level that eviction frees down
-   * to, so they neither trigger an eviction nor restore what the last one removed.
+   * Returns how many bytes are available for restoring second copies (repairs). The extra space
+   * that an eviction frees (`#slack`) is excluded, so repairs neither trigger an eviction nor
+   * refetch the blobs that were just evicted.
    */
   *#spare(): Flow<number> {
     yield* this.#lookAtRoom();

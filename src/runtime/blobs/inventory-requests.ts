@@ -22,8 +22,9 @@ export interface NodeInventory extends Pick<InventoryReply, 'spareBytes' | 'rete
 }
 
 /**
- * Returns the inventory key of a blob. The same CID can be both a plain file and a file list, which
- * is complete only with all its files.
+ * Returns the key that identifies a blob in an inventory. The same CID gets different keys as a
+ * plain file and as a file list, because a node has a list only if it also has all the listed
+ * files.
  */
 export function keyOf({ cid, tree }: BlobRef): string {
   return tree ? `${cid}/` : cid;

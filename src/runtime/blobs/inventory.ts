@@ -39,8 +39,8 @@ export class Inventory {
   readonly #jobs = new Map<string, Job>();
   readonly #expiry: Routine;
   /**
-   * File lists whose files were all found intact, and those files. Thousands of runs may share most
-   * of their source files, and this cache avoids checking them repeatedly.
+   * Caches the files that were found intact, and the file lists whose files all were. Thousands of
+   * runs may share most of their source files, which would otherwise be checked once per run.
    */
   #cache = { lists: new Set<Cid>(), files: new Set<Cid>(), removals: 0, until: 0 };
 
@@ -154,7 +154,8 @@ export class Inventory {
   *#fetchMissing(job: Job, blobs: readonly InventoryBlob[], source: NodeId): Flow {
     const retentionMs = retentionMsOf(this.#context);
     const wanted = blobs.filter(({ ageMs }) => isWithinRetention(ageMs, retentionMs));
-    // The size of a file list is the size of its files, which is counted when they are fetched.
+    // A file list's `size` is the total size of its files. Count it as 0 here, because those files
+    // are counted when they are fetched below.
     const roots = wanted.map((blob) => (blob.tree ? { ...blob, size: 0 } : blob));
     yield* this.#fetchInGroups(job, roots, source);
     for (const { cid, tree, ageMs } of wanted) {

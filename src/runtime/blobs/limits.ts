@@ -4,14 +4,15 @@ import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 /** The maximum number of concurrent chunk requests to one holder for one blob. */
 export const CHUNKS_PER_HOLDER = 2;
 /**
- * How long a chunk that another peer is fetching is not requested from a node with the full blob.
+ * When a peer announces that it is fetching a chunk, this node avoids requesting that chunk from
+ * nodes with the complete blob for this long.
  */
 export const TAKEN_MS = 15_000;
 /** After this many corrupt chunks, a holder is no longer used for the blob. */
 export const DAMAGED_CHUNKS_MAX = 3;
 /**
- * After this many consecutive failed requests (gone, busy, stalled), a holder is no longer used for
- * the blob.
+ * After this many consecutive failed requests, a holder is no longer used for the blob. A request
+ * fails if the holder no longer has the blob, is busy, or stalls.
  */
 export const FAULTS_MAX = 8;
 /** The maximum number of blobs fetched concurrently. The rest are queued. */
@@ -19,13 +20,13 @@ export const FETCHES_MAX = 64;
 /** How many of the FETCHES_MAX slots are reserved for urgent fetches. */
 export const FETCHES_RESERVED = 16;
 /**
- * How many files of one list are queued for fetching at once. This is far more than are fetched
- * concurrently, so the queue never runs empty.
+ * How many files of one file list are queued for fetching at a time. This is far more than
+ * FETCHES_MAX, so the queue never runs empty.
  */
 export const FETCHES_QUEUED_AT_ONCE = 1024;
 /**
- * How many times a blob that keeps being modified during verification is checked before the read
- * fails.
+ * How many times a blob is verified before the read fails, if its file is modified during each
+ * verification.
  */
 export const VERIFY_ATTEMPTS_MAX = 3;
 /** The maximum number of blobs queued for fetching. */
@@ -48,11 +49,17 @@ export const RESPONSE_WAIT_MS_MAX = 60_000;
 export const HOLDER_BACKOFF_MS = 1000;
 /** How long to wait before querying a peer again that did not respond or did not have the blob. */
 export const FIND_AGAIN_MS = 2000;
-/** How long only the expected holders of a blob are queried, before all peers are. */
+/**
+ * A fetch first queries only the nodes that are expected to have the blob. After this long, it
+ * queries all peers.
+ */
 export const HINT_MS = 200;
 /** How long a fetch searches for a holder before it fails. */
 export const FIND_TIMEOUT_MS = 10_000;
-/** The minimum number of queued small blobs that justifies a pack. */
+/**
+ * The minimum number of queued small blobs for which a pack (several blobs in one response) is
+ * requested.
+ */
 export const PACK_BLOBS_MIN = 8;
 /** How many queued blobs are scanned to fill the next pack. */
 export const PACK_SCAN_MAX = 1024;
@@ -67,13 +74,19 @@ export const PACK_RESPONSE_BYTES_MAX = 1024 * 1024;
 export const PACKS_MAX = 3;
 /** How many of the PACKS_MAX slots are reserved for urgent fetches. */
 export const PACKS_RESERVED = 1;
-/** How long a peer that ignored a pack request is sent only single-blob requests. */
+/**
+ * If a peer ignores a request for a pack of blobs, it is sent only single-blob requests for this
+ * long.
+ */
 export const PACK_BACKOFF_MS = 60_000;
 /** The maximum number of responses in progress to one peer. */
 export const SERVED_PER_PEER_MAX = 256;
 /** The maximum number of peers that are notified of each new chunk of one blob. */
 export const INTERESTED_MAX = 64;
-/** Reading for a peer pauses while this many bytes are queued for it. */
+/**
+ * The node stops reading blobs from disk for a peer while this many bytes are waiting to be sent to
+ * that peer.
+ */
 export const SEND_AHEAD_BYTES = 4 * 1024 * 1024;
 /**
  * The send queue limit while the speed of the link to a peer is unknown. Nothing is compressed
@@ -81,8 +94,8 @@ export const SEND_AHEAD_BYTES = 4 * 1024 * 1024;
  */
 export const SEND_AHEAD_UNKNOWN_BYTES = 1024 * 1024;
 /**
- * The maximum number of small blobs read concurrently for one peer. Together they fill at most one
- * piece.
+ * The maximum number of small blobs that are read from disk concurrently for one peer. Their total
+ * size is also limited to one `piece` message.
  */
 export const READ_TOGETHER_MAX = 64;
 /** How often a full send queue is polled. */
@@ -103,8 +116,8 @@ export const COMPRESS_CALL_MS = 0.15;
 /** The expected compression throughput, excluding the fixed cost. */
 export const COMPRESS_BYTES_PER_MS = 200_000;
 /**
- * How long a measurement of slower-than-expected compression stays valid. After that, compression
- * is tried again.
+ * If compression turns out slower than expected, that measurement is used for this long.
+ * Compression is then tried again.
  */
 export const COMPRESS_SLOWDOWN_TTL_MS = 1000;
 /**
@@ -112,7 +125,9 @@ export const COMPRESS_SLOWDOWN_TTL_MS = 1000;
  * thread that disk I/O also needs.
  */
 export const COMPRESSING_MAX = 2;
-/** After an incompressible piece, this much of the response is sent uncompressed. */
+/**
+ * After a piece fails to compress, this many further bytes of the response are sent uncompressed.
+ */
 export const COMPRESS_AGAIN_BYTES = 2 * 1024 * 1024;
 /**
  * After this many consecutive incompressible pieces, COMPRESS_AGAIN_BYTES of the blob are sent
@@ -135,8 +150,8 @@ export const NEEDS_PER_QUERY_MAX = 1024;
 /** How often a node checks for expired blobs and for an exceeded quota. */
 export const SWEEP_EVERY_MS = 10 * 60_000;
 /**
- * A blob used within this time is never removed automatically, because its purpose may not be
- * recorded in the log yet.
+ * A blob used within this time is never removed automatically, because the log may not yet record
+ * the run or result that needs it.
  */
 export const RECENT_MS = 10 * 60_000;
 /**
@@ -171,13 +186,14 @@ export const COPY_RESEND_MS = 2000;
 /** A copy request fails if the node has not responded for this long. */
 export const COPY_RESPONSE_MS = 5000;
 /**
- * A copy request fails if the node receives no data for this long. The search for a holder alone
- * can take half of this.
+ * A copy request fails if the target node receives no data for this long. Its search for a holder
+ * (FIND_TIMEOUT_MS) can take half of this time.
  */
 export const COPY_STALL_MS = 20_000;
 /**
- * How long a result waits for unresponsive nodes before it is accepted with the copies that exist.
- * Also how long a run waits for cached files that no node has in full or has space for.
+ * How long a module's result waits for unresponsive nodes to copy its files. The result is then
+ * accepted with the copies that exist. A run also waits this long for the files of a cached result
+ * if no node has all of them or has space for them.
  */
 export const COPY_WAIT_MS = 60_000;
 /**
@@ -186,8 +202,8 @@ export const COPY_WAIT_MS = 60_000;
  */
 export const COPY_REPORT_MS = 200;
 /**
- * The delay before resending a result that was rejected for too few copies, when no other node is
- * available or none responded.
+ * If the leader rejects a result because its files have too few copies, and no other node is
+ * available or responds, the result is sent again after this delay.
  */
 export const COMMIT_AGAIN_MS = 2000;
 /** How often the leader checks replication while any files lack copies. */
@@ -195,8 +211,8 @@ export const COPIES_TICK_MS = 200;
 /** The number of modules checked per tick. The next tick continues with the rest. */
 export const COPIES_SCAN_MAX = 5000;
 /**
- * A leaving node repeats its request to leave. After this long without one, it is assumed to have
- * left or to be staying.
+ * How long a node's request to leave stays valid. A leaving node keeps repeating the request, so
+ * after this long it is assumed to have left or to be staying.
  */
 export const LEAVE_REQUEST_TTL_MS = 5000;
 /** The maximum number of modules whose files the leader replicates at once. */
@@ -212,15 +228,18 @@ export const FULL_NODE_BACKOFF_MS = 60_000;
 /** The maximum number of holder changes or lost modules in one log entry. */
 export const HOLDERS_PER_ENTRY_MAX = 1000;
 /**
- * Bounds for the grace period between losing the last holder of some files and declaring them lost.
- * The period equals the time it took to produce the files: a restarted node returns within seconds,
- * and waiting that long at most doubles the cost.
+ * When the last holder of some files is lost, the leader waits before it declares the files lost,
+ * because a restarting node returns within seconds. It waits as long as the files took to produce,
+ * which at most doubles the cost. These constants bound that wait.
  */
 export const LOSS_GRACE_MIN_MS = 10_000;
 export const LOSS_GRACE_MAX_MS = 300_000;
 /** How long a leaving node has to transfer files of which it holds the only copy. */
 export const HAND_OVER_MS = 30_000;
-/** Like HAND_OVER_MS, for a node that was asked to leave immediately. */
+/**
+ * How long a node that must leave immediately has to transfer files of which it holds the only
+ * copy.
+ */
 export const HAND_OVER_NOW_MS = 5000;
 /**
  * The maximum number of concurrent requests for copies that the Raft log does not track: module
@@ -230,18 +249,21 @@ export const UNTRACKED_REQUESTS_MAX = 64;
 /** The number of modules scanned per step for logs, checkpoints and submitted files to copy. */
 export const UNTRACKED_SCAN_MAX = 5000;
 /**
- * The maximum number of queued untracked copies. If the queue overflows, all modules are scanned
- * again.
+ * The maximum number of queued copies of module logs, checkpoints and submitted files. If the queue
+ * overflows, all modules are scanned again.
  */
 export const UNTRACKED_QUEUE_MAX = 10_000;
-/** The delay before a failed request for an untracked copy is retried. */
+/** The delay before retrying a failed copy of a module log, checkpoint or submitted file. */
 export const UNTRACKED_RETRY_MS = 30_000;
 /**
- * The maximum number of attempts for the same untracked copy. The count is reset when a node is
- * lost.
+ * The maximum number of attempts to copy one module log, checkpoint or submitted file. The count is
+ * reset when a node is lost.
  */
 export const UNTRACKED_ATTEMPTS_MAX = 10;
-/** How long after a run finishes its logs are still replicated like those of a running one. */
+/**
+ * For this long after a run finishes, its module logs are still replicated as if the run were in
+ * progress.
+ */
 export const LOGS_SETTLE_MS = 10 * 60_000;
 /** Responses smaller than this are too short to measure the download rate. */
 export const RATE_RESPONSE_BYTES_MIN = 256 * 1024;
@@ -257,38 +279,59 @@ export const INVENTORY_STALL_MS = 60_000;
 export const INVENTORY_JOBS_MAX = 64;
 /** How long a node caches the result of checking the files in a file list. */
 export const INVENTORY_CACHED_MS = 30 * 60_000;
-/** How often the leader counts the copies of all retained files when nothing has happened. */
+/**
+ * How often the leader counts the copies of all retained files (an audit), if no event triggers a
+ * count sooner.
+ */
 export const AUDIT_EVERY_MS = 60 * 60_000;
-/** While a retained blob is on no node, all runs are audited this long after any run ends. */
+/**
+ * While some retained blob is missing from all nodes, the end of any run triggers an audit of all
+ * runs after this delay.
+ */
 export const AUDIT_MISSING_MS = 30_000;
-/** New results are audited after this time, when their regular copies have usually been made. */
+/**
+ * The delay before the copies of a new result are counted. By then, normal replication has usually
+ * made them.
+ */
 export const AUDIT_SETTLE_MS = 1000;
 /** The number of modules or blobs that an audit or a copy round examines between pauses. */
 export const AUDIT_SCAN_MAX = 2000;
 /** The pause between two batches of an audit. */
 export const AUDIT_PAUSE_MS = 10;
 /**
- * The pause after an audit of all runs, as a multiple of its duration. Only node changes and merges
- * cut it short.
+ * The pause after an audit of all runs, as a multiple of the audit's duration. Only a change in the
+ * set of nodes or a merge ends the pause early.
  */
 export const AUDIT_REST_FACTOR = 10;
-/** An audit skips an unresponsive node for this long, and is repeated afterwards. */
+/** An audit skips an unresponsive node for this long. The audit is then repeated. */
 export const AUDIT_SILENT_MS = 10_000;
 /** The maximum number of changed modules queued for an audit. Beyond this, all runs are audited. */
 export const AUDIT_CHANGES_MAX = 20_000;
 /** The transfer rate for restoring second copies, in bytes per second. @limit files */
 export const REPAIR_BYTES_PER_SECOND = 32 * 1024 * 1024;
-/** A batch of blobs to copy is sent when it reaches this size. */
+/**
+ * When second copies are restored, a batch of blobs is sent to the target node once it reaches this
+ * size.
+ */
 export const REPAIR_BATCH_BYTES = 64 * 1024 * 1024;
-/** A node gives up a batch after this many groups of its blobs could not be fetched. */
+/**
+ * A node that is restoring second copies abandons the batch after this many groups of blobs could
+ * not be fetched.
+ */
 export const REPAIR_FAILURES_MAX = 3;
-/** Copying begins this long after the loss of a node, which may only be restarting. */
+/**
+ * After a node is lost, its copies are replaced only after this delay, because the node may just be
+ * restarting.
+ */
 export const REPAIR_GRACE_MS = 10_000;
-/** The delay before a copy round. It doubles for as long as rounds leave blobs with one copy. */
+/**
+ * The initial delay before a round of restoring second copies. The delay doubles after each round
+ * that leaves some blob with only one copy.
+ */
 export const REPAIR_RETRY_MIN_MS = 1000;
 export const REPAIR_RETRY_MAX_MS = 60_000;
 /**
- * The maximum number of nodes, besides the recorded holders, considered for the error message of a
- * failed download.
+ * The error for a failed download names offline nodes that may have the blob. This limits how many
+ * nodes are considered in addition to the recorded holders.
  */
 export const OTHER_NODES_LISTED_MAX = 100;

@@ -1,4 +1,4 @@
-/** The operations on a node's blobs that the components of `Blobs` use. */
+/** The subset of `Blobs` that its helper classes, such as `Inventory` and `CopyReceiver`, use. */
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
 import type { BlobSpace } from './quota.ts';
@@ -7,7 +7,10 @@ import type { FetchDone, Urgency } from './transfer/fetch-queue.ts';
 import type { VerifyDone } from './verifier.ts';
 
 export interface FetchOptions {
-  /** @default waited */
+  /**
+   * How urgent the fetch is. 'waited' means that other work is blocked on it.
+   * @default waited
+   */
   readonly urgency?: Urgency;
   /** Whether the blob must survive a power failure once `done` is called. @default true */
   readonly durable?: boolean;

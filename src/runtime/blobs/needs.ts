@@ -22,14 +22,16 @@ export interface Need {
 }
 
 export interface NeedsAnswer {
-  /** The cell that answered. Other cells have no record of these runs. */
+  /** The ID of the cell that answered. The response covers only that cell's runs. */
   readonly cell: string;
   /**
-   * When the cell was created. Like all times in the response, this is log time. The cell has no
-   * information about older blobs.
+   * When the cell was created. The cell has no information about blobs from before then. All times
+   * in this response are on the Raft log's clock (log time).
    */
   readonly founded: number;
-  /** The current log time. This and `leaptMs` are 0 if the response omits them. */
+  /**
+   * The current time on the Raft log's clock. `now` and `leaptMs` are 0 if the response omits them.
+   */
   readonly now: number;
   /**
    * How far log time has jumped forward in recent days without real time passing. See
@@ -49,9 +51,10 @@ export interface NeedsClock {
 }
 
 /**
- * Answers a `blobNeeds` query with one `[position, live, finishedAt, tree]` tuple for each queried
- * blob that a run refers to, with `true` appended if that run was deleted. A jump in log time makes
- * a run appear older than it is, so `finishedAt` is corrected to keep files as long as their run.
+ * Answers a `blobNeeds` query. For each queried blob that a run refers to, the response has a
+ * `[position, live, finishedAt, tree]` tuple, with `true` appended if the run was deleted.
+ * `finishedAt` is corrected for forward jumps of the log's clock, which would otherwise make files
+ * expire before their run does.
  */
 export function answerNeeds(
   state: CellState,

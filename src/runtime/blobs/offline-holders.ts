@@ -22,7 +22,10 @@ type Holders = {
   readonly others: readonly NamedNode[];
 };
 
-/** The cost of listing the blobs of one module, in `Slice` steps. */
+/**
+ * Listing the blobs of one module counts as this many steps of a `Slice`, the work budget for one
+ * event loop turn.
+ */
 const MODULE_STEPS = 10;
 
 export function* blobHolders(
@@ -50,8 +53,8 @@ export function* blobHolders(
 }
 
 /**
- * @param done Receives a BLOB_NOT_FOUND error that names the offline nodes, or `error` if there are
- * none.
+ * Adds the names of offline nodes that may have the blob to a BLOB_NOT_FOUND error.
+ * @param done Receives the extended error, or `error` itself if there are no such nodes.
  */
 export function nameOfflineHolders(
   context: NodeContext,
@@ -63,7 +66,7 @@ export function nameOfflineHolders(
   const { cid } = error.data;
   if (typeof cid !== 'string') return done(error);
   read('blobHolders', cid, (_failure, answer) => {
-    // An older leader does not support this query.
+    // The answer is missing if the leader runs an older version that does not support this query.
     const { holders, others } = (answer ?? {}) as Partial<Holders>;
     const offline = (nodes: unknown): string[] =>
       (Array.isArray(nodes) ? (nodes as readonly (NamedNode | null)[]) : []).flatMap((node) =>

@@ -17,8 +17,8 @@ export const BLOB_QUOTA: BlobQuota = { share: 0.8 };
 export const BLOB_RETENTION_MS = 7 * 24 * 60 * 60_000;
 
 /**
- * Returns how long a blob is protected after its last use, because its purpose may not be recorded
- * in the log yet.
+ * Returns how long a blob is protected from removal after its last use. During that time, the log
+ * may not yet record the run or result that needs the blob.
  */
 export function recentMsOf({ init }: RetentionContext): number {
   return init.storage?.blobRecentMs ?? RECENT_MS;
@@ -29,6 +29,7 @@ export function retentionMsOf({ init }: RetentionContext): number {
 }
 
 /**
+ * Whether a blob has not expired yet.
  * @param ageMs The time since the blob's run finished; 0 for an unfinished run, whose blobs never
  * expire.
  */
@@ -48,6 +49,6 @@ export interface BlobSpace {
    * @param done Receives whether the write should be retried.
    */
   readonly squeeze: (bytes: number, done: (freed: boolean) => void) => void;
-  /** Reports how many more bytes a repair may store. */
+  /** Reports how many more bytes are available for restoring second copies of blobs. */
   readonly spare: (done: (bytes: number) => void) => void;
 }

@@ -5,7 +5,10 @@
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
 
-/** @param module The module's index, or -1 for files submitted with the run. */
+/**
+ * Returns `nodes` in order of preference for storing a copy of a module's files.
+ * @param module The module's index, or -1 for files submitted with the run.
+ */
 export function rankedNodes(nodes: readonly NodeId[], run: RunNumber, module: number): NodeId[] {
   const ranked = nodes.map((node) => ({
     node,

@@ -13,6 +13,7 @@ import { inTurns } from '../turns.ts';
 import type { LocalBlobs } from './local-blobs.ts';
 
 /**
+ * Reads and decodes a local file list.
  * @param done Receives BLOB_INVALID if the blob is not a file list. It is not called if the node
  * stops.
  */
@@ -26,9 +27,10 @@ export function readTree(
 }
 
 /**
- * Reads the files and metadata of a reference whose blobs (`blobsOf`) are stored locally. A single
- * file yields a tree with one entry.
- * @param done See `readTree`.
+ * Reads the file entries and metadata that `ref` describes. The blobs in `blobsOf(ref)` must be
+ * stored locally. A single file yields a tree with one entry.
+ * @param done Receives BLOB_INVALID if a file list cannot be decoded. It is not called if the node
+ * stops.
  */
 export function readFiles(
   context: NodeContext,

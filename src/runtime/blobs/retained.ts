@@ -22,8 +22,10 @@ export interface RetainedBlob extends BlobRef {
 }
 
 /**
- * @param index A module index, to list the module's artifacts, logs and the checkpoint that a rerun
- * resumes from; or SUBMITTED, to list source files, file parameters and bundles.
+ * Returns the blobs that must be kept for one part of a run.
+ * @param index A module index or SUBMITTED. A module index selects that module's artifacts, logs
+ * and checkpoint (from which a rerun resumes). SUBMITTED selects the run's source files, file
+ * parameters and bundles.
  */
 export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
   if (index === SUBMITTED) return [...submittedBlobs(run.spec)].flatMap((ref) => ofFiles(ref, []));

@@ -1,7 +1,7 @@
 /**
- * Fetches the files and large bundles submitted with a run. The accepting node stores them before
- * it responds, so they have a holder when the first module starts even if the original node is
- * gone.
+ * Fetches the files and large bundles submitted with a run. The node that accepts the run stores
+ * them before it responds. The first module can therefore get them even if the node they were
+ * uploaded to is gone.
  */
 import { bundleBlobs, submittedFiles } from '../../core/cell/spec/files.ts';
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
