@@ -22,10 +22,10 @@ export interface Driver<Action extends ModuleAction = ModuleAction> {
   /** Called once per supervisor, in the supervisor. */
   createJobFactory?(tools: JobTools): JobFactory;
   /**
-   * Ends whatever the driver started under a mark that begins with `markPrefix`. Processes that
-   * carry the mark in their environment are killed anyway, so this is only for other resources, such
-   * as containers. It runs in the node at startup and after the supervisor has died, and in the
-   * supervisor when it exits.
+   * Cleans up resources other than processes, such as containers, that the driver created for
+   * executions whose SKEIN_EXECUTION value begins with `markPrefix`. Processes with such a value
+   * are killed separately. The node calls this method at startup and after the supervisor has died,
+   * and the supervisor calls it on exit.
    * @returns Whether nothing is left running.
    */
   sweep?(markPrefix: string): Promise<boolean>;
@@ -48,7 +48,10 @@ export interface RunnerTools {
 export interface Runner<Action extends ModuleAction = ModuleAction> {
   /** Starts an execution, or throws if it cannot. The execution must not end during this call. */
   start(task: Task<Action>): Handle;
-  /** Called when a new supervisor has started, which has none of the earlier `send` messages. */
+  /**
+   * Called when a new supervisor has started. Anything sent to the previous supervisor with `send`
+   * is lost.
+   */
   supervisorStarted?(): void;
   /** Releases timers and other resources when the executor stops. */
   stop?(): void;
@@ -69,11 +72,14 @@ export interface Task<Action extends ModuleAction = ModuleAction> {
 }
 
 export interface JobRequest {
-  /** The driver's own fields. The executor adds those of `JobHead`. */
+  /**
+   * The driver-specific fields of the `start` message. The executor adds the common fields of
+   * `JobHead`.
+   */
   readonly head: object;
   /** JSON text that is passed to `Job.start` without being parsed. */
   readonly body: string;
-  /** Called when the job reports that its code is missing in the supervisor. */
+  /** Called when the supervisor lacks the code that the job needs, such as a function bundle. */
   readonly onAbsent?: () => void;
   /** Called when the execution has ended, before the outcome is reported. */
   readonly onEnd?: (outcome: Outcome) => void;

@@ -93,7 +93,10 @@ export class JobFiles {
     });
   }
 
-  /** Returns the first error for which a hook fails an execution that exited successfully. */
+  /**
+   * Lets each hook check an execution that exited successfully. Returns the first error, or
+   * undefined if all checks pass.
+   */
   verify(): ReturnType<NonNullable<Hook['verify']>> {
     for (const hook of this.#hooks) {
       const failure = hook.verify?.();

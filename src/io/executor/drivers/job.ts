@@ -18,7 +18,8 @@ import type { HookTools } from '../hooks/hook.ts';
 export interface JobFactory {
   /**
    * Creates a job without starting it.
-   * @param headText The head as it was received, which may lack long file lists.
+   * @param headText The header of the `start` message as JSON text. Unlike `head`, it lacks the
+   * file lists that were sent in separate messages.
    */
   create(id: number, head: JobHead, headText: string): Job;
   /** Handles a message that the driver's runner passed to `RunnerTools.send`. */
@@ -29,7 +30,10 @@ export interface JobFactory {
 
 /** One execution in the supervisor. It enforces its own timeout, and calls `JobTools.onEnd` exactly once. */
 export interface Job {
-  /** Whether the job is killed when the fence deadline passes. */
+  /**
+   * Whether the job is killed at the fence deadline, which passes when the node has lost contact
+   * with the leader for too long.
+   */
   readonly exclusive: boolean;
   /** The job's own process group, if it has one. It is killed when the supervisor exits. */
   readonly processGroup?: number | undefined;
@@ -79,13 +83,13 @@ export interface JobTools extends HookTools {
   readonly onLive: (id: number, live: LiveLog) => void;
   readonly onProgress: (id: number, progress: Progress) => void;
   /**
-   * Reports that a job's code is missing, so that its runner sends it again. See
-   * `JobRequest.onAbsent`.
+   * Reports that the supervisor lacks the code that a job needs, such as a function bundle, so that
+   * the node sends it again. See `JobRequest.onAbsent`.
    */
   readonly onAbsent: (id: number) => void;
 }
 
-/** Calls `onEnd` once the log file is complete, or synchronously if there is none. */
+/** Finishes a job's log and then calls `onEnd`. The call is synchronous if the log has no file. */
 export function endWithLog(
   id: number,
   log: OutputLog,
@@ -105,7 +109,10 @@ export function processGroupsOf(jobs: JobTools['jobs']): Set<number> {
   return groups;
 }
 
-/** Returns a query for one process group and all processes that carry `mark`. */
+/**
+ * Returns a query that matches one process group and every process whose SKEIN_EXECUTION variable
+ * equals `mark`.
+ */
 export function treeOf(group: number | undefined, mark: string): TreeQuery {
   return {
     groups: new Set(group === undefined ? [] : [group]),

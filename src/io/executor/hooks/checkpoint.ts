@@ -40,11 +40,14 @@ export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, 
 interface CheckpointsInit {
   readonly head: CheckpointHead;
   readonly work: string;
-  /** Returns the directory for the n-th copy. The receiver of `taken` owns it afterwards. */
+  /**
+   * Returns the directory for the n-th copy of the checkpoint. Once the copy has been passed to
+   * `taken`, the callee owns that directory.
+   */
   readonly copyFolder: (n: number) => string;
   /**
-   * Reports a copy that differs from the previous one, or the reason copying failed. A repeated
-   * reason is reported once.
+   * Called with each new copy of the checkpoint, or with the reason copying failed. Unchanged
+   * checkpoints and repeated errors are not reported.
    */
   readonly taken: (taken: CheckpointTaken) => void;
 }
@@ -107,8 +110,8 @@ export class Checkpoints {
   }
 
   /**
-   * Handles a failed copy. It never fails the module, which is not at fault, and the next copy may
-   * succeed.
+   * Handles a failure to copy the checkpoint. The module keeps running, because it is not at fault
+   * and the next copy may succeed.
    */
   #failed(error: unknown): 'changed' | 'failed' {
     // ENOENT means that a file was renamed or deleted during the copy.
@@ -123,8 +126,8 @@ export class Checkpoints {
   async #copied(): Promise<'kept' | 'same' | 'busy'> {
     const { folder } = this;
     const { copyFolder, taken } = this.#init;
-    // The node moves each copy away when it receives it. Wait for that, so that only one is
-    // pending.
+    // If the previous copy still exists, the node has not picked it up yet. Skip this round, so
+    // that at most one copy is pending.
     if (this.#last !== '' && (await exists(this.#last))) return 'busy';
     const found = await list(folder);
     const state = stateOf(found);
@@ -171,8 +174,8 @@ export class Checkpoints {
 class Changed extends Error {}
 
 /**
- * Lists a directory recursively, sorted by path. It skips special files and symlinks that point
- * outside.
+ * Lists a directory recursively, sorted by path. It skips special files, and symlinks that point
+ * outside the directory.
  */
 async function list(folder: string): Promise<Found[]> {
   const root = await realpath(folder);
@@ -211,8 +214,8 @@ function foundOf(
   return {
     path: where,
     behind,
-    // Ignore the modification time of a directory. It changes with every new entry, and the entry
-    // is listed itself.
+    // A directory's fingerprint omits its modification time. That time changes when an entry is
+    // added, and the new entry has its own fingerprint.
     mark: isFolder || link !== undefined ? `${mode} ${link}` : `${size} ${mtimeNs} ${ino}`,
     isFile: !isFolder && link === undefined,
     executable: !isFolder && (Number(mode) & 0o111) !== 0,

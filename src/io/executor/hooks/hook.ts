@@ -16,7 +16,10 @@ export interface Hook {
    * @param over Aborted if the execution ends first.
    */
   beforeStart?(folder: ExecutionDirectory, over: AbortSignal): Promise<Variables | undefined>;
-  /** Returns an error if an execution that exited successfully must fail. Runs before `afterExit`. */
+  /**
+   * Checks an execution that exited successfully. Returning an error fails the execution. It runs
+   * before `afterExit`.
+   */
   verify?(): { readonly code: ErrorCode; readonly message: string } | undefined;
   /**
    * Runs after the module has succeeded or failed, but not if it was cancelled, fenced or requeued.

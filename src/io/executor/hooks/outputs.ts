@@ -39,8 +39,8 @@ interface Source {
   readonly executable: boolean;
   readonly marks: FileMarks;
   /**
-   * Whether the file has other hard links, like an input that is also an output. Such a file is
-   * copied, so that the blob stays in place.
+   * Whether the file has other hard links, as when an input is also declared as an output. Such a
+   * file is copied instead of moved, so that the blob stays in place.
    */
   readonly shared: boolean;
 }

@@ -6,7 +6,7 @@ import { outputsHook } from './outputs.ts';
 import { sourceHook } from './source.ts';
 
 /**
- * All hooks, in the order in which each of their steps runs.
+ * All hooks, in the order in which they are called.
  *
  * A hook that writes to the working directory belongs after `cachesHook`, which resets that
  * directory if an archive is damaged. `outputsHook` is last because it moves files away.

@@ -1,7 +1,8 @@
 /**
  * Copies the pipeline's source files into the working directory, where the module may change them.
- * They are typically many and small, so they take a fast path, on threads if needed. The rest are
- * placed like inputs.
+ * Source files are typically numerous and small, so small files are copied synchronously, on worker
+ * threads if there are many. Large files, symlinks and directories are handled by `Placer`, as
+ * inputs are.
  */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -16,8 +17,8 @@ import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 
 /**
- * Up to this many files are copied on the main thread, in batches. More are worth the cost of
- * starting threads.
+ * Up to this many files are copied on the main thread, in batches. With more files, starting worker
+ * threads pays off.
  */
 const ALONE_MAX = 2000;
 const FILES_PER_TURN = 50;

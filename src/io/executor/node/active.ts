@@ -14,21 +14,27 @@ export interface ActiveExecution {
   readonly id: number;
   readonly execution: Execution;
   readonly done: (outcome: Outcome) => void;
-  /** A note for the user about the values or files that the module reads, or ''. */
+  /**
+   * A note for the user about the values or files that the module reads, such as a dependency's
+   * lost artifacts. It is '' if there is none.
+   */
   remark: string;
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   readonly startedWall: number;
   readonly startedAt: number;
-  /** Controls the execution. It is set once the execution has started or has been parked. */
+  /**
+   * Controls the execution. It is set once the execution has started, or has been postponed until a
+   * dead supervisor's processes are killed.
+   */
   handle: Handle | undefined;
   /** The driver's request, if the execution runs in the supervisor. */
   request: JobRequest | undefined;
   /**
-   * Set while the execution's file lists are being sent. `stop` is a cancellation to send
-   * afterwards, or ''.
+   * Set while the execution's file lists are being sent to the supervisor. If the execution is
+   * cancelled meanwhile, `stop` holds the cancellation until the `start` message has been sent.
    */
   sendingFiles: { stop: CancelHead | '' } | undefined;
-  /** The location of the live log, once it has a file. */
+  /** The location of the running execution's log. It is undefined until the log has a file. */
   live: LiveLog | undefined;
   /** The progress that the execution last reported. */
   progress: Progress | undefined;
@@ -39,8 +45,8 @@ export interface ActiveExecution {
   /** The cache archives and cache errors that the supervisor has reported. */
   readonly cached: CachedHead[];
   /**
-   * What is being stored as blobs after the execution has exited: its artifacts, or only its log.
-   * It is '' before that.
+   * What the node is storing as blobs after the execution has exited: 'files' for its artifacts, or
+   * 'output' for only its log. The value is '' until storing begins.
    */
   recording: 'files' | 'output' | '';
   /** Whether one of the execution's checkpoints is being stored. */

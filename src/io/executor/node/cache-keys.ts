@@ -1,6 +1,6 @@
 /**
- * Evaluates the keys under which an execution's caches are looked up and stored, on the node that
- * runs it.
+ * Evaluates the key expressions of an execution's caches. This happens on the node that runs the
+ * execution.
  */
 import { createHash } from 'node:crypto';
 import ignore from 'ignore';
@@ -17,8 +17,8 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
     const { env, spec, params, runId, runName, item } = execution;
     if (spec.caches === undefined) return [];
     const written = spec.caches.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
-    // Keys may read environment variables, so evaluate them together with `env`, under names that
-    // no variable can have.
+    // Cache keys may refer to environment variables, so they are evaluated in the same call as
+    // `env`. Each key gets a placeholder name that no real variable can have.
     const named = written.flatMap((keys, cache) =>
       keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
     );
@@ -38,7 +38,10 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
   };
 }
 
-/** Sets `path` only for a file item, because an item that has a path is not treated as a value. */
+/**
+ * Converts a `foreach` item for use in expressions. Only a file item gets `path`, because
+ * expressions treat any item with a path as a file.
+ */
 function itemOf({ file, ...item }: ExecutionItem): EvaluatedItem {
   return file === null ? item : { ...item, path: file.path };
 }
@@ -71,8 +74,8 @@ export function hashFiles({ inputs }: Execution, patterns: readonly string[]): s
 }
 
 /**
- * Anchors a pattern at the working directory. Patterns of ignore files would otherwise match at any
- * depth.
+ * Anchors a pattern at the working directory. Patterns use .gitignore syntax, so they would
+ * otherwise match at any depth.
  */
 function fromTheTop(pattern: string): string {
   const [, not = '', path = ''] = /^(!?)(?:\.?\/)*([^]*)$/.exec(pattern.trim()) ?? [];

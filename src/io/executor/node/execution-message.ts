@@ -1,5 +1,6 @@
 /**
- * Derives from an execution the data that drivers and the supervisor need, apart from its files.
+ * Extracts the data that drivers and the supervisor need from an execution. File lists are built in
+ * file-sender.ts.
  */
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
@@ -54,8 +55,8 @@ export function needsOf({
 }
 
 /**
- * Returns the leader's notes about dependencies whose artifacts are lost. A cleanup module runs
- * without them instead of having them rebuilt.
+ * Returns the leader's notes about dependencies whose artifacts are lost. Lost artifacts are not
+ * rebuilt for a cleanup module; the module runs without them.
  */
 export function lostFilesOf({ needEnds = {} }: Execution): string[] {
   const { prefix, suffix } = LOST_FILES_TEXT;

@@ -6,8 +6,8 @@ import type { BlobFileStore } from './files.ts';
 
 export interface ExecutorInit {
   /**
-   * A directory that only this executor uses. Processes and files left in it by an earlier start
-   * are killed and deleted.
+   * A directory that only this executor uses. Processes left by an earlier executor with the same
+   * directory are killed, and their files are deleted.
    */
   readonly workDir: string;
   readonly nodeName: string;
@@ -20,8 +20,9 @@ export interface ExecutorInit {
   /** Returns a note for the user about the values that a module reads, or ''. */
   readonly remarkOn?: RemarkOnEnv;
   /**
-   * The maximum number of pooled processes, which take about 45 MB each; further bundled functions
-   * wait. If functions mostly wait for I/O, it should be at least the number of slots.
+   * The maximum number of processes that run bundled functions. Each takes about 45 MB, and
+   * functions wait when all are busy. If functions mostly wait for I/O, use at least the number of
+   * slots.
    * @default 4 per core
    */
   readonly maxPooled?: number;

@@ -28,9 +28,9 @@ import { thrownMessage } from '../shared/thrown.ts';
 export interface ProcessExecutor extends Executor {
   /**
    * Kills the processes left by an earlier start of this node, then starts the supervisor ahead of
-   * the first module. Never rejects. The node must not open a session before this finishes, because
-   * its modules may then run again, and an old exclusive execution must not overlap with a new one.
-   * See docs/internals/leases.md.
+   * the first module. Never rejects. The node must not open a session before this finishes. A new
+   * session lets the node's earlier modules run again, and an old exclusive execution must not
+   * overlap with a new one. See docs/internals/leases.md.
    */
   warmUp(): Promise<void>;
   /** The supervisor's process ID, or undefined while there is none. */

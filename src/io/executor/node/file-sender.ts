@@ -13,11 +13,15 @@ type Entries = readonly (BlobFile | BlobFolder)[];
 
 interface FileLists {
   readonly head: Pick<JobHead, 'inputs' | 'checkpoint'>;
-  /** The `files` messages to send before the head. It is empty if the head holds all files. */
+  /**
+   * The `files` messages to send before the `start` message. There are none if all files fit into
+   * `head`.
+   */
   readonly before: Iterator<FilesHead>;
 }
 
 /**
+ * Builds the lists of an execution's input and checkpoint files for the supervisor.
  * @param shelf Returns the blob store, or throws if the node has none. It is called only if there
  * are files.
  */
@@ -46,7 +50,9 @@ export function fileListsOf(execution: Execution, shelf: () => BlobFileStore): F
   };
 }
 
-/** Returns the `caches` field of the head, with each archive resolved to a local path. */
+/**
+ * Returns the `caches` field of the `start` message, with each archive resolved to a local path.
+ */
 export function cacheHeadsOf(
   { caches }: Execution,
   shelf: () => BlobFileStore,

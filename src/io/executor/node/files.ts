@@ -49,6 +49,8 @@ interface Named {
 }
 
 /**
+ * Describes an input file or directory for the supervisor, resolving a file's blob to its local
+ * path.
  * @param shelf Returns the blob store, or throws if the node has none. It is not called for a
  * directory.
  */
@@ -71,8 +73,8 @@ export function inputsWithItem({ inputs, item }: Execution): readonly ExecutionI
 }
 
 /**
- * Whether a pattern names exactly one file. Any other output is stored as a tree, even if it has
- * only one file.
+ * Whether an output's pattern is the literal path of one file. Any other output is stored as a
+ * directory tree, even if it has only one file.
  */
 function namesOne(pattern: string, [first]: readonly StagedFile[]): boolean {
   return first !== undefined && !isFolder(first) && first.path === namedPath(pattern);
@@ -120,8 +122,9 @@ async function moved<T>(
 }
 
 /**
- * Moves a file or directory out of the supervisor's directory, which the next supervisor deletes if
- * this one dies. The move is synchronous, so that no new supervisor can start first.
+ * Moves a file or directory out of the supervisor's directory and returns its new path. If the
+ * supervisor dies, its successor deletes that directory. The move is synchronous, so that it
+ * finishes before a successor can start.
  */
 function keptFolder(taken: string): string {
   const supervisor = path.dirname(taken);
@@ -154,7 +157,8 @@ export async function recordAll(
   shelf: BlobFileStore,
   observer: Observer,
 ): Promise<Outcome> {
-  // Both calls move their files out of the supervisor's directory before the first await.
+  // `recordLog` and `moved` both move their files out of the supervisor's directory synchronously,
+  // so the files survive if the supervisor dies.
   const [log, files] = await Promise.allSettled([
     kept === undefined ? undefined : recordLog(kept, shelf),
     outputs.length === 0
@@ -173,7 +177,8 @@ export async function recordAll(
     });
   if (files.status === 'fulfilled')
     return files.value === undefined ? whole : { ...whole, files: files.value };
-  // If the module had already failed, its own error matters more than this one.
+  // If the module had already failed, report its own error instead of the failure to store its
+  // files.
   if (!outcome.ok) return whole;
   const code = codeOfFailure(files.reason);
   const message = clipText(messageOf(files.reason), ERROR_MESSAGE_BYTES_MAX);
@@ -195,7 +200,8 @@ export async function recordCaches(
   cached: readonly CachedHead[],
   shelf: () => BlobFileStore,
 ): Promise<void> {
-  // Move all archives out of the supervisor's directory before the first await.
+  // Move all archives out of the supervisor's directory before the first await, so that they
+  // survive if the supervisor dies.
   const moved = cached.map(({ archive, ...told }) => ({
     ...told,
     archive: archive === '' ? '' : keptFolder(archive),
@@ -228,7 +234,10 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** @throws SkeinError BLOB_… */
+/**
+ * Moves a finished log file into the blob store.
+ * @throws SkeinError BLOB_…
+ */
 async function recordLog(
   { path: live, cut, cutAt }: KeptLog,
   shelf: BlobFileStore,

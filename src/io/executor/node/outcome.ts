@@ -18,7 +18,9 @@ export interface Times {
 }
 
 /**
- * @param times The times that the node measured. Time spent waiting for a process is subtracted.
+ * Parses and validates the `end` message of an execution.
+ * @param times The start time and duration that the node measured. The outcome excludes any time
+ * spent waiting for a process.
  */
 export function outcomeOfLine(line: Line, times: Times): Outcome {
   let head: Partial<Record<keyof EndHead, unknown>>;
@@ -44,7 +46,10 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
 }
 
-/** Adds a note to an outcome. For a module's failure, the note is appended to the error message. */
+/**
+ * Adds a note to an outcome. A successful outcome gets it as `remark`, and a MODULE_* error gets it
+ * appended to the message. Other errors are unchanged.
+ */
 export function withRemark(outcome: Outcome, remark: string): Outcome {
   const { error } = outcome;
   if (remark === '') return outcome;

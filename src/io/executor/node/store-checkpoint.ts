@@ -1,4 +1,4 @@
-/** Stores a checkpoint that the supervisor has copied as blobs. */
+/** Moves the supervisor's copy of a checkpoint into the blob store. */
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Execution } from '../../../ports/executor.ts';
 import type { Note } from '../../../ports/observer.ts';

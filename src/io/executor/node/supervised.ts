@@ -42,7 +42,9 @@ const LARGEST_BYTES_MIN = 1024 * 1024;
 export interface SupervisedEvents {
   /** Called when an execution has ended, successfully or not. */
   readonly ended: (active: ActiveExecution, outcome: Outcome) => void;
-  /** Starts an execution that was parked while a dead supervisor's processes were killed. */
+  /**
+   * Starts an execution that was postponed while a dead supervisor's processes were being killed.
+   */
   readonly begin: (active: ActiveExecution) => void;
   readonly supervisorStarted: () => void;
 }
@@ -101,8 +103,8 @@ export class SupervisedExecutions {
   }
 
   /**
-   * Postpones an execution if a dead supervisor's processes are still being killed. Returns whether
-   * it did.
+   * Postpones an execution if a dead supervisor's processes are still being killed. Returns true if
+   * the execution was postponed.
    */
   park(active: ActiveExecution): boolean {
     if (!this.#link.clearing) return false;
@@ -150,10 +152,12 @@ export class SupervisedExecutions {
 
   #cancel(active: ActiveExecution, word: CancelHead): void {
     const { code } = word;
-    // The leader repeats a cancellation until it gets a result. A repeat must not discard the log
-    // that is being stored.
+    // The execution has exited and only its log is being stored, so ignore the cancellation. The
+    // leader repeats cancellations until it gets a result, and a repeated one must not discard the
+    // log.
     if (active.recording === 'output') return;
-    // The supervisor has already finished this execution, so fail it here.
+    // The process has exited and its artifacts are being stored. The supervisor has nothing left to
+    // cancel, so the node fails the execution itself.
     if (active.recording === 'files')
       this.#init.clock.defer(
         () => this.#told.has(active.id) && this.#fail(active, code, stopMessage(code, 0)),
@@ -176,21 +180,25 @@ export class SupervisedExecutions {
     });
   }
 
-  /** Whether the fence deadline has passed. */
+  /**
+   * Whether the fence deadline has passed, after which exclusive modules must not run on this node.
+   */
   get fenced(): boolean {
     return this.#init.clock.now() >= this.#deadline;
   }
 
   setFenceDeadline(monotonicMs: number): void {
-    // If the old deadline has passed, running exclusive modules were killed, so a new deadline must
-    // not let waiting ones start.
+    // Once a fence deadline has passed, running exclusive modules are killed. Exclusive modules
+    // that are still waiting to start must fail too, even though the deadline is now being
+    // extended.
     const passed = this.fenced;
     this.#deadline = monotonicMs;
     for (const active of this.#parked) {
       if (passed && isExclusive(active.execution.spec) && this.#parked.delete(active))
         this.#fail(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED', 0));
     }
-    // The supervisor cannot fence an execution whose inputs are still being sent, so do it here.
+    // The supervisor does not yet have executions whose file lists are still being sent, so it
+    // cannot kill them at the deadline. Cancel the exclusive ones here.
     for (const { sendingFiles: telling, execution } of this.#told.values())
       if (passed && telling !== undefined && isExclusive(execution.spec))
         telling.stop = mergeCancels(telling.stop, { mode: 'now', code: 'MODULE_FENCED' });
@@ -215,7 +223,7 @@ export class SupervisedExecutions {
     this.#told.set(id, active);
     this.#link.hold(true);
     const next = ({ done, value }: IteratorResult<FilesHead>): void => {
-      // The execution has already failed because the supervisor died.
+      // Stop sending if the execution has failed in the meantime because the supervisor died.
       if (this.#told.get(id) !== active) return;
       if (done !== true) {
         active.sendingFiles ??= { stop: '' };
@@ -319,7 +327,8 @@ export class SupervisedExecutions {
   }
 
   #onSupervisorLost(why: string, couldWork: boolean): void {
-    // A supervisor that failed to start has run nothing, which means that the node lacks resources.
+    // If the supervisor died while starting, it ran no module. That is reported as a lack of
+    // resources on the node.
     const code = couldWork ? 'SUPERVISOR_LOST' : 'NODE_EXHAUSTED';
     // An execution that has already exited is unaffected, because its files have left the
     // supervisor's directory.

@@ -280,7 +280,7 @@ export class SupervisorLink {
   }
 }
 
-/** Returns the prefix of the marks of all processes started from this `workDir`. */
+/** Returns the prefix of SKEIN_EXECUTION that all processes started from this `workDir` share. */
 function scopeOf(workDir: string): string {
   return createHash('sha256').update(workDir).digest('hex').slice(0, 16);
 }

@@ -1,7 +1,7 @@
 /**
  * Measures the memory use of executions, and attributes OOM kills to them. The system keeps neither
- * fact about a process that has exited, so processes are sampled while they run: more often while
- * they are young, and for at most 2 % of the time.
+ * fact about a process that has exited, so processes are sampled while they run. Recently started
+ * executions are sampled more often, and sampling takes at most 2 % of the time.
  */
 import { writeFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -12,10 +12,15 @@ import { ProcessTable, type ProcessRow, type TreeQuery } from './process-table.t
 /** Executions shorter than this are never sampled. */
 const FIRST_LOOK_MS = 50;
 const LOOK_MS_MAX = 1_000;
-/** The delay until the next sample, as a fraction of the age of the youngest execution. */
+/**
+ * The delay until the next sample, as a fraction of how long the newest execution has been running.
+ */
 const AGE_SHARE = 0.25;
 const COST_SHARE = 50;
-/** Longest time between an OOM kill being counted and the victim leaving the process table. */
+/**
+ * The longest expected delay between the kernel counting an OOM kill and the killed process leaving
+ * the process table.
+ */
 const GOING_MS = 5_000;
 /** Smaller processes are never considered victims of the OOM killer. */
 const VICTIM_BYTES_MIN = 32 * 1024 * 1024;
@@ -104,8 +109,8 @@ export class MemoryWatch {
     const before = process.cpuUsage();
     const ages = Array.from(this.#uses, ({ since }) => now - since);
     if (ages.length === 0) return;
-    // Skip the sample if all executions are young. A stream of sub-millisecond functions would
-    // otherwise be sampled constantly.
+    // Skip the sample if every execution started less than FIRST_LOOK_MS ago. A stream of
+    // sub-millisecond functions would otherwise be sampled constantly.
     if (Math.max(...ages) >= FIRST_LOOK_MS) this.#look();
     const { user, system } = process.cpuUsage(before);
     const costMs = (user + system) / 1_000;
@@ -128,8 +133,9 @@ export class MemoryWatch {
   }
 
   /**
-   * Attributes OOM kills to the largest vanished processes of executions, since the OOM killer
-   * picks the largest. Unrelated processes are ignored.
+   * Decides which executions the OOM killer hit. It kills the largest process, so the largest
+   * processes that vanished since the last sample are taken as its victims. Processes that belong
+   * to no execution are ignored.
    */
   #blame(gone: readonly ProcessRow[]): void {
     const uses = [...this.#uses];
@@ -149,8 +155,8 @@ function has({ known }: MemoryUse['tree'], { pid, startedAt }: ProcessRow): bool
 }
 
 /**
- * Returns the current rows with each process's highest memory use, because a dying process has
- * already released its memory.
+ * Returns the rows of `now`, each with the highest memory use seen so far for that process. The
+ * latest value would mislead, because a dying process has already released its memory.
  */
 function withMost(before: readonly ProcessRow[], now: readonly ProcessRow[]): ProcessRow[] {
   const known = new Map(before.map((row) => [row.pid, row]));
@@ -203,6 +209,7 @@ function forgetPeak(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/clear_refs`, '5');
   } catch {
-    // The process has exited, or the reset failed and its earlier peak will count.
+    // Either the process has exited, or the reset failed. In the second case, the peak of an
+    // earlier execution is counted too.
   }
 }

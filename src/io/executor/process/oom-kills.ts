@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { textOf } from '../../process-limits.ts';
 
 /**
- * Returns the files in which Linux counts OOM kills, best first. This process's cgroup is best
- * because its modules are in it too; the last resort is the count for the whole system.
+ * Returns the files in which Linux counts OOM kills, in order of preference. This process's cgroup
+ * comes first, because the modules run in it too. The count for the whole system comes last.
  */
 function countersOf(groups: string): string[] {
   const unified = /^0::(.*)$/m.exec(groups)?.[1] ?? '/';

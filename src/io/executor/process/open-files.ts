@@ -1,17 +1,20 @@
 /**
- * Finds the soft limit on open files that the node was started with, so that commands can get it
- * back. Node.js raises that limit to the maximum at startup and its children inherit it, which
- * makes programs that close every possible descriptor very slow. The node's parent process still
- * has the original limit.
+ * Finds the soft limit on open files that the node was started with, so that it can be restored for
+ * commands. Node.js raises the limit to the maximum at startup, and child processes inherit the
+ * raised limit. That makes programs that close every possible descriptor very slow. The node's
+ * parent process still has the original limit.
  */
 import { limitsOf, textOf } from '../../process-limits.ts';
 
 /**
- * The default limits of a systemd service. They differ from the limits of systemd's own process.
+ * The default open-file limits of a systemd service. They cannot be read from the parent process,
+ * because systemd itself runs with different limits.
  */
 const SERVICE_SOFT = 1024;
 const SERVICE_HARD = 524_288;
-/** The number of nested wrapper processes, such as npm, to look through. */
+/**
+ * How many ancestor processes are inspected at most. The node may run under wrappers such as npm.
+ */
 const ANCESTORS_MAX = 8;
 
 /** Returns the original soft limit, or 0 if it is unchanged or cannot be determined. */
@@ -24,8 +27,8 @@ export function openFilesAtStart(): number {
     const limit = limitsOf(pid).openFiles;
     if (limit === undefined || limit.hard !== own.hard) return 0;
     if (limit.soft < own.soft) return limit.soft;
-    // Look further up only if the parent is also Node.js (npm, or an old version's wrapper), which
-    // has raised its own limit.
+    // Continue with the next ancestor only if this one is a Node.js process too, such as npm or the
+    // wrapper of an old Skein version. Such a process has also raised its limit.
     if (!/^(?:node|npm|npx|MainThread)/.test(name)) return 0;
     pid = Number(/^PPid:\s*(\d+)$/m.exec(textOf(`/proc/${pid}/status`))?.[1] ?? 0);
   }

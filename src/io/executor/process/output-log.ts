@@ -39,7 +39,10 @@ export const logSizes: LogSizes = {
 /** The location of the log of a running execution. */
 export interface LiveLog {
   readonly path: string;
-  /** Earlier segments have been deleted. */
+  /**
+   * The number of the oldest segment file that still exists after the log's head. Earlier segments
+   * have been deleted.
+   */
   readonly firstSegment: number;
 }
 
@@ -53,7 +56,10 @@ export interface KeptLog {
 const BATCH_BYTES = 1024 * 1024;
 /** The longest UTF-8 encoding of one character. */
 const CHARACTER_BYTES_MAX = 4;
-/** How far the start of the kept end may move forward to begin with a whole line. */
+/**
+ * When the middle of a log is dropped, the cut moves forward by up to this many bytes, so that the
+ * rest begins with a whole line.
+ */
 const LINE_SEARCH_BYTES = 64 * 1024;
 const NEWLINE = 0x0a;
 
@@ -65,7 +71,10 @@ export class OutputLog {
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #written = 0;
-  /** The segment being written: 0 is the head, and -1 means that there is no file yet. */
+  /**
+   * The number of the log file being written: 0 for the first file, 1 and up for later segments,
+   * and -1 if there is no file yet.
+   */
   #segment = -1;
   #firstSegment = 1;
   #handle: FileHandle | undefined;
@@ -114,7 +123,10 @@ export class OutputLog {
     else callback();
   }
 
-  /** Ends the log if the tail holds all output and no file was started. Returns whether it did. */
+  /**
+   * Ends the log without touching the disk, if all output fits into the in-memory tail and no file
+   * exists. Otherwise it does nothing and returns false.
+   */
   endWithoutFile(): boolean {
     if (!this.tail.isWhole || this.#segment >= 0 || this.#pump !== undefined) return false;
     this.#finished = true;
@@ -185,8 +197,7 @@ export class OutputLog {
     this.#handle = undefined;
     this.#handle = await open(segmentPath(this.#path, segment), 'w+', 0o600);
     this.#segment = segment;
-    // The segment being written does not count, so that the complete segments alone cover
-    // `endBytes`.
+    // Keep enough complete segments to cover `endBytes`, in addition to the new, empty segment.
     const first = Math.max(1, segment - this.#sizes.endBytes / this.#sizes.segmentBytes);
     const gone = this.#firstSegment;
     this.#firstSegment = first;
@@ -194,7 +205,10 @@ export class OutputLog {
     await this.#removeSegments(gone, first);
   }
 
-  /** Joins the head, a marker for any omitted part, and the end into one file. */
+  /**
+   * Joins the kept beginning and end of the log into one file. If the middle was dropped, a
+   * truncation marker goes between them.
+   */
   async #join(): Promise<KeptLog> {
     const { headBytes, endBytes } = this.#sizes;
     if (this.#segment <= 0) return { path: this.#path, cut: 0, cutAt: 0 };
@@ -287,8 +301,8 @@ export async function readLog(
       : at;
   const { segment, offset, room } = placeInLog(from, sizes);
   const bytes = await readSegment(segmentPath(path, segment), offset, Math.min(length, room));
-  // Continue into the next segment if this one may end inside a character, or a reader would wait
-  // forever for the rest.
+  // If only a few bytes of this segment remain, they may be part of a UTF-8 character. Continue
+  // into the next segment then, or the caller would wait forever for the rest of the character.
   if (room >= CHARACTER_BYTES_MAX || room >= length || bytes.byteLength < room)
     return { offset: from, bytes };
   if (firstSegment > segment + 1) return readLog(live, from + room, length, sizes);

@@ -12,8 +12,8 @@ import type { Readable } from 'node:stream';
 
 const MADE_AT_ONCE = 32;
 /**
- * The delay before creating a stream for the pipe, which is expensive and which shorter commands do
- * not need. A command that fills the pipe immediately blocks for this long.
+ * The delay before a read stream is created for the pipe. Streams are expensive, and a command that
+ * exits sooner does not need one. A command that fills the pipe immediately blocks for this long.
  */
 const UNREAD_MS = 10;
 /** A read buffer with the capacity of a pipe. */
@@ -42,7 +42,7 @@ export class PipePool {
     this.#free.push(path);
   }
 
-  /** Empties the pool, after its pipes were deleted from outside. */
+  /** Empties the pool. Call it when another program has deleted the pipes. */
   forget(): void {
     this.#free = [];
   }
@@ -132,16 +132,16 @@ export class OutputPipe {
   }
 
   /**
-   * Replaces `attach` when a process will open `path` itself. The pipe stays open until `release`
-   * is called.
+   * Use this instead of `attach` when a process will open `path` itself. The pipe stays open until
+   * `release` is called.
    */
   lend(): void {
     this.#timer = setTimeout(() => this.#stream(), UNREAD_MS);
   }
 
   /**
-   * Ends a `lend` after the process has exited. Usually all output is in the pipe by then, and is
-   * read synchronously.
+   * Call this when the process that got the pipe through `lend` has exited. Usually all output is
+   * in the pipe by then, and is read synchronously.
    */
   release(): void {
     this.#closeWriter();

@@ -2,7 +2,7 @@
 import { ProcessTable } from './process-table.ts';
 import type { ProcessRow, TreeQuery } from './process-table.ts';
 
-/** The number of scans of the process table after which surviving processes are given up. */
+/** The killer gives up on processes that survive this many scans of the process table. */
 const PASSES_MAX = 200;
 const FIRST_WAITS_MS = [1, 2, 5];
 const WAIT_MS = 20;
@@ -57,8 +57,8 @@ export class ProcessKiller {
 }
 
 /**
- * Returns undefined if the table cannot be read. Groups can still be killed then, which frees
- * resources for the next scan.
+ * Reads the process table, or returns undefined if that fails. Process groups can be killed without
+ * the table, and killing them frees resources for the next attempt.
  */
 function look(): ProcessTable | undefined {
   try {

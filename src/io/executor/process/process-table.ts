@@ -1,6 +1,6 @@
 /**
- * Lists the system's processes, and finds those of a module by group, session, ancestry or the mark
- * in their environment.
+ * Lists the system's processes, and finds a module's processes by group, session, ancestry or mark.
+ * A mark is the value of the SKEIN_EXECUTION environment variable.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
@@ -27,13 +27,13 @@ export interface TreeQuery {
   /** The module's process groups. A group's ID is also that of its leader and its session. */
   readonly groups: ReadonlySet<number>;
   /**
-   * Returns whether a mark belongs to the tree. If it is omitted, no environments are read, which
-   * saves time.
+   * Returns whether a process with this SKEIN_EXECUTION value belongs to the tree. If it is
+   * omitted, process environments are not read, which saves time.
    */
   readonly owns?: (mark: string) => boolean;
   /**
-   * The start times of processes found earlier, by ID, so that they are still found after their
-   * parent dies. `findTree` adds to it.
+   * The processes found by earlier scans, as a map from process ID to start time. It keeps them in
+   * the tree after their parent has died. `findTree` adds entries.
    */
   readonly known: Map<number, string>;
 }
@@ -53,7 +53,10 @@ export class ProcessTable {
     }
   }
 
-  /** Returns the mark in a process's environment, or '' if it has none or cannot be read. */
+  /**
+   * Returns the value of SKEIN_EXECUTION in a process's environment, or '' if it is unset or cannot
+   * be read.
+   */
   mark(pid: number): string {
     let mark = this.#marks.get(pid);
     if (mark === undefined) this.#marks.set(pid, (mark = readMark(pid)));
@@ -62,8 +65,8 @@ export class ProcessTable {
 
   /**
    * Returns the living processes that match the query and all their descendants, but never this
-   * process or its parent. Throws if no descriptor is free to read a mark, because an unreadable
-   * process must not be taken for an unrelated one.
+   * process or its parent. Throws if there is no free file descriptor to read a process's
+   * environment, because that process might belong to the tree.
    */
   findTree(query: TreeQuery): ProcessRow[] {
     const found = new Map<number, ProcessRow>();
@@ -105,14 +108,14 @@ export function recentProcessTable(): ProcessTable {
 }
 
 /**
- * Records a tree's processes while their parents are alive. Afterwards, only the mark might link
- * them to the tree.
+ * Adds a tree's current processes to `query.known`. Call it while their parents are alive; an
+ * orphan may be recognisable only by its SKEIN_EXECUTION variable.
  */
 export function recordTree(query: TreeQuery): void {
   try {
     recentProcessTable().findTree(query);
   } catch {
-    // The processes can still be found by their mark.
+    // The processes can still be found by their SKEIN_EXECUTION variable.
   }
 }
 
@@ -145,7 +148,8 @@ function readProc(): ProcessRow[] {
         memory: 4096 * Number(fields[21] ?? 0),
       });
     } catch (error) {
-      // Any other error means that the process has just exited.
+      // Running out of file descriptors is a real failure. Any other error means that the process
+      // has just exited.
       if (isOutOfDescriptors(error)) throw error;
     }
   }
@@ -205,8 +209,8 @@ function readMark(pid: number): string {
 }
 
 /**
- * Whether a process of the group is or may be alive. Zombies do not count, because an init that
- * reaps slowly would delay modules.
+ * Whether any process of the group is alive, or true if that cannot be determined. Zombies do not
+ * count, because an init process that reaps them slowly would delay modules.
  */
 export function groupLives(group: number): boolean {
   try {

@@ -6,8 +6,8 @@ import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
 /**
- * One descriptor is for a directory, one for a file in it, and the rest in case other threads take
- * some meanwhile.
+ * Reading /proc needs one descriptor for the directory and one for a file in it. The others are
+ * spares, in case other threads take some of the released descriptors.
  */
 const SPARE_DESCRIPTORS = 6;
 
@@ -25,7 +25,10 @@ export function keepSpareDescriptors(): void {
   }
 }
 
-/** Calls `look`, and retries once with the reserve released if it runs out of descriptors. */
+/**
+ * Calls `look`. If that fails for lack of file descriptors, closes the reserved descriptors and
+ * calls it once more.
+ */
 export function withSpareDescriptors<T>(look: () => T): T {
   try {
     return look();

@@ -1,14 +1,14 @@
 /**
- * Tracks the signals that ask the supervisor to exit. The supervisor ignores them, but a service
- * manager sends them to the modules too, so a module that fails afterwards is considered stopped
- * from outside.
+ * Records when the supervisor receives SIGINT, SIGTERM or SIGHUP. The supervisor does not exit on
+ * them. A service manager sends the same signal to the modules, so a module that fails afterwards
+ * is reported as stopped with the node.
  */
 import { constants } from 'node:os';
 
 const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**
- * How long to wait for the supervisor's own signal, since a module may get its signal first and
- * exit.
+ * When a module dies of a stop signal, the supervisor waits this long to see whether it receives
+ * the signal too. The module may have been signalled first.
  */
 export const SIGNAL_SPREAD_MS = 150;
 

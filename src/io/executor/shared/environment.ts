@@ -1,6 +1,6 @@
 /**
- * The environment variables of modules. They are the node's own without SKEIN_*, then the
- * pipeline's, then those that Skein sets.
+ * Builds the environment of modules from three layers: the node's variables except SKEIN_*, the
+ * pipeline's `env`, and the variables that Skein sets. Later layers take precedence.
  */
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { MARKER_VARIABLE } from './messages.ts';
@@ -30,7 +30,7 @@ export function baseEnvironment(
 
 /**
  * Returns the supervisor's environment. It omits the node's debugging, preload and coverage
- * options, but keeps the mark if the node itself runs inside a module.
+ * options. If the node itself runs inside a module, SKEIN_EXECUTION is kept.
  */
 export function supervisorEnvironment(
   env: Readonly<Record<string, string | undefined>>,

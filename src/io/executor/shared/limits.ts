@@ -38,8 +38,8 @@ export const LOG_HEAD_BYTES = 32 * 1024 * 1024;
 /** Amount of an execution's log that is kept from its end. @limit results */
 export const LOG_END_BYTES = 32 * 1024 * 1024;
 /**
- * While an execution runs, its log after the head is kept in files of this size. One more file
- * exists than LOG_END_BYTES needs.
+ * While an execution runs, log output beyond the first LOG_HEAD_BYTES is written to segment files
+ * of this size. Enough full segments to cover LOG_END_BYTES are kept, plus the one being written.
  */
 export const LOG_SEGMENT_BYTES = 8 * 1024 * 1024;
 /**
@@ -75,15 +75,15 @@ export const HOST_IDLE_MS = 10_000;
  */
 export const LAUNCHERS_MAX = 64;
 /**
- * A launcher exits after being idle for this long. Commands that are further apart than this do not
- * start one.
+ * A launcher process exits after being idle for this long. A new launcher is started only if two
+ * commands start within this time of each other.
  */
 export const LAUNCHER_IDLE_MS = 10_000;
 /** After a launcher has failed to start, no other is tried for this long. */
 export const LAUNCHER_RETRY_MS = 60_000;
 /**
- * How long to wait for output after a command has exited (`> >(tee log)`), and for further file
- * writes that a function did not await.
+ * How long to wait for late output after a command has exited, as with `> >(tee log)`. It is also
+ * the wait for file writes that a function did not await.
  */
 export const LINGER_MS = 250;
 /**
@@ -91,7 +91,10 @@ export const LINGER_MS = 250;
  * interval. If nothing has changed, the execution ends.
  */
 export const UNAWAITED_FILES_MS = 10_000;
-/** A process that survives SIGKILL for this long (uninterruptible I/O) is given up and reported. */
+/**
+ * If a process survives SIGKILL for this long, as in uninterruptible I/O, the executor stops
+ * waiting for it and reports that in the error.
+ */
 export const KILL_WAIT_MS = 5_000;
 /** The delay before retrying a checkpoint whose files changed during the copy. */
 export const CHECKPOINT_AGAIN_MS = 1_000;

@@ -1,5 +1,6 @@
 /**
- * The heads of the messages between the node and its supervisor. lines.ts describes the framing.
+ * The header types of the messages between the node and its supervisor. lines.ts describes the
+ * framing.
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, stop
  *     supervisor → node   ready, note, log, kept, taken, cached, progress, checkpoint, absent, end
@@ -12,8 +13,8 @@ export type CancelMode = 'grace' | 'now';
 
 export interface InitHead {
   /**
-   * Identifies the data directory. Processes whose mark starts with it belong to this node, even if
-   * an earlier start created them.
+   * Identifies the node's data directory. A process whose SKEIN_EXECUTION value starts with this
+   * string belongs to this node, even if it was started before the node restarted.
    */
   readonly scope: string;
   /** Identifies this start of the supervisor. */
@@ -75,8 +76,8 @@ export interface CacheHead {
 }
 
 /**
- * Head of `cached`, which precedes `end`. It carries a packed cache, which the node then owns, or
- * an error.
+ * The header of the `cached` message, which precedes `end`. It reports either an error or a packed
+ * cache archive. The node takes ownership of the archive.
  */
 export interface CachedHead {
   /** The cache's index in `JobHead.caches`. */
@@ -87,8 +88,8 @@ export interface CachedHead {
 }
 
 /**
- * Head of `checkpoint`. It carries the copied files, which the node then owns, or the reason
- * copying failed.
+ * The header of the `checkpoint` message. It reports either the copied files or the reason copying
+ * failed. The node takes ownership of the files.
  */
 export interface CheckpointTaken {
   readonly files: readonly StagedFile[];
@@ -114,11 +115,14 @@ export interface PlacedInput {
 }
 
 /**
- * Head of `files`, which precedes `start` if an execution has many files. It appends to one of the
- * execution's file lists.
+ * The header of the `files` message. If an execution has many files, its file lists are sent in
+ * several such messages before `start`.
  */
 export interface FilesHead {
-  /** The index of an input. The index after the last input means the checkpoint. */
+  /**
+   * The list to append to, as an index into `JobHead.inputs`. The value `inputs.length` means the
+   * checkpoint's file list.
+   */
   readonly list: number;
   readonly files: PlacedInput['files'];
 }
@@ -136,7 +140,10 @@ export interface StagedFile {
   readonly link?: string;
 }
 
-/** Head of `driver`: a message from a driver's runner to its job factory. */
+/**
+ * The header of the `driver` message, which a driver's `Runner` in the node sends to its
+ * `JobFactory` in the supervisor.
+ */
 export interface DriverHead {
   readonly driver: ModuleAction['type'];
   readonly message: object;
@@ -151,15 +158,15 @@ export interface DeadlineHead {
   /** The time from `sentAtMs` to the fence deadline. */
   readonly remainingMs: number;
   /**
-   * The send time on the system's monotonic clock, so that the receiver can subtract the time that
-   * the message was unread.
+   * When the message was sent, on the system's monotonic clock. The supervisor uses it to subtract
+   * the delivery delay from `remainingMs`.
    */
   readonly sentAtMs: number;
 }
 
 /**
- * Head of `end`, whose body holds the output values. User code in a pooled process can write it, so
- * the node checks every field.
+ * The header of the `end` message, whose body holds the output values. User code in a pooled
+ * process can forge this message, so the node checks every field.
  */
 export interface EndHead {
   /** The error code, or '' on success. */
@@ -174,8 +181,8 @@ export interface EndHead {
 }
 
 /**
- * Head of `taken`, which precedes `end` and lists output files. Long lists are split, because
- * parsing 100,000 files at once would stall the node.
+ * The header of the `taken` message, which precedes `end` and lists output files. Long lists are
+ * split over several messages, because parsing 100,000 files in one go would stall the node.
  */
 export interface TakenHead {
   readonly files: readonly StagedFile[];
@@ -195,5 +202,8 @@ export function systemMonotonicMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000;
 }
 
-/** The environment variable that marks every process of a module. Its value is `scope/boot-id`. */
+/**
+ * The environment variable that marks every process of a module. Its value, called the mark, is
+ * `<scope>/<boot>-<job ID>`; see `InitHead`.
+ */
 export const MARKER_VARIABLE = 'SKEIN_EXECUTION';

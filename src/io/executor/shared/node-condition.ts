@@ -6,8 +6,8 @@
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
 
 /**
- * The messages for errors that do not depend on the module. It may succeed on another node, or on
- * this one later.
+ * Messages for the system errors that are the node's fault. After such an error, the module may
+ * succeed on another node, or on this node later.
  */
 const lacks: Readonly<Record<string, string>> = {
   EMFILE: 'too many open files (EMFILE): raise the limit (ulimit -n) or lower --slots',
@@ -43,9 +43,9 @@ export function messageOfError(error: unknown): string {
 }
 
 /**
- * Returns the log tail for an outcome. If an execution started, printed nothing and hit
- * NODE_EXHAUSTED, the tail is the error message, because such requeues are counted only when they
- * have a tail.
+ * Returns the log tail for an outcome. If an execution started, printed nothing and failed with
+ * NODE_EXHAUSTED, the error message is used as the tail. A requeue after NODE_EXHAUSTED is counted
+ * only if the outcome has a tail.
  */
 export function tailAtEnd(printed: string, code: string, message: string, began: boolean): string {
   return printed === '' && began && code === 'NODE_EXHAUSTED' ? `${message}\n` : printed;

@@ -5,9 +5,12 @@
 import { isUtf8 } from 'node:buffer';
 import { TAIL_BYTES_MAX } from './limits.ts';
 
-/** More is kept than is shown, so that the cut can be moved to the start of a line. */
+/**
+ * The buffer holds twice as many bytes as the returned tail, so that the tail can be made to begin
+ * at the start of a line.
+ */
 const KEEP_BYTES = 2 * TAIL_BYTES_MAX;
-/** How far the cut may move forward to reach the start of a line. */
+/** How many bytes may be skipped so that a truncated tail begins at the start of a line. */
 const LINE_SEARCH_BYTES = 256;
 /** The space reserved for the longest marker, `[18014398509481984 bytes cut]\n`. */
 const MARK_BYTES_MAX = 32;
@@ -94,7 +97,8 @@ export function boundedText(bytes: Buffer, cutBytes: number): string {
   const room = TAIL_BYTES_MAX - MARK_BYTES_MAX;
   const decoded = isUtf8(bytes) ? bytes : Buffer.from(bytes.toString('utf8'));
   const start = cutPoint(decoded, Math.max(0, decoded.length - room));
-  // Report the cut in original bytes, since decoding may have expanded them.
+  // Count the dropped bytes in terms of the original output. Decoding invalid UTF-8 may have made
+  // the text longer.
   const cut = cutBytes + Math.round((start / decoded.length) * bytes.length);
   return `[${cut} bytes cut]\n${decoded.toString('utf8', start)}`;
 }

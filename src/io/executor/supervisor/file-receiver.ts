@@ -13,7 +13,10 @@ export class FileReceiver {
     (lists[list] ??= []).push(...files);
   }
 
-  /** Returns the head with the file lists that were sent ahead of it. */
+  /**
+   * Returns the header of a `start` message, completed with the file lists from the preceding
+   * `files` messages.
+   */
   fill(id: number, head: JobHead): JobHead {
     const lists = this.#lists.get(id);
     if (lists === undefined) return head;

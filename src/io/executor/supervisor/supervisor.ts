@@ -210,8 +210,8 @@ class Supervisor {
   #setDeadline(head: DeadlineHead): void {
     const lainMs = Math.max(0, systemMonotonicMs() - head.sentAtMs);
     const sentAt = performance.now() - lainMs;
-    // The old deadline had passed before this one was sent, but its timer has not fired yet. The
-    // new deadline must not save jobs that should already be dead.
+    // If the old deadline passed before the new one was sent, kill the exclusive jobs now. The
+    // timer may not have fired yet, and a late extension must not keep them alive.
     if (sentAt >= this.#deadline) this.#fenceAll();
     this.#deadline = sentAt + head.remainingMs;
     clearTimeout(this.#deadlineTimer);

@@ -8,14 +8,17 @@ import { secondsOf } from '../../file-metadata.ts';
 import type { PlacedFile } from '../shared/messages.ts';
 import { placeOf } from './place-files.ts';
 
-/** Larger files are left to the general path, which preserves holes and can clone blocks. */
+/**
+ * Only files up to this size are copied here. Larger files are copied by `Placer`, which keeps
+ * sparse files sparse and can clone blocks.
+ */
 const COPIED_BYTES_MAX = 128 * 1024;
 
 const buffer = Buffer.allocUnsafeSlow(COPIED_BYTES_MAX);
 
 /**
- * Returns the files that were too large or failed to copy. The caller places those another way,
- * which reports any error.
+ * Copies the small files among `files`, and returns those that were too large or failed to copy.
+ * The caller passes these to `Placer`, which reports any error.
  */
 export function copySmall(root: string, files: readonly PlacedFile[]): PlacedFile[] {
   return files.filter((file) => {

@@ -15,7 +15,10 @@ export class DirectoryPool {
   readonly #remove: (path: string) => void;
   readonly #paths: string[] = [];
   #timer: NodeJS.Timeout | undefined;
-  /** The result of `#stateOf` for a newly created directory. */
+  /**
+   * The mode, owner and entries of a newly created directory. A pooled directory is reused only if
+   * it matches.
+   */
   #fresh: string | undefined;
 
   /** @param inside The names of the empty subdirectories that each directory holds. */
@@ -24,7 +27,10 @@ export class DirectoryPool {
     this.#remove = remove;
   }
 
-  /** Records the state of a newly created directory, which pooled ones must match. */
+  /**
+   * Records the mode, owner and entries of a newly created directory, as the reference for pooled
+   * directories.
+   */
   learn(path: string): void {
     this.#fresh ??= this.#stateOf(path);
   }
@@ -36,7 +42,10 @@ export class DirectoryPool {
     this.#timer.refresh();
   }
 
-  /** Renames a pooled directory to `path` if it matches a new one. Returns whether it did. */
+  /**
+   * Reuses a pooled directory by renaming it to `path`. Returns false if the pool is empty or the
+   * directory differs from a newly created one.
+   */
   take(path: string): boolean {
     const spare = this.#paths.pop();
     if (spare === undefined) return false;

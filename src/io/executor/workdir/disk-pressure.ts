@@ -30,7 +30,7 @@ export class DiskPressure {
         this.#said = `the disk of ${folder} is full (${shortageText(room)})`;
         return;
       } catch {
-        // The directory was deleted, which is detected elsewhere.
+        // The directory was deleted. `SupervisorDirectory` detects and reports that separately.
       }
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Finds the files of an output. A file or directory with exactly that name wins; otherwise the name
- * is treated as a glob pattern.
+ * Finds the files of a declared output. If a file or directory has exactly the declared path, it is
+ * used. Otherwise the path is treated as a glob pattern.
  */
 import type { Dirent } from 'node:fs';
 import fs, { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
@@ -57,8 +57,8 @@ export function namedPath(pattern: string): string | undefined {
 export class OutputFinder {
   readonly #root: string;
   /**
-   * Caches the real path and metadata of each directory. The value is undefined if it is outside
-   * the working directory.
+   * Caches the real path and metadata of each directory. A directory that resolves to a path
+   * outside the working directory maps to undefined.
    */
   readonly #folders = new Map<
     string,

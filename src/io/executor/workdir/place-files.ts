@@ -20,8 +20,8 @@ import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
 const LINKED_BYTES_MIN = 256 * 1024 * 1024;
 
 /**
- * Copying a blob of this size takes long enough that it is checked again for modification
- * afterwards.
+ * Blobs of at least this size take long enough to copy that they could change meanwhile. They are
+ * checked for modification again after the copy.
  */
 const LONG_BYTES_MIN = 256 * 1024;
 
@@ -47,8 +47,8 @@ export class Placer {
   }
 
   /**
-   * Returns a hard-linked blob that has been modified, or ''. Read-only mode does not prevent that,
-   * because the owner can change the mode.
+   * Returns the path of a hard-linked blob that has been modified, or '' if there is none. A module
+   * can modify a read-only blob, because it can change the file's mode.
    */
   changed(): string {
     for (const [file, mtimeMs] of this.#linked) {
@@ -111,8 +111,8 @@ export class Placer {
   }
 
   /**
-   * Hard-links a blob. Returns false if that fails, or if the file system can clone it for free
-   * instead.
+   * Hard-links a blob to `target`. Returns false if linking fails, or if the file system supports
+   * copy-on-write clones, which make a copy just as cheap.
    */
   async #share(source: string, target: string, { mode, mtimeMs }: Stats): Promise<boolean> {
     this.#clones ??= await isCloned(source, target);

@@ -1,7 +1,7 @@
 /**
- * Reads the SKEIN_PROGRESS file, in which the last line counts. It accepts `0.42 message`, `42%
- * message`, and the blocks that `ffmpeg -progress FILE` writes. For ffmpeg, the fraction is known
- * only if a line `duration=SECONDS` gives the total.
+ * Reads a module's progress from the last line of the SKEIN_PROGRESS file. It accepts `0.42
+ * message`, `42% message`, and the blocks that `ffmpeg -progress FILE` writes. For ffmpeg, the
+ * fraction is known only if a line `duration=SECONDS` gives the total.
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';

@@ -21,7 +21,10 @@ const FILES = ['output', 'progress', 'summary.md', 'params.json', 'command.sh'] 
 const KEPT_FOLDERS = ['in', 'out'] as const;
 const FOLDERS = ['work', ...KEPT_FOLDERS] as const;
 
-/** Returns the directory of one start of the supervisor, which holds those of its executions. */
+/**
+ * Returns the directory of one supervisor process. It contains the directories of that supervisor's
+ * executions.
+ */
 export function supervisorDirectoryPath(workDir: string, boot: string): string {
   return join(workDir, `s-${boot}`);
 }
@@ -81,8 +84,8 @@ export function makeExecutionDirectory(path: string, params: string): ExecutionD
 }
 
 /**
- * Deletes an execution's own files, such as its parameters, at once, and its directories in the
- * background. The next supervisor deletes anything that remains.
+ * Deletes an execution's directory. Skein's own files, such as the parameters, are deleted
+ * immediately, and the rest in the background. The next supervisor deletes anything that remains.
  * @param isAbandoned Whether no process can refer to the directory any more, so that it may be
  * renamed and reused.
  */
@@ -105,7 +108,8 @@ interface Leftover {
 
 /**
  * Deletes the directories of finished modules in the background, a few at a time. On a disk mounted
- * with `discard` each takes 3 ms, during which no module could start or end.
+ * with `discard`, a synchronous deletion would block the supervisor for 3 ms, delaying other
+ * modules.
  */
 class Leftovers {
   readonly #waiting: Leftover[] = [];

@@ -30,8 +30,8 @@ import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 const GROUP_POLL_MS = 20;
 const GROUP_POLL_MAX_MS = 250;
 /**
- * The directory of a longer command is not reused. Reuse would gain little, and the command may
- * have mounted it in a container.
+ * A command's directory is reused only if the command ran for less than this. After a longer
+ * command, reuse would gain little, and the directory may be mounted in a container.
  */
 const BRIEF_MS = 100;
 
@@ -62,7 +62,10 @@ export class CommandJob implements Job {
   readonly #log: OutputLog;
   readonly #files: JobFiles;
   readonly #startedAt = performance.now();
-  /** The time that `SupervisorDirectory.ensure` returned when the command started. */
+  /**
+   * When the command started, as returned by `SupervisorDirectory.ensure`. It is used to detect
+   * later disk problems.
+   */
   #madeAt = 0;
   #state: State = { name: 'new' };
   /** The timers of the current state. Every transition clears them. */
@@ -95,8 +98,9 @@ export class CommandJob implements Job {
   }
 
   /**
-   * Moves from new to preparing, and synchronously on to running if no hook has to run first.
-   * @param params JSON text.
+   * Starts the job. Unless a hook has to run first, the command is spawned before this method
+   * returns.
+   * @param params The run's parameters as JSON text.
    */
   start(params: string): void {
     this.#become({ name: 'preparing' }, 'new');
@@ -126,7 +130,7 @@ export class CommandJob implements Job {
   }
 
   /**
-   * Moves from preparing to running.
+   * Spawns the command and enters the `running` state.
    * @param places The environment variables that the hooks returned.
    */
   #run(folder: ExecutionDirectory, places: Readonly<Record<string, string>>): void {
@@ -145,7 +149,10 @@ export class CommandJob implements Job {
     if (process !== undefined) this.#become({ name: 'running', process }, 'preparing');
   }
 
-  /** Moves from preparing to ended, unless the command was cancelled in the meantime. */
+  /**
+   * Ends the job with the error that prevented its start, unless the job was cancelled in the
+   * meantime.
+   */
   #onStartFailed(error: unknown): void {
     if (this.#state.name === 'preparing') this.#end(notStarted(error));
   }
@@ -175,7 +182,7 @@ export class CommandJob implements Job {
     }
   }
 
-  /** Moves from running to stopping: sends SIGTERM and starts the grace period. */
+  /** Sends SIGTERM, enters the `stopping` state and starts the grace period. */
   #terminate(process: CommandProcess, code: ErrorCode): void {
     this.#become({ name: 'stopping', process, code }, 'running');
     process.terminate();
@@ -183,7 +190,10 @@ export class CommandJob implements Job {
     this.#after(graceMs, () => void this.#kill(process, code));
   }
 
-  /** Moves to killing, and then to lingering, or to killed if the shell has not exited yet. */
+  /**
+   * Sends SIGKILL to the process tree. The next state is `lingering` if the shell has exited by
+   * then, and `killed` otherwise.
+   */
   async #kill(process: CommandProcess, code: ErrorCode): Promise<void> {
     this.#become({ name: 'killing', process, code }, 'running', 'stopping');
     await process.killTree();
@@ -212,7 +222,7 @@ export class CommandJob implements Job {
     this.#after(pollMs, () => this.#awaitGroup(process, code, nextMs));
   }
 
-  /** Moves to lingering, in which output that is still in the pipe is read. */
+  /** Enters the `lingering` state, in which the job reads the output that is still in the pipe. */
   #linger(process: CommandProcess, code: ErrorCode | ''): void {
     this.#become({ name: 'lingering', process, code }, 'running', 'killing', 'killed');
     if (process.outputEnded) this.#onOutputEnd();
@@ -228,8 +238,9 @@ export class CommandJob implements Job {
   }
 
   /**
-   * Moves from lingering to settling, or to ended if the command was stopped. In other states it
-   * does nothing, since a command may close its output long before it exits.
+   * Handles the end of the command's output. In the `lingering` state, this determines the result
+   * and ends the job. Other states ignore it, because a command may close its output long before it
+   * exits.
    */
   #onOutputEnd(): void {
     const state = this.#state;
@@ -241,7 +252,10 @@ export class CommandJob implements Job {
     else this.#end(this.#stopped(state.code));
   }
 
-  /** Ends a command that timed out, after running the hooks for a failure. */
+  /**
+   * Ends a command that timed out. The `afterExit` hooks run first, as they do for any failed
+   * command.
+   */
   async #settleLate(process: CommandProcess): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
     const taken = await this.#files.afterFailure();

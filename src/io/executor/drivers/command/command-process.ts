@@ -34,9 +34,15 @@ export interface CommandTools extends JobTools {
 export interface CommandInit {
   readonly command: string;
   readonly folder: ExecutionDirectory;
-  /** The module's environment variables. Those of the node and of `folder` are added to them. */
+  /**
+   * The module's environment variables. The process also gets the node's variables and
+   * `folder.env`.
+   */
   readonly env: Readonly<Record<string, string>>;
-  /** The mark that every process of the module inherits in its environment. */
+  /**
+   * The value of SKEIN_EXECUTION. Every process of the module inherits it, so it identifies the
+   * processes to kill.
+   */
   readonly mark: string;
   readonly log: OutputLog;
   readonly tools: Pick<
@@ -93,8 +99,8 @@ function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
 }
 
 /**
- * Starts the shell through a launcher. Returns its process ID, or undefined if no launcher can take
- * it.
+ * Starts the shell through a launcher, a helper process that forks faster than the supervisor.
+ * Returns the shell's process ID, or undefined if no launcher is available.
  */
 function launched(
   start: Start,

@@ -38,7 +38,10 @@ export interface EndedCommand {
   readonly files: JobFiles;
   /** Returns the tail of the command's output. */
   readonly printed: () => string;
-  /** The time that `SupervisorDirectory.ensure` returned when the command started. */
+  /**
+   * When the command started, as returned by `SupervisorDirectory.ensure`. It is used to detect
+   * later disk problems.
+   */
   readonly madeAt: number;
   /** The start time, from `performance.now`. */
   readonly startedAt: number;
@@ -47,7 +50,8 @@ export interface EndedCommand {
 
 export async function verdictOn(command: EndedCommand): Promise<Verdict> {
   const verdict = await outcomeOf(command);
-  // A NODE_* error is not the module's failure. The module is requeued, so nothing is collected.
+  // A NODE_* error is not the module's fault. The module is requeued, so its output files are not
+  // collected.
   const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
   return hasFailed ? { ...verdict, taken: await command.files.afterFailure() } : verdict;
 }
@@ -71,8 +75,8 @@ async function success(command: EndedCommand): Promise<Verdict> {
   const { files } = command;
   const rejected = files.verify();
   if (rejected !== undefined) return rejected;
-  // A module that deletes SKEIN_OUTPUT simply has no values. If the node lost the file, that is an
-  // error.
+  // A module that deletes SKEIN_OUTPUT simply has no output values. A missing file is an error only
+  // if the node had a disk problem while the module ran.
   if (!existsSync(files.output) && lackOf(command) !== '')
     return failure(command, 'MODULE_OUTPUT', 'the SKEIN_OUTPUT file is missing');
   const read = readOutput(files.output);
@@ -87,9 +91,9 @@ async function success(command: EndedCommand): Promise<Verdict> {
 }
 
 /**
- * Attributes a failure to the node if the node ran out of resources or was being stopped. An
- * effectful module is not requeued for a lack of resources; its `retry` decides whether it runs
- * again.
+ * Builds the result of a failed command. If the node ran out of resources or was being stopped, the
+ * error gets a NODE_* code, so that the module is requeued. An effectful module is not requeued for
+ * a lack of resources; its `retry` setting decides whether it runs again.
  */
 function failure(command: EndedCommand, code: ErrorCode, message: string): Verdict {
   const lack = lackOf(command);

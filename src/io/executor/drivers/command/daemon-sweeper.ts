@@ -4,9 +4,15 @@ import { ProcessTable } from '../../process/process-table.ts';
 import { processGroupsOf, type JobTools } from '../job.ts';
 import type { Launchers } from './launchers.ts';
 
-/** Shortest delay between the end of a command and the sweep. */
+/**
+ * The shortest delay between the end of a command and the scan (sweep) for processes that it left
+ * behind.
+ */
 const SWEEP_MS = 500;
-/** The delay is at least this multiple of the last sweep's duration, so sweeps take at most 5 % of the time. */
+/**
+ * The delay before a sweep is at least 20 times the duration of the previous sweep, so sweeping
+ * takes at most 5 % of the time.
+ */
 const SWEEP_SHARE = 20;
 
 export class DaemonSweeper {
@@ -33,7 +39,8 @@ export class DaemonSweeper {
     const startedAt = performance.now();
     const own = `${init.scope}/${init.boot}-`;
     const owns = (mark: string): boolean => {
-      // The marks of launchers and pooled processes end in a name instead of a job ID.
+      // A job's SKEIN_EXECUTION value ends in the numeric job ID. The values of launchers and
+      // pooled processes end in a name, so they never match.
       const id = mark.startsWith(own) ? Number(mark.slice(own.length)) : Number.NaN;
       return !Number.isNaN(id) && !jobs.has(id);
     };

@@ -28,7 +28,8 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
       countMax: init.launchersMax,
       mark: `${init.scope}/${init.boot}-launcher`,
       signals,
-      // A launcher stands in for the supervisor as a command's parent, so killing one has the same effect.
+      // A launcher is the parent of its command. If it is killed, the command's exit is never
+      // reported, so treat that like the death of the supervisor.
       onLost: () => shared.onFatal('the launcher process of a running command was killed'),
     });
     const sweeper = new DaemonSweeper(shared, launchers);
@@ -45,7 +46,10 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   },
 };
 
-/** Adds the SKEIN_* variables to `pipelineEnv`. They come last, so that a module cannot override its identity. */
+/**
+ * Adds the SKEIN_* variables to `pipelineEnv`. They take precedence, so that a module's `env`
+ * cannot override values such as SKEIN_RUN_ID.
+ */
 function commandEnvironment(
   execution: Execution,
   pipelineEnv: Readonly<Record<string, string>>,

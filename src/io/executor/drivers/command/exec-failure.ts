@@ -11,8 +11,8 @@ const COMPLAINT = /: (?:\S+ )?\d+ ?: (.+?) ?: /;
 /** Matches the error of `env` for a `#!` line with a Windows line ending: env: ‘python3\r’: … */
 const ENV_COMPLAINT = /\benv: .*\\r\W/;
 /**
- * The number of final lines to search. Only output from background processes can follow the shell's
- * error.
+ * How many lines at the end of the output are searched for the shell's error. Only output from
+ * background processes can follow that error.
  */
 const LINES_MAX = 10;
 /** Linux reads at most this much of a `#!` line. */
@@ -21,7 +21,7 @@ const FIRST_LINE_BYTES = 256;
 const windowsLines = 'has Windows line endings (CRLF): save it with Unix line endings (LF)';
 
 /**
- * Returns the reason, or undefined if none is found.
+ * Returns the reason a program could not be executed, or undefined if no reason is found.
  * @param printed The tail of the command's output.
  * @param script The file that holds the command, if it has a `#!` line.
  */

@@ -22,8 +22,8 @@ const systems: Partial<Record<NodeJS.Architecture, Readonly<Record<Call | 'machi
 type Call = 'prctl' | 'setsid' | 'openat' | 'dup3' | 'execve';
 
 /**
- * The launcher's name in process lists. It differs from `perl` so that killing all Perl processes
- * spares it.
+ * The launcher's name in process lists. It is not `perl`, so that a user who kills all Perl
+ * processes does not kill the launcher.
  */
 export const LAUNCHER_NAME = 'skein-launcher';
 
@@ -56,8 +56,7 @@ export function encodeRequest({ argv, env, cwd, output }: LaunchRequest): Buffer
 }
 
 /**
- * Returns the Perl source, or undefined on a platform whose system call numbers are not listed
- * above.
+ * Returns the launcher's Perl source, or undefined on a platform that has no entry in `systems`.
  */
 export function launcherProgram(): string | undefined {
   const system = process.platform === 'linux' ? systems[process.arch] : undefined;

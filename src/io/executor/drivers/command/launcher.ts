@@ -35,14 +35,15 @@ export interface LauncherInit {
   readonly perl: string;
   readonly program: string;
   /**
-   * The mark in the launcher's environment, by which it is killed along with its supervisor's other
-   * processes.
+   * The launcher's SKEIN_EXECUTION value. It lets the launcher be found and killed together with
+   * the supervisor's other processes.
    */
   readonly mark: string;
   readonly onReady: (launcher: Launcher) => void;
   /**
    * Called once, when the launcher can no longer be used.
-   * @param hadCommand Whether a command was running, whose exit will now never be reported.
+   * @param hadCommand Whether a command was running. If so, that command's exit will never be
+   * reported.
    */
   readonly onGone: (launcher: Launcher, hadCommand: boolean) => void;
 }
@@ -59,7 +60,7 @@ type State =
   | { readonly name: 'holding'; readonly pid: number };
 
 export class Launcher {
-  /** The ID of the launcher's process and of its process group, which contains no command. */
+  /** The ID of the launcher's process and process group. Commands run in groups of their own. */
   readonly pid: number;
   /** The start time, from `performance.now`. */
   readonly startedAt = performance.now();
@@ -90,8 +91,9 @@ export class Launcher {
     channel.on('data', (bytes: Buffer) => this.#onText(bytes.toString('latin1')));
     channel.on('error', () => channel.destroy());
     channel.on('close', () => this.dismiss());
-    // The waiting child keeps the socket open, so watch for the exit too. If a command is running,
-    // its exit status may still be unread.
+    // The launcher's pre-forked child keeps the socket open, so the launcher's exit must be watched
+    // too. The exit is ignored while a command is running, because the command's status may still
+    // be unread in the socket.
     child.on('exit', () => this.#state.name !== 'running' && this.dismiss());
     this.#idle = setTimeout(
       () => this.#state.name === 'ready' && this.dismiss(),
@@ -120,8 +122,8 @@ export class Launcher {
   }
 
   /**
-   * Closes the launcher's socket. Its waiting child exits at once, and the launcher exits when it
-   * has no children left.
+   * Retires the launcher by closing its socket. The pre-forked child exits immediately, and the
+   * launcher exits when it has no children left.
    */
   dismiss(): void {
     const { name } = this.#state;
@@ -143,7 +145,7 @@ export class Launcher {
     }
   }
 
-  /** Moves from forking or holding to ready. */
+  /** Handles the launcher's report that it has forked the process for the next command. */
   #onReady(pid: number): void {
     if (this.#state.name === 'gone') return;
     this.#state = { name: 'ready', pid };
@@ -159,16 +161,16 @@ export class Launcher {
   }
 
   /**
-   * Moves from running to forking or holding.
+   * Handles the launcher's report that its child has exited.
    * @param status The status that `wait` returned.
    */
   #onEnded(status: number, isAlone: boolean): void {
     const state = this.#state;
-    // The waiting child was killed from outside.
+    // No command was running, so another process must have killed the idle pre-forked child.
     if (state.name !== 'running') return this.dismiss();
     this.#state = isAlone ? { name: 'forking' } : { name: 'holding', pid: state.pid };
-    // The launcher stops forking after a child dies of a signal. If it holds leftover processes, it
-    // is dismissed when they are swept.
+    // A launcher stops forking once a child has died of a signal, so dismiss it. If the command
+    // left processes behind, `DaemonSweeper` dismisses the launcher later.
     if (isAlone && (status & SIGNAL_BITS) !== 0) this.dismiss();
     const { error } = state;
     state.onEnd(

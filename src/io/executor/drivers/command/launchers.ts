@@ -1,7 +1,7 @@
 /**
- * The supervisor's pool of launchers. A command never waits for one: if none is ready, the
- * supervisor spawns the command itself. Launchers are added when commands follow each other
- * closely, and exit when idle.
+ * The supervisor's pool of launchers, the helper processes that start commands. If no launcher is
+ * ready, the supervisor spawns the command itself instead of waiting. Launchers are added when
+ * commands start in quick succession, and exit when idle.
  */
 import { performance } from 'node:perf_hooks';
 import { encodeRequest, launcherProgram, type LaunchRequest } from './launcher-program.ts';
@@ -28,8 +28,8 @@ export class Launchers {
    */
   #ready: Launcher[] = [];
   /**
-   * The launcher that is still starting. Only one starts at a time, or a burst of commands would
-   * start one each.
+   * The launcher that is still starting. Launchers start one at a time; otherwise every command in
+   * a burst would start a new launcher.
    */
   #newest: Launcher | undefined;
   #askedAt = -Infinity;
@@ -44,8 +44,8 @@ export class Launchers {
     const now = performance.now();
     const isBusy = now - this.#askedAt < LAUNCHER_IDLE_MS;
     this.#askedAt = now;
-    // A stop signal may have killed the launcher's waiting child, and the next command would then
-    // appear to fail.
+    // A stop signal such as SIGTERM may have killed a launcher's pre-forked child. Dismiss such
+    // launchers, or their next command would appear to fail.
     for (const launcher of this.#ready)
       if (this.#init.signals.receivedSince(launcher.startedAt)) launcher.dismiss();
     if (this.#ready.length === 0) {

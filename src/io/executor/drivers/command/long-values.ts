@@ -10,8 +10,8 @@ import type { Shell } from './shell.ts';
 /** Linux limits one `NAME=value` string, including its terminator, to 128 KiB. */
 const VARIABLE_BYTES_MAX = 128 * 1024;
 /**
- * The limit for all variables together. Systems accept at least 1 MiB, but the command's arguments
- * count toward that too.
+ * The size limit for all environment variables together. Systems accept at least 1 MiB, but that
+ * includes the command's arguments.
  */
 const ENVIRONMENT_BYTES_MAX = 768 * 1024;
 

@@ -18,7 +18,8 @@ export interface Shell {
  * with `-c COMMAND`, which they would not in a script file.
  */
 const scripts = {
-  // `read` fails at the end of a file that has no NUL byte, which triggers clearing the arguments.
+  // The file has no NUL byte, so `read` reads all of it and then returns a failure. `set --`
+  // therefore always runs and clears the arguments.
   bash: `read -rd '' < "$1" || set --; eval "$REPLY"`,
   sh: 'REPLY=$1; set --; . "$REPLY"',
 } as const;
@@ -80,8 +81,9 @@ export function shellArguments(
   folder: string,
   first = '',
 ): string[] {
-  // A simple command shows its arguments in the process list anyway. The shell execs it, which
-  // saves a process and exposes the signal that ends it.
+  // A simple command is passed with `-c`, since its arguments appear in the process list anyway.
+  // The shell then execs the program directly, which saves a process and lets the supervisor see
+  // any signal that kills the program.
   if (isPlain(command)) return [...shell.arguments, '-c', `${first}${command}`];
   if (command.includes('\0'))
     throw new Error('the command contains a NUL byte, which shells do not accept');

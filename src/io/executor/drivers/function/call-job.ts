@@ -63,8 +63,8 @@ export class CallJob implements Job {
   readonly exclusive: boolean;
   readonly head: CallHead;
   /**
-   * The head for the pooled process, as JSON text. It is passed on as received, unless `place` has
-   * to be added.
+   * The JSON header of the `call` message for the pooled process. It is the header received from
+   * the node, plus `place` if the function has files.
    */
   headText: string;
   context = '{}';
@@ -78,7 +78,10 @@ export class CallJob implements Job {
   readonly waitingSince = performance.now();
   readonly #queue: JobQueue;
   readonly #tools: JobTools;
-  /** The time that `SupervisorDirectory.ensure` returned when the job started. */
+  /**
+   * When the job started, as returned by `SupervisorDirectory.ensure`. It is used to detect later
+   * disk problems.
+   */
   #made = 0;
   #memory: Readonly<MemoryUse> | undefined;
   #state: State = { name: 'waiting' };
@@ -134,7 +137,7 @@ export class CallJob implements Job {
     );
   }
 
-  /** Moves from waiting to running, and starts the timeout. */
+  /** Records that a pooled process has taken the job, and starts the timeout. */
   startOn(host: JobHost, memory: Readonly<MemoryUse> | undefined): void {
     this.#memory = memory;
     this.#become({ name: 'running', host, startedAt: performance.now() }, 'waiting');
@@ -162,7 +165,10 @@ export class CallJob implements Job {
     }
   }
 
-  /** Moves from running to stopping: aborts the function's signal, or kills its process. */
+  /**
+   * Stops a running function. Mode `now` kills its process. Mode `grace` aborts its AbortSignal,
+   * and kills the process after the grace period.
+   */
   #stop(
     { host, startedAt }: Extract<State, { name: 'running' }>,
     mode: CancelMode,
@@ -192,8 +198,8 @@ export class CallJob implements Job {
   }
 
   /**
-   * Adds the OOM kill of a child process to the error that the function threw, since the kill is
-   * the likely cause.
+   * If the function threw and the OOM killer had killed one of its child processes, adds that
+   * likely cause to the error.
    */
   #withStarved(head: string): string {
     const starved = this.#starved;
@@ -226,7 +232,7 @@ export class CallJob implements Job {
     );
   }
 
-  /** Moves from running to taking, in which the `afterExit` hooks run. */
+  /** Enters the `taking` state, in which the `afterExit` hooks collect the job's files. */
   #take(): void {
     const startedAt = this.#startedAt!;
     this.#become({ name: 'taking', startedAt }, 'running');
@@ -255,8 +261,9 @@ export class CallJob implements Job {
   }
 
   /**
-   * The node's condition that explains a failure, if any. An effectful module is not requeued for a
-   * lack of resources; its `retry` decides whether it runs again.
+   * The error to report if a problem on the node, such as a full disk or a shutdown, explains the
+   * failure. An effectful module is not requeued for a lack of resources; its `retry` setting
+   * decides whether it runs again.
    */
   get #excuse(): { readonly code: ErrorCode; readonly message: string } | undefined {
     const lack = nodeConditionSince(this.#tools.root, this.#made);

@@ -90,8 +90,9 @@ function contextOf({ execution, env, needs }: Task): string {
 }
 
 /**
- * Whether the module's `retry` refers to MODULE_MEMORY. Other modules keep getting MODULE_THREW, as
- * pipelines written before that code existed expect.
+ * Whether the module's `retry` setting lists MODULE_MEMORY or has a memory factor. If not, a
+ * function that throws after an OOM kill fails with MODULE_THREW, as pipelines written before
+ * MODULE_MEMORY existed expect.
  */
 function handlesMemoryErrors({ retry }: ModuleSpec): boolean {
   const { only = [], never = [], memoryFactor } = retry;

@@ -4,8 +4,9 @@
  * must not share memory should use `run:`.
  *
  * Up to one process per core starts immediately. More are added one by one, up to the maximum,
- * while jobs wait longer than GROW_MS. Idle processes exit after HOST_IDLE_MS. A waiting bundle
- * replaces a process that is idle or has used up TURN_MS.
+ * while jobs wait longer than GROW_MS. Idle processes exit after HOST_IDLE_MS. If a job needs
+ * another bundle and the pool is full, a process that is idle or has served its bundle for TURN_MS
+ * is replaced.
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
@@ -52,8 +53,8 @@ export class HostPool implements JobQueue {
 
   /**
    * Runs a job as soon as a process is free.
-   * @param isSentAgain Whether the node has already resent the bundle. If it is still missing, it
-   * could not be written.
+   * @param isSentAgain Whether the node has already resent the job's bundle. A bundle that is still
+   * missing then could not be written to disk, so the job fails.
    */
   call(job: CallJob, isSentAgain = false): void {
     const host = this.#idleHost(job.head.bundle);
@@ -72,7 +73,8 @@ export class HostPool implements JobQueue {
   }
 
   /**
-   * Retries the jobs that were waiting for a resent bundle. They fail if it could not be written.
+   * Retries the jobs that were waiting for the node to resend this bundle. They fail if the bundle
+   * could not be written to disk.
    */
   sentAgain(bundle: string): void {
     if (this.#absent.length === 0) return;
@@ -177,8 +179,8 @@ export class HostPool implements JobQueue {
   }
 
   /**
-   * Returns the oldest job for this process's bundle, or undefined if its turn is over and a job of
-   * another bundle is older.
+   * Returns the oldest waiting job for this process's bundle. Once the process has served its
+   * bundle for TURN_MS, it returns undefined if a job for another bundle has waited longer.
    */
   #nextFor(host: PooledHost): CallJob | undefined {
     const turnOver = host.idleSince - host.turnSince > TURN_MS;

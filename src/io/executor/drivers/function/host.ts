@@ -96,8 +96,8 @@ let progressAt = -Infinity;
 let progressTimer: NodeJS.Timeout | undefined;
 let exports: Record<string, unknown> | undefined;
 /**
- * How long file I/O may continue after a function returns before checking whether it changes the
- * working directory.
+ * If file I/O continues this long after a function has returned, `filesAreWritten` checks whether
+ * that I/O is still changing the working directory.
  */
 let patienceMs = UNAWAITED_FILES_MS;
 
@@ -247,8 +247,9 @@ async function filesAreWritten(workDir: string): Promise<void> {
   await turn();
   if (!isBusy()) return;
   let [lookedAt, changedAt] = [performance.now(), Date.now()];
-  // No I/O may be pending for a moment while the next chunk is compressed. Count loop turns rather
-  // than time, because on a busy node time passes without this process running.
+  // A writer can be idle briefly, for example while it compresses its next chunk, so wait for a
+  // quiet period. The period is counted in event loop turns, because on a busy node time passes
+  // without this process running.
   for (let quiet = 0; quiet < LINGER_MS; quiet++) {
     await pause(1);
     if (!isBusy()) continue;
@@ -263,8 +264,8 @@ async function filesAreWritten(workDir: string): Promise<void> {
 }
 
 /**
- * Returns the latest modification time in a directory, or 0 if it cannot be read. Collecting the
- * outputs reports that error.
+ * Returns the latest modification time in a directory, or 0 if the directory cannot be read. The
+ * read error is reported later, when the outputs are collected.
  */
 function lastChangeIn(folder: string): number {
   try {
@@ -321,8 +322,8 @@ for (const stream of [process.stdout, process.stderr]) {
 process.on('uncaughtException', onFatal);
 process.on('unhandledRejection', onFatal);
 process.on('exit', flushOutput);
-// A service manager may signal all of the node's processes. Ignore that, so that functions get the
-// node's grace period.
+// A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
+// running functions get the node's grace period.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 const reader = new LineReader(LINE_LENGTH_MAX, onLine, () => process.exit(1));
 channel.setEncoding('utf8');

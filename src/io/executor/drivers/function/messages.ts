@@ -12,9 +12,15 @@ export interface CallHead extends JobHead {
   readonly bundle: string;
   readonly export: string;
   readonly sourceName: string;
-  /** Whether a function that throws after the OOM killer hit one of its processes fails with MODULE_MEMORY. */
+  /**
+   * Whether to report MODULE_MEMORY instead of MODULE_THREW when the function throws after the OOM
+   * killer has killed one of its processes.
+   */
   readonly tellsMemory?: boolean;
-  /** Set by the supervisor in `call`, instead of `inputs` and `outputs`, if the function has files. */
+  /**
+   * The paths of the function's files, if it has any. The supervisor sets this field in the `call`
+   * message and empties `inputs` and `outputs`.
+   */
   readonly place?: CallPlace;
 }
 

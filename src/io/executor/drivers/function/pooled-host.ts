@@ -32,8 +32,8 @@ export interface HostEvents {
 export class PooledHost implements JobHost {
   readonly bundle: string;
   /**
-   * `h` followed by a number. It names the process's directory and ends the mark in its
-   * environment.
+   * The process's name, such as `h3`. It is also the name of its directory and the suffix of its
+   * SKEIN_EXECUTION value.
    */
   readonly name: string;
   readonly #tools: JobTools;
@@ -42,7 +42,10 @@ export class PooledHost implements JobHost {
   #writer: LineWriter | undefined;
   #channel: Socket | undefined;
   #pipe: OutputPipe | undefined;
-  /** The creation time of the supervisor's directory when this process started. See `homeless`. */
+  /**
+   * The creation time of the supervisor's directory, as recorded when this process started.
+   * `directoryLost` uses it to detect that the directory was recreated.
+   */
   readonly #made: number;
   #pid: number | undefined;
   #tree: TreeQuery;
@@ -56,8 +59,8 @@ export class PooledHost implements JobHost {
   executions = 0;
   idleSince = 0;
   /**
-   * The time at which the first job ended, or 0 before that. The process's turn is measured from
-   * here while other bundles wait.
+   * When the process finished its first job, or 0 before that. The pool measures from this time how
+   * long the process has served its bundle.
    */
   turnSince = 0;
 
@@ -80,8 +83,8 @@ export class PooledHost implements JobHost {
   }
 
   /**
-   * Whether the process's directory was deleted from outside. It could not write files then, so it
-   * gets no more jobs.
+   * Whether another program has deleted the process's directory. Such a process cannot write files,
+   * so it gets no more jobs.
    */
   get directoryLost(): boolean {
     return this.#made !== this.#tools.root.made;
@@ -121,8 +124,8 @@ export class PooledHost implements JobHost {
     child.once('exit', (code, signal) => this.#onExit(code, signal));
     this.#pid = child.pid;
     if (child.pid !== undefined) this.#tree = treeOf(child.pid, this.#mark);
-    // Without a free descriptor there is neither a process nor a channel, and `error` is emitted
-    // shortly.
+    // If file descriptors have run out, `spawn` creates neither a process nor a socket. The child
+    // emits `error` shortly afterwards.
     const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
     if (!(channel instanceof Socket)) return;
     this.#channel = channel;
@@ -175,8 +178,8 @@ export class PooledHost implements JobHost {
     const job = this.#job;
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
-      // The function's last output may still be in the pipe, which is read before `setImmediate`
-      // fires.
+      // The function's last output may still be in the pipe. Waiting for `setImmediate` lets the
+      // event loop read it first.
       setImmediate(() => this.#onReturned(job, line));
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body));
@@ -189,8 +192,8 @@ export class PooledHost implements JobHost {
   }
 
   /**
-   * Appends to the job's log. While the disk is behind, reading pauses, so the pipe fills up and
-   * the function blocks.
+   * Appends to the job's log. If disk writes cannot keep up, reading pauses, so the pipe fills up
+   * and the function blocks.
    */
   #output(bytes: Uint8Array): void {
     const log = this.#job?.log;
@@ -225,8 +228,8 @@ export class PooledHost implements JobHost {
     this.#endMemory(signal === 'SIGKILL' && this.#killed === undefined);
     this.#killed ??= this.#tools.killer.kill(this.#tree);
     this.#dying = true;
-    // End the job only after the function's child processes are gone, because the module may then
-    // run again.
+    // Wait until the function's child processes are gone before ending the job, because the module
+    // may be restarted as soon as the job ends.
     void this.#killed.then(() => this.#afterExit(code, signal));
   }
 
@@ -246,8 +249,8 @@ export class PooledHost implements JobHost {
     if (this.#exited) return;
     this.#exited = true;
     const job = this.#job;
-    // The process's last output may still be in the pipe, which is read before `setImmediate`
-    // fires.
+    // The process's last output may still be in the pipe. Waiting for `setImmediate` lets the event
+    // loop read it first.
     setImmediate(() => {
       job?.died(code, message, exitCode);
       this.#pipe?.close();

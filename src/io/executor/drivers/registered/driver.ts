@@ -25,8 +25,8 @@ import type { ActionOf, Driver, Handle, Runner, RunnerTools, Task } from '../dri
  */
 const TURN_MS = 4;
 /**
- * A function that blocks the event loop for longer is logged by name, because the node cannot
- * answer its peers meanwhile.
+ * If a function blocks the event loop for longer than this, the node logs a warning with the
+ * function's name. A blocked node cannot answer its peers.
  */
 const HELD_MS_MAX = 500;
 
@@ -116,8 +116,8 @@ class RegisteredCall implements ModuleContext {
   }
 
   /**
-   * Calls the function. An error that it throws becomes its result; only errors from `done`
-   * propagate.
+   * Calls the function. If the function throws, the execution fails with that error. This method
+   * itself throws only if the `done` callback does.
    */
   run(): void {
     if (this.#done === undefined) return;
