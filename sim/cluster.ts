@@ -110,7 +110,8 @@ export class Cluster {
   readonly unsynced = { kept: 0, torn: 0, lost: 0 };
   boots = 0;
   /**
-   * Number of cells bootstrapped by nodes that knew no other cell or had waited long enough for it.
+   * Number of new cells that nodes bootstrapped, either because they had no previous cell or
+   * because they had timed out waiting for it.
    */
   newCells = 0;
   /** Number of snapshot chunks and replies sent on the bulk channel. */
@@ -279,8 +280,8 @@ export class Cluster {
   }
 
   /**
-   * Crashes a node. `process` is kill -9: written data stays in the page cache. With `power`,
-   * unsynced writes are lost or torn.
+   * Crashes a node. The kind `process` is like kill -9: written data survives in the page cache.
+   * With the kind `power`, unsynced writes are lost or torn.
    */
   crashNode(node: SimNode, kind: CrashKind): void {
     const { incarnation } = node;
@@ -506,8 +507,8 @@ export class Cluster {
   }
 
   /**
-   * L5: a node bootstraps a cell only if it knows no cell or has waited long enough for the one it
-   * knows.
+   * L5: a node that belonged to a cell bootstraps a new one only after waiting `stalledMs` for the
+   * old one.
    */
   #founded(node: SimNode): void {
     const waitedMs = this.kernel.now - node.bootedAt;

@@ -43,8 +43,8 @@ export class Ledger {
   /** Running executions that hold a limit key, by cell and key. */
   readonly #holders = new Map<string, Set<ExecutionRecord>>();
   /**
-   * Called when an execution runs although executions that were claimed earlier already fill its
-   * limit.
+   * Called when a running execution exceeds its module's `limit`, because executions that were
+   * claimed before it already hold all permits.
    */
   onLimitExceeded:
     | ((limit: Limit, before: readonly ExecutionRecord[], execution: ExecutionRecord) => void)
@@ -54,8 +54,8 @@ export class Ledger {
   /** Called when an effectful module starts although its success is already recorded. */
   onRepeat: ((execution: ExecutionRecord) => void) | undefined;
   /**
-   * Called when a module starts with a missing or corrupt input file or bundle that no fault
-   * explains.
+   * Called when a module starts although an input file or its bundle is missing or corrupt, unless
+   * an injected fault caused that.
    */
   onMissingInput: ((execution: ExecutionRecord, lacking: RequiredBlob) => void) | undefined;
   /** Called when an execution resumes from a checkpoint that was computed from different inputs. */
@@ -127,8 +127,9 @@ export class Ledger {
   }
 
   /**
-   * Adds a holder of a limit key. A module's limit applies only to holders that were claimed before
-   * it, since a later claim may have a higher limit and start earlier.
+   * Records that an execution holds a limit key, and checks the limit. Each execution is compared
+   * only with holders that were claimed before it, because a later claim may have a higher limit
+   * and still start first.
    */
   #hold(key: string, opened: ExecutionRecord): void {
     const place = this.#limitPlace(opened.runId, key);
@@ -165,8 +166,8 @@ export class Ledger {
   }
 
   /**
-   * Modules are keyed by name, because the two sides of a partition may number a run's items
-   * differently.
+   * Returns a key for a module of a run. It uses the module's name, because the two sides of a
+   * partition may give `foreach` items different indexes.
    */
   #workKey({ runId, name }: Work): string {
     return `${this.#names.get(runId) ?? runId}/${name}`;

@@ -19,7 +19,7 @@ export type NodeState = 'up' | 'paused' | 'down';
 /** The state that exists only while the node's process runs. */
 export interface Incarnation {
   readonly process: Process;
-  /** The process that stands for the supervisor and the modules. */
+  /** The simulated process in which the supervisor and the modules run. */
   readonly modules: Process;
   readonly runtime: NodeRuntime;
   readonly transport: SimTransport;

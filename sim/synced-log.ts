@@ -74,8 +74,8 @@ export class SyncedLog {
   }
 
   /**
-   * Whether the log starts at or before the end of the snapshot. Otherwise no state can be
-   * recovered from it.
+   * Whether there is no gap between the snapshot and the log. With a gap, the log cannot be used
+   * for recovery.
    */
   get #connected(): boolean {
     return this.#replay.base.index <= this.#snapshotIndex;

@@ -26,7 +26,7 @@ export class Chronicle {
   readonly #tell: Tell;
   /** Term of each node that considers itself leader, by node name. */
   readonly #leading = new Map<string, number>();
-  /** Virtual time in ms since which no node considers itself leader. */
+  /** Virtual time in ms at which the last leader was lost. Undefined while there is a leader. */
   #leaderlessSince: number | undefined;
   /** Name of the node that last claimed each module, by run and module. */
   readonly #holders = new Map<string, string>();
@@ -51,7 +51,10 @@ export class Chronicle {
 
   // ── User actions ───────────────────────────────────────────────────────────────────────────────
 
-  /** Performs an action and reports its actual effect, since some targets may already be down. */
+  /**
+   * Performs a user action and reports what it changed. For example, killing a node that is already
+   * down is not reported.
+   */
   did(action: Action, perform: () => void): void {
     const { nodes } = this.#cluster;
     const states = nodes.map(({ state }) => state);
@@ -157,7 +160,8 @@ export class Chronicle {
       const key = `${event.run} ${event.module}`;
       if (event.phase === 'claimed' && module !== undefined)
         this.#holders.set(key, this.#nameOf(module.nodeId));
-      // A node that reported a result also loses its claim, but it is healthy.
+      // A module also becomes ready again after its node reports a result. That node is still
+      // responding, so it is not counted.
       const holder = this.#holders.get(key);
       if (event.phase === 'ready' && command?.type !== 'results' && holder !== undefined)
         freed.set(holder, (freed.get(holder) ?? 0) + 1);

@@ -1,4 +1,7 @@
-/** Boots the nodes of a story and forms the cluster before the story's clock starts. */
+/**
+ * Boots the simulated nodes and waits for them to form a cluster, before the user-visible clock
+ * starts.
+ */
 import { timingProfiles } from '../../src/options/timing.ts';
 import type { Cluster } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from '../runner/formation.ts';

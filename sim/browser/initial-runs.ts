@@ -1,6 +1,7 @@
 /**
- * Sets up runs that are already in progress when a story begins, with each module on the same node
- * as in the real cluster. The leader's own claims are suppressed until the setup is complete.
+ * Recreates the runs that are in progress on the real cluster at the start of a simulation. Each
+ * running module is placed on the same node as in the real cluster. Claims that the leader plans
+ * itself are dropped until this setup is complete.
  */
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
@@ -10,7 +11,10 @@ import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { Submission } from '../own-pipeline/submission.ts';
 import { specOf, type Step, type SimPipelines } from './pipelines.ts';
 
-/** Setup time before the story begins. Each node receives its claims with its next keepalive. */
+/**
+ * Virtual time reserved for setting up the initial runs. Each node receives its claims with its
+ * next keepalive.
+ */
 const BEFORE_MS = 2000;
 /** Time allowed for the runs to be accepted. */
 const ACCEPTED_MS = 1000;
@@ -51,7 +55,7 @@ export class InitialRuns {
   #claim(cluster: Cluster, { accepted }: Submission, steps: readonly Step[]): void {
     const { incarnation, replica } = cluster.leader()!;
     const claims = steps.flatMap(({ running }, module) => {
-      // A link may refer to a node that does not exist.
+      // A story loaded from a URL may refer to a node that does not exist.
       const machine = running && cluster.nodes[running.on];
       const session = machine && replica!.state.sessionOfNode.get(machine.id);
       return session === undefined ? [] : [{ run: accepted!.run, module, session }];

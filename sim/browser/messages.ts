@@ -28,8 +28,8 @@ export type Request =
     }
   | { readonly type: 'act'; readonly action: Action }
   /**
-   * Seeks to a virtual time. Later actions are replayed unless the user performs a new action
-   * first.
+   * Rewinds or fast-forwards to a virtual time. Actions recorded after that time are replayed as
+   * time advances, unless the user performs a new action first.
    */
   | { readonly type: 'wind'; readonly toMs: number };
 

@@ -1,6 +1,5 @@
 /**
- * Builds views of a simulated cluster for the web UI. It is read-only and never affects the
- * history.
+ * Builds views of a simulated cluster for the web UI. Building a view never affects the simulation.
  */
 import { majorityOf } from '../../src/core/raft/quorum.ts';
 import { runsNewestFirst } from '../../src/core/cell/state/accessors.ts';
@@ -136,7 +135,10 @@ export class Observer {
     };
   }
 
-  /** Returns how many more of the connected voters can fail, or -1 if there is no quorum. */
+  /**
+   * Returns how many more connected voters can fail without losing the quorum, or -1 if it is
+   * already lost.
+   */
   #spare(replica: Replica | undefined): number {
     if (replica === undefined) return -1;
     const { network, nodes } = this.#cluster;

@@ -36,14 +36,19 @@ export interface Step {
 export type SimPipelines = Readonly<Record<string, readonly Step[]>>;
 
 /**
- * @param beginMs Virtual time at which the story begins, used for steps that are already running.
+ * Builds a run spec from simulated steps.
+ * @param beginMs Virtual time at which the simulation starts for the user. The start times of steps
+ * that are already running are relative to it.
  */
 export function specOf(name: string, steps: readonly Step[], beginMs = 0): RunSpec {
   const modules = steps.map((step) => moduleOf(step, beginMs));
   return { name, params: {}, env: {}, bundles: {}, modules };
 }
 
-/** Returns the labels that a node needs to run the steps that are restricted to it. */
+/**
+ * Returns the labels to give the node with index `machine`, so that it can run the steps whose
+ * `only` list includes it.
+ */
 export function labelsOf(machine: number, works: SimPipelines): Record<string, string> {
   const all = Object.values(works).flatMap((steps) =>
     steps.flatMap(({ only }) => (only?.includes(machine) === true ? [labelOf(only)] : [])),
@@ -59,7 +64,8 @@ function moduleOf(
   { name, needs = [], durationMs, effectful = false, cpu = 1, only, running }: Step,
   beginMs: number,
 ): ModuleSpec {
-  // A running step must still be running when the story begins, even if it is overdue.
+  // A step marked as running must not finish before the simulation starts, even if it has already
+  // run longer than its duration.
   const since =
     running === undefined
       ? {}

@@ -1,7 +1,7 @@
 /**
- * An interactive simulated cluster that runs the production node code. Every action is recorded
- * with its time, so a story has the same history everywhere, and rewinding is a replay up to the
- * chosen time.
+ * An interactive simulated cluster that runs the production node code. Every user action is
+ * recorded with its time, so replaying the actions always produces the same events. Rewinding
+ * replays them up to the chosen time.
  */
 import { uuidV7 } from '../../src/core/lib/uuid-v7.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
@@ -73,7 +73,10 @@ export class Session {
     return this.#cluster.kernel.hash.digest();
   }
 
-  /** The story with all past actions and, after a rewind, the actions still to be replayed. */
+  /**
+   * The input that reproduces this session. It includes all past actions and, after a rewind, the
+   * actions still to be replayed.
+   */
   get story(): Story {
     return { ...this.#story, deeds: this.#deeds };
   }

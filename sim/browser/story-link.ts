@@ -14,7 +14,10 @@ export const MACHINES_MAX = 25;
 const SLOTS_MAX = 1024;
 const SEED_LENGTH_MAX = 64;
 const NAME_LENGTH_MAX = 64;
-/** Maximum duration of a story in virtual ms. Showing its end requires replaying all of it. */
+/**
+ * Maximum duration of a shared simulation in virtual ms. It is limited because showing the end
+ * requires replaying everything before it.
+ */
 export const STORY_MS_MAX = 3_600_000;
 
 /** Returns the URL fragment, or undefined if the story has too many actions or lasts too long. */

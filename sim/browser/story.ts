@@ -1,6 +1,6 @@
 /**
- * A story is the complete input of a simulation: it produces the same events wherever it is
- * replayed.
+ * A story is the complete input of a browser simulation: the seed, the nodes and the user's
+ * actions. Replaying a story always produces the same events.
  */
 import type { ScriptAction } from '../own-pipeline/script.ts';
 
@@ -26,8 +26,8 @@ export interface Story {
   readonly seed: string;
   readonly machines: readonly Machine[];
   /**
-   * Indexes of the nodes that start first. They become voters first, and the first one is the
-   * leader.
+   * Indexes of the nodes that start before the others, and so are the first to become voters. The
+   * first node in the list becomes the leader.
    * @default random
    */
   readonly first?: readonly number[];

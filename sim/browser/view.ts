@@ -25,7 +25,7 @@ export interface ExecutionView {
   readonly module: string;
   /** Progress from 0 to 1, or -1 for an execution that never finishes. */
   readonly progress: number;
-  /** Whether the module has side effects and so must not run twice at once. */
+  /** Whether the module has side effects and so must never run on two nodes at the same time. */
   readonly effectful: boolean;
 }
 

@@ -13,7 +13,10 @@ import type { NodeId, RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import type { Conditions } from './clocks.ts';
 
-/** Fraction of a retention limit that is still in use after the leader has deleted the excess. */
+/**
+ * A retention limit counts as reached above this fraction, because the checker sees the state only
+ * after the leader has deleted the excess runs.
+ */
 const NEAR = 0.9;
 
 export class AgeChecker implements Checker {

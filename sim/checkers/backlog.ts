@@ -1,6 +1,7 @@
 /**
- * L14: a node never has much more than one message waiting for a peer on the work channel. Otherwise keepalives and results
- * wait behind a large payload, and a payload that is larger than the queue never arrives.
+ * L14: a node's send queue to a peer on the work channel never holds much more than one message.
+ * Otherwise keepalives and results would wait behind a large payload, and a payload larger than the
+ * queue would never arrive.
  */
 import { MESSAGE_BYTES_MAX } from '../../src/protocol/limits.ts';
 import type { Report } from './checker.ts';

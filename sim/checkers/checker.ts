@@ -38,7 +38,7 @@ export interface ReplicaView {
   readonly raft: RaftView;
   readonly appliedIndex: LogIndex;
   readonly state: CellState;
-  /** Whether this replica currently holds the planner lease. */
+  /** Whether this replica is a leader whose lease currently allows it to plan claims. */
   mayPlan(): boolean;
 }
 
@@ -75,9 +75,9 @@ export interface Applied {
   /** Whether this is the first replica to apply this index. */
   readonly first: boolean;
   /**
-   * Runs that this entry brought in from another cell, in their state after the entry. Set for the
-   * first entry of a successor cell and for imports. Checkers that follow runs by their events
-   * restart from these records.
+   * The runs that this entry brought in from another cell, in their state after the entry. Set for
+   * an import during a merge, and for the first entry after a takeover. These runs have no earlier
+   * events in this cell, so checkers must initialise their tracking from these records.
    */
   readonly inherited?: readonly RunRecord[];
 }

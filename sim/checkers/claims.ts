@@ -1,6 +1,6 @@
 /**
- * Checks claims and results (S16 to S20, S22) by following the events of each entry the first time
- * it is applied.
+ * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
+ * log entry when the first replica applies that entry.
  */
 import { hasConditions, isMet } from '../../src/core/cell/state/conditions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
@@ -45,14 +45,18 @@ interface Followed {
   recorded: number;
   generation: number;
   /**
-   * Output values of the recorded result, or of an earlier generation until this one has a result.
+   * Output values of the module's recorded result. During a rebuild, these are still the previous
+   * generation's values.
    */
   values: Readonly<Record<string, Json>>;
   /** Fence of the last recorded failure. */
   failedFence: Fence;
 }
 
-/** The generations that a module can reach through rebuilds. */
+/**
+ * The generation numbers that a module can have. Each rebuild of its lost artifacts starts the next
+ * generation.
+ */
 const GENERATIONS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 /** Returns the generation of a module, or of each of its `foreach` items. */
@@ -69,8 +73,8 @@ export class ClaimChecker implements Checker {
   /** The node that may execute under each fence, by cell and fence. */
   readonly #issued = new Map<string, NodeId>();
   /**
-   * Claims of runs from other cells, as cell, fence and node. Their fences may collide with this
-   * cell's.
+   * Claims of runs that came from other cells, as "cell fence node" strings. They are kept apart
+   * from `#issued` because different cells may use the same fence numbers.
    */
   readonly #inherited = new Set<string>();
   readonly #nodeOfSession = new Map<string, NodeId>();
@@ -89,7 +93,10 @@ export class ClaimChecker implements Checker {
   hedges = 0;
   /** Number of results of `foreach` items. */
   items = 0;
-  /** Number of overlaps that S20 tolerates because of clock drift or a suspend. */
+  /**
+   * Number of times that executions of an effectful module overlapped, but invariant S20 allowed it
+   * because of clock drift or a suspend.
+   */
   overlapsExcused = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
@@ -137,9 +144,9 @@ export class ClaimChecker implements Checker {
   }
 
   /**
-   * Restarts tracking from the run's current record. S18: a module that was final stays final. Only
-   * a success in the other cell can change its outcome, in a new generation, and a success is never
-   * undone.
+   * Starts tracking a run that came from another cell, using its current record. Also checks S18: a
+   * module that has ended keeps its outcome. The only exception is a module that did not succeed
+   * here but did in the other cell, which starts a new generation.
    */
   #inherit(applied: Applied, run: RunRecord): void {
     const { cell } = applied;
@@ -233,7 +240,8 @@ export class ClaimChecker implements Checker {
   }
 
   /**
-   * Returns the node of a session. A successor cell inherits sessions, so fall back to the state.
+   * Returns the node that owns a session. Sessions inherited in a takeover had no `sessionOpened`
+   * event in this cell, so they are looked up in the state.
    */
   #holderOf({ cell, node }: Applied, session: SessionId): NodeId | undefined {
     return (
@@ -243,8 +251,8 @@ export class ClaimChecker implements Checker {
   }
 
   /**
-   * Remembers the spec of a new run. A run with nothing to execute ends at once and keeps only a
-   * summary.
+   * Remembers the spec of a new run. A run with nothing to execute is skipped, because it ends
+   * immediately and keeps only a summary.
    */
   #submitted({ cell, node }: Applied, number: RunNumber): void {
     const run = node.replica?.state.runs.get(number);
@@ -341,7 +349,8 @@ export class ClaimChecker implements Checker {
     if (run === undefined || module === undefined) return;
     const spec = specOf(module);
     followed.effectful = spec.effectful;
-    // A kept claim skips the checks below, because a dependency may be rebuilding by now.
+    // A claim that only moved to a new session is not checked further, because one of its
+    // dependencies may have started rebuilding since.
     if (again) return;
     // S22: no item is claimed after another item of its fail-fast list has finally failed.
     if (module.item !== -1 && this.#failedLists.has(`${cell} ${event.run}/${module.template}`))
@@ -349,8 +358,9 @@ export class ClaimChecker implements Checker {
         'S22',
         `${name} was claimed after another item of its fail-fast list had failed`,
       );
-    // S19: a module can be claimed only when all its dependencies are done. In runs with conditions
-    // any final phase counts as done, and S39 checks the rest.
+    // S19: a module can be claimed only when all its dependencies are done. In a run that uses `if`
+    // conditions, a dependency that ended in any way counts as done. S39 checks the conditions
+    // themselves.
     const open = spec.needs.filter((need) => !isMet(run.modules[need]!));
     if (open.length > 0)
       this.#report('S19', `${name} was claimed before its dependencies ${open.join()} were done`);
@@ -428,8 +438,9 @@ export class ClaimChecker implements Checker {
     const item = module.item === -1 ? undefined : this.#item(applied.cell, run, spec, module.item);
     if (module.item !== -1) this.items += 1;
     const isKnown = module.item === -1 || spec.foreach !== undefined;
-    // A rebuilt dependency may have different outputs. An effectful module that had already started
-    // still counts, and a reused result may come from any generation.
+    // A rebuilt dependency may have different outputs. An effectful module that started before the
+    // rebuild keeps its result, so its output is not compared. A reused result may come from any
+    // generation.
     const isRemade =
       spec.effectful &&
       spec.needs.some((need) => generationsOf(run, need).some((generation) => generation > 1));
@@ -478,8 +489,9 @@ export class ClaimChecker implements Checker {
   }
 
   /**
-   * Returns the module or its `foreach` items. In runs with conditions, only those that succeeded
-   * are returned.
+   * Returns the indexes of the modules that supply a dependency's outputs: its items if it has
+   * `foreach`, otherwise the dependency itself. In a run with `if` conditions, only those that
+   * succeeded are returned.
    */
   #givers(cell: CellId, run: RunRecord, module: number): number[] {
     const expansion = run.expansions.get(module);
@@ -488,7 +500,8 @@ export class ClaimChecker implements Checker {
         ? [module]
         : Array.from({ length: expansion.count }, (_, at) => expansion.first + at);
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
-    // A module that is being rebuilt has already passed its values to running dependents.
+    // A module that is being rebuilt succeeded earlier, so dependents that are running already have
+    // its values.
     const hasGiven = ({ phase, generation }: ModuleRecord): boolean =>
       phase === 'succeeded' || (generation > 1 && !isFinal(phase));
     return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;

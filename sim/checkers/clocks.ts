@@ -1,14 +1,14 @@
 /**
- * Records how the nodes' clocks behaved. S20 and S25 rely on leases, so they hold only while any
- * two clock rates are within 10 % of each other and no machine was suspended for longer than the
- * margin.
+ * Records the drift and suspends of each node's clocks. Invariants S20 and S25 rely on leases, so
+ * they hold only under two assumptions: any two clock rates are within 10 % of each other, and no
+ * node is suspended for longer than `Conditions.marginMs`.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
 
 const RATIO_MAX = 1.1;
 /**
- * A node does not detect shorter suspends, because the clocks that reveal them may have a
- * resolution of one second.
+ * A node does not detect suspends shorter than this, because the clocks that reveal a suspend may
+ * have a resolution of one second.
  */
 const SLEEP_NOTICED_MS = 1000;
 
@@ -19,10 +19,13 @@ export interface Conditions {
   /** Returns the virtual time in ms. */
   now(): number;
   readonly electionMs: number;
-  /** How much longer a session lasts than its worker's self-fencing timeout. */
+  /**
+   * The session TTL minus the time after which a disconnected worker kills its own exclusive
+   * modules.
+   */
   readonly marginMs: number;
   readonly clocks: ClockRecord;
-  /** Whether a node that was confirmed to be off has restarted. */
+  /** Whether a node has restarted after an operator confirmed that it was off. */
   hasConfirmedOffNodeRestarted?(): boolean;
 }
 
@@ -81,8 +84,8 @@ export class ClockRecord {
   }
 
   /**
-   * Returns the virtual time that this node perceives as `ms` ago, given that it does not count
-   * short suspends.
+   * Returns the virtual time that was `ms` ago according to this node. The node does not count
+   * suspends that were too short for it to detect.
    */
   ago(node: NodeId, ms: number, now: number): number {
     let at = now - ms;

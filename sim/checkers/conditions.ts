@@ -57,7 +57,7 @@ export class ConditionChecker implements Checker {
     }
     if (command?.type === 'cancel' && applied.reply?.type === 'ok') {
       const run = this.#runs.get(`${cell} ${command.run}`);
-      // A cancel that is sent twice is one cancel.
+      // A resent cancel command is counted only once.
       const isResent = command.write !== undefined && this.#cancels.has(`${cell} ${command.write}`);
       if (run !== undefined && !isResent) run.cancels += 1;
       this.#cancels.add(`${cell} ${command.write}`);
@@ -96,8 +96,8 @@ export class ConditionChecker implements Checker {
     if (event.type === 'runSubmitted') {
       const run = node.replica?.state.runs.get(event.run);
       if (run?.spec.concurrency !== undefined) this.#cancelledFor(cell, node, run);
-      // Reruns are not checked because they reuse results, and a run that ends at once has nothing
-      // to clean up.
+      // Reruns are not checked, because they reuse results. Neither are runs that end immediately,
+      // because they have nothing to clean up.
       if (run === undefined || run.flow === null || run.rerunOf !== 0) return;
       this.#runs.set(`${cell} ${event.run}`, {
         spec: run.spec,
@@ -133,7 +133,8 @@ export class ConditionChecker implements Checker {
   }
 
   /**
-   * With `cancel-in-progress`, a new run cancels others, which clean up as after any other cancel.
+   * Records the runs that a new run cancelled through `cancel-in-progress`. They run their cleanup
+   * modules as after any other cancel.
    */
   #cancelledFor(cell: CellId, { replica }: NodeView, { number }: RunRecord): void {
     for (const run of replica?.state.runs.values() ?? []) {
@@ -213,7 +214,10 @@ export class ConditionChecker implements Checker {
   }
 }
 
-/** Whether the module is allowed to fail, or all of its failed items are. */
+/**
+ * Whether a failure of this module is tolerated: it has `continueOnError`, or every item of it that
+ * failed is allowed to fail.
+ */
 function mayHaveFailed(
   { spec, phases, templates, places }: FollowedRun,
   position: number,

@@ -30,7 +30,9 @@ export class CopyChecker implements Checker {
   /** Counts of committed results with files, and of results rejected for having too few copies. */
   committed = 0;
   sentBack = 0;
-  /** Number of nodes that results reported as unable to store a copy. */
+  /**
+   * Total number of nodes that committed results listed as unable to store a copy of their files.
+   */
   unable = 0;
   /**
    * Modules that reuse files of an earlier result and have no confirmed holder yet, by cell and
@@ -164,7 +166,10 @@ export class CopyChecker implements Checker {
       this.#holds(holder, Object.values(outcome.files), name, position > 0);
   }
 
-  /** @param isCopy Whether the holder stores a copy for another node. Such copies may expire. */
+  /**
+   * Reports a violation if `holder` lacks any of these files.
+   * @param isCopy Whether the holder stores a copy for another node. Such copies may expire.
+   */
   #holds(holder: NodeId, refs: readonly FilesRef[], name: string, isCopy: boolean): void {
     const shelf = this.#nodeOf(holder)?.blobs;
     const lacking =
@@ -182,8 +187,8 @@ export class CopyChecker implements Checker {
 }
 
 /**
- * Returns the blobs of a file or tree that are missing. Blobs damaged by a fault count as present,
- * since the node could not know.
+ * Returns the missing blobs of a file or tree. A blob that an injected fault damaged counts as
+ * present, because the node is not to blame.
  */
 function lackingOf(shelf: BlobDisk, { cid, kind }: FilesRef): Cid[] {
   if (shelf.harmed.has(cid)) return [];

@@ -39,8 +39,8 @@ export class ElectionChecker implements Checker {
     this.#leading.set(node.id, { cell, term });
     const key = `${cell} ${term}`;
     const other = this.#leaders.get(key);
-    // S10: only voters can be elected (rule 9 in docs/internals/raft.md). Otherwise a quorum
-    // outside every configuration would count.
+    // S10: only voters can be elected (rule 9 in docs/internals/raft.md). Otherwise a node could
+    // win with a set of votes that is not a quorum of any configuration.
     if (!isVoter(replica.raft.config, replica.self))
       this.#report(
         'S10',

@@ -16,8 +16,8 @@ import { LivenessChecker } from './liveness.ts';
 import { demandRepair } from './repair.ts';
 
 /**
- * Time allowed for all merges. Each node may be its own cell, and a leaderless cell needs 15 s to
- * take over before it can merge.
+ * Time allowed for all merges. In the worst case each node is in a cell of its own, and a cell
+ * without a leader needs 15 s for a takeover before it can merge.
  */
 const ONE_CELL_MS = 120_000;
 /** Time allowed for the last events to reach waiting clients. */

@@ -71,7 +71,8 @@ export class GroupChecker implements Checker {
         return;
       }
       case 'sessionClosed':
-        // The cluster cannot know what is still running under a closed session.
+        // Stop tracking the executions of a closed session, because the cluster cannot know whether
+        // they are still running.
         for (const [fence, { session }] of told) if (session === event.session) told.delete(fence);
         return;
       case 'runFinal':

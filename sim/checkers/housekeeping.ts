@@ -18,7 +18,10 @@ type Needed = ReadonlyMap<Cid, readonly string[]>;
 
 export class HousekeepingChecker implements Checker {
   readonly #report: Report;
-  /** The newest state of each cell, from the replica that applied the last entry first. */
+  /**
+   * The newest state of each cell, taken from whichever replica was first to apply the cell's
+   * latest entry.
+   */
   readonly #newest = new Map<CellId, CellState>();
   /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
   readonly #needed = new Map<NodeView, Needed>();
@@ -58,8 +61,8 @@ export class HousekeepingChecker implements Checker {
 
   /**
    * L11: reports blobs that should have been deleted.
-   * @param since Wall time in ms. Blobs used later, or belonging to a run that ended later, may
-   * remain.
+   * @param since Wall time in ms. A blob may remain if it was used after this time, or if its run
+   * ended after this time.
    */
   demandSwept({ name, blobs }: NodeView, since: number): void {
     const young = this.#neededOn(blobs, since);
@@ -70,7 +73,10 @@ export class HousekeepingChecker implements Checker {
     }
   }
 
-  /** @param since Runs that ended at or after this wall time count as live. */
+  /**
+   * Returns the blobs that live runs need, each with the IDs of those runs.
+   * @param since Runs that ended at or after this wall time also count as live.
+   */
   #neededOn(shelf: BlobDisk, since = Infinity): Needed {
     const needed = new Map<Cid, string[]>();
     const add = (cid: Cid, run: string): void =>

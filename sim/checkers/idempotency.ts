@@ -1,6 +1,7 @@
 /**
- * S51: all executions of one module of one request get the same idempotency key, in whichever run
- * and cell, and no other execution gets that key. A run from before an upgrade keeps its old keys.
+ * S51: an idempotency key identifies one module of one submit request. Every execution of that
+ * module gets the same key, in any run and any cell, and no other execution gets it. A run
+ * submitted before an upgrade keeps its old-style keys.
  */
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
@@ -47,7 +48,8 @@ export class IdempotencyChecker implements Checker {
         );
       return;
     }
-    // For a `foreach` over files the item is unknown here, and a different file is different work.
+    // Skip `foreach` items that are files. The checker cannot tell which file an item is, and
+    // different files may get different keys.
     if (item?.value === null) return;
     const work = `${module} ${JSON.stringify(item?.value)}`;
     const before = this.#keyOfWork.get(work) ?? key;

@@ -1,4 +1,4 @@
-/** All checkers, driven through one probe. */
+/** Holds all checkers and forwards the nodes' events to them through `probe`. */
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { CellEvent, Command, Reply } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Cid, LogIndex, MemberId, NodeId, Term } from '../../src/core/lib/ids.ts';

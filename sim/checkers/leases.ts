@@ -17,7 +17,10 @@ export class LeaseChecker implements Checker {
   readonly #conditions: Conditions;
   /** The nodes that consider themselves leader. */
   readonly #leaders = new Map<NodeId, NodeView>();
-  /** Campaigns that started because the leader's process was found dead, as cell, node and term. */
+  /**
+   * Election campaigns that started because the leader's process was found dead, as "cell node
+   * term" strings.
+   */
   readonly #lostLeader = new Set<string>();
   /** When the current process of each node was first seen. */
   readonly #boots = new Map<NodeId, { readonly boot: number; readonly at: number }>();

@@ -98,8 +98,8 @@ function unreadable(channel: Channel, bytes: Uint8Array): string | undefined {
       if (!equal(encodeBulk(message), bytes)) return `a ${message.type} message`;
       if (message.type !== 'snapshot' || message.offset > 0) return undefined;
       const header = message.bytes.subarray(0, message.sections[0]);
-      // A header that continues in the next message cannot be decoded here. Only its content makes
-      // it long; it starts like any other.
+      // Skip a snapshot header that continues in the next message, because it cannot be decoded
+      // here. Such a header has the same format as a short one.
       if (header.length < message.sections[0]!) return undefined;
       const [format] = decodeSnapshotValue(header) as readonly unknown[];
       return format === FIRST_FORMAT ? undefined : `a snapshot of format ${String(format)}`;

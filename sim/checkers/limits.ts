@@ -13,7 +13,8 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 const TABLES_EVERY = 32;
 
 /**
- * An Append or a batch of proposals may start below a byte limit and end above it, hence the slack.
+ * Upper bounds for the Raft core's buffers. The byte bounds have slack, because one Append or batch
+ * of proposals may start below a limit and end above it.
  */
 const loadMax: Readonly<Record<keyof RaftLoad, number>> = {
   uncommittedBytes: 2 * raft.UNCOMMITTED_BYTES_MAX,
@@ -22,7 +23,7 @@ const loadMax: Readonly<Record<keyof RaftLoad, number>> = {
   reads: raft.READS_PENDING_MAX,
   heldPreVotes: raft.HELD_PRE_VOTES_MAX,
   brokenLinks: raft.BROKEN_LINKS_MAX,
-  // The extended tail, which the leader keeps for a follower that responds but is behind.
+  // A leader keeps extra compacted entries for a follower that responds but is behind.
   tailEntries: raft.COMPACTED_TAIL_ENTRIES_MAX * raft.CATCH_UP_TAIL_FACTOR,
 };
 
@@ -39,8 +40,8 @@ type Table =
   | 'learned pipelines';
 
 /**
- * Some limits have slack: a live run's request key stays in a full table, and a Retire follows an
- * excess run only after some seconds.
+ * Upper bounds for the sizes of the state's tables. Two have slack: the request key of a live run
+ * is never evicted, and excess finished runs are deleted only after some seconds.
  */
 const tableMax: Readonly<Record<Table, number>> = {
   sessions: cell.SESSIONS_MAX,

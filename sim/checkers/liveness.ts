@@ -1,7 +1,7 @@
 /**
- * Checks liveness (L1, L2, L3, L4, L6, L9) after the last fault, with a healthy majority called the
- * core. Each bound is the one in docs/internals/invariants.md plus the time needed to detect broken
- * connections and redial.
+ * Checks liveness (L1, L2, L3, L4, L6, L9) after the last fault. The "core" is a healthy majority
+ * of the nodes; the other nodes may stay broken. Each time limit is the one in
+ * docs/internals/invariants.md, plus the time needed to detect broken connections and redial.
  */
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';
@@ -26,16 +26,18 @@ export class LivenessChecker {
   readonly #core: Core;
   readonly #workload: Workload;
   /**
-   * The core plus the slow nodes, which are poor leaders and voters but cannot be declared dead.
+   * The healthy majority plus the slow nodes. Slow nodes make poor leaders and voters, but the
+   * cluster cannot treat them as dead.
    */
   readonly #alive: readonly SimNode[];
   /**
-   * Factor by which the bounds are stretched, since they are measured on the slowest clock in the
-   * core.
+   * Factor applied to all time limits, because they are measured on the slowest clock among the
+   * healthy nodes.
    */
   readonly #pace: number;
   /**
-   * Whether the second half of L1 was checked with a leader in the core and no membership change.
+   * Whether `#leaderStays` was conclusive: the leader was a healthy node and the membership did not
+   * change during the check.
    */
   #stayed = false;
   /** Time until both sides of a healed link have noticed and redialled. */
@@ -119,9 +121,9 @@ export class LivenessChecker {
   }
 
   /**
-   * L1, second half: the leader keeps its role for ten election timeouts. A voluntary transfer does
-   * not count as a loss, and a slow leader has no guarantee. In those cases (over half of all
-   * checks) the check is repeated once the voters are restored.
+   * L1, second half: the leader keeps its role for ten election timeouts. The check is inconclusive
+   * if the leader transfers leadership voluntarily or is a slow node. That happens in over half of
+   * all checks, and the check is then repeated once the voters are restored.
    */
   #leaderStays(): boolean {
     const { electionMs } = this.#cluster.init.timing;
@@ -186,7 +188,8 @@ export class LivenessChecker {
 
   /**
    * L4: within 30 s the cell has as many voters as its live members allow, and within 60 s no voter
-   * is dead. Most of that time has already passed while the runs ended.
+   * is dead. Both limits count from `start`, so most of the time has already been spent waiting for
+   * the runs to end.
    */
   #votersReturn(start: number): boolean {
     const { kernel } = this.#cluster;
@@ -246,8 +249,8 @@ export class LivenessChecker {
   }
 
   /**
-   * Returns the core nodes that receive the log. In a large cluster, nodes that were away may have
-   * been replaced.
+   * Returns the healthy nodes that are voters or standbys. In a large cluster, a node that was down
+   * may have been replaced and no longer receives the log.
    */
   #members(): SimNode[] {
     const { voters = [], standbys = [] } = this.leader()?.replica?.config ?? {};

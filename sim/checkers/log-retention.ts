@@ -13,28 +13,37 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 export class LogRetentionChecker implements Checker {
   readonly #report: Report;
   /**
-   * Position of the newest accepted Submit in each cell. A log that has it also has all earlier
-   * ones.
+   * Log position of the newest accepted Submit in each cell. A log that contains this entry also
+   * contains all earlier Submits.
    */
   readonly #newest = new Map<CellId, { readonly index: LogIndex; readonly term: Term }>();
   /** The accepted runs of each cell that have not been deleted. */
   readonly #runs = new Map<CellId, Set<RunId>>();
   /** Closed or closing cells whose runs had all been imported by another cell. */
   readonly #taken = new Set<CellId>();
-  /** The cell whose log each disk holds, even if the files no longer show it. */
+  /**
+   * The cell whose log is on each node's disk, remembered even if the files no longer identify the
+   * cell.
+   */
   readonly #cells = new Map<NodeView, CellId>();
-  /** The newest entry by which each cell was imported, by the importing cell. */
+  /** The log position of the latest import entry, by merge target and then by merge source. */
   readonly #imports = new Map<
     CellId,
     Map<CellId, { readonly index: LogIndex; readonly term: Term }>
   >();
-  /** Running nodes that have seen their cell close with runs, and have not set its log aside. */
+  /**
+   * Running nodes that have applied the Close of a cell with runs, but have not yet set that cell's
+   * log aside as their previous log.
+   */
   readonly #merged = new Set<NodeView>();
-  /** The previous log that each disk keeps, and since when. */
+  /**
+   * For each node, the cell whose log it has set aside during a merge, and the time at which it did
+   * so.
+   */
   readonly #previous = new Map<NodeView, { readonly cell: CellId | ''; readonly since: number }>();
-  /** Cells whose log some disk has continued under a new name. */
+  /** Cells whose log at least one node has continued under a new cell ID. */
   readonly #continued = new Set<CellId>();
-  /** The cells whose log each cell continues. */
+  /** The predecessors of each cell: the earlier cells whose log it continues. */
   readonly #ancestors = new Map<CellId | '', readonly CellId[]>();
   readonly #chunks = new Set<string>();
   readonly #now: () => number;
@@ -102,7 +111,10 @@ export class LogRetentionChecker implements Checker {
     return cells.includes(cell) && this.#newest.has(cell);
   }
 
-  /** The disk may be damaged or replaced before the next start, and then has no log to keep. */
+  /**
+   * Stops expecting a crashed node to keep its log, because its disk may be damaged or replaced
+   * before it restarts.
+   */
   crashed(node: NodeView): void {
     this.#merged.delete(node);
   }
@@ -137,12 +149,13 @@ export class LogRetentionChecker implements Checker {
     const { index, term } = newest;
     const holds = (other: NodeView): boolean => {
       const log = other.synced(cell);
-      // A successor's log contains the entries of the cell that it continues, also while its node is down.
+      // After a takeover, the new cell's log still contains the old cell's entries. This counts
+      // even while the node is down.
       const isSameLog = log.cell === cell || this.#ancestors.get(log.cell)?.includes(cell) === true;
       return other !== node && isSameLog && log.holds(index, term);
     };
-    // A joining node's partial log may belong to a cell whose members have all moved on to
-    // successor cells.
+    // A joining node may delete the partial log that it was receiving if that cell's members have
+    // moved on to successor cells.
     const isPartial = (this.#previous.get(node)?.cell ?? cell) !== cell;
     const isContinued = isPartial && this.#continued.has(cell);
     if (

@@ -13,7 +13,8 @@ export interface CommittedEntry {
   readonly entry: Entry;
   readonly prefix: number;
   /**
-   * Term of the leader on which the commit was first seen. It is never lower than the entry's term.
+   * The term of the leader that was first seen to commit this entry. It is never lower than the
+   * entry's own term.
    */
   readonly committedIn: Term;
   /** The newest configuration at or before this entry. */

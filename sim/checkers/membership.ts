@@ -16,8 +16,8 @@ import type { CellHistory, CommittedEntry, LogListener, Logs, LogTrack } from '.
 
 const SIZES: readonly number[] = [1, 3, 5];
 /**
- * A promoted member must have been caught up within this many election timeouts, with slack for
- * clock drift.
+ * A member may be promoted to voter only if it was caught up at most this many election timeouts
+ * ago. The value is one timeout plus slack for clock drift.
  */
 const CAUGHT_UP_TIMEOUTS = 1.25;
 const COMMITS_KEPT = 1000;
@@ -66,8 +66,8 @@ export class MembershipChecker implements Checker, LogListener {
     history: CellHistory,
   ): void {
     const { config } = entry;
-    // Committed entries were checked when they were new. A restarted node presents its old log
-    // again.
+    // Skip committed entries, which were checked when they were first appended. They appear here
+    // again when a node restarts and loads its log.
     if (config === undefined || entry.kind !== 'config' || entry.index <= history.commitIndex)
       return;
     // S9: a log contains at most one uncommitted configuration.
@@ -82,12 +82,12 @@ export class MembershipChecker implements Checker, LogListener {
           `${node.name} has two uncommitted configurations, at indexes ${index} and ${entry.index}`,
         );
     }
-    // S9: no configuration precedes the Noop of its term. This is checked only on the proposer,
-    // when it appends.
+    // S9: a leader appends no configuration before its term's no-op is committed. Only the leader
+    // that appends the entry is checked.
     if (replica.raft.role !== 'leader' || replica.raft.term !== entry.term) return;
     this.#afterNoop(node, track, entry, history);
-    // A node that applied a Close has moved to the other cell, and its disk no longer holds this
-    // log.
+    // Skip the check in a closed cell. Nodes that applied the Close have moved to the merge target,
+    // so their disks no longer hold this log.
     if (replica.state.closedFor === '') this.#promotees(node, config, history);
   }
 

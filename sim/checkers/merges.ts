@@ -1,8 +1,9 @@
 /**
- * What a merge must preserve. S48: a module or run that succeeded in any cell is recorded as
- * succeeded in the end. S49: a run does not start in the middle of another run of its group, nor
- * continue after a newer one has made progress. S50: a run does not continue once a duplicate has
- * succeeded.
+ * Checks what a merge must preserve:
+ * - S48: a module or run that succeeded in any cell is recorded as succeeded in the end.
+ * - S49: a run does not start while another run of its concurrency group is in progress, and does
+ *   not continue after a newer run of the group has made progress.
+ * - S50: a run does not continue once its duplicate has succeeded.
  */
 import { cancelledFor, findRun, moduleName } from '../../src/core/cell/state/accessors.ts';
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
@@ -19,7 +20,10 @@ interface Successes {
   readonly runId: string;
   readonly requestKey: string;
   hasSucceeded: boolean;
-  /** The length of each module's list by its name, or undefined for a module without one. */
+  /**
+   * The modules that succeeded, by name. The value is the length of the module's `foreach` list, or
+   * undefined if it has none.
+   */
   readonly modules: Map<string, number | undefined>;
 }
 
@@ -107,7 +111,8 @@ export class MergeChecker implements Checker {
       for (const [name, items] of modules) {
         const template = byName.get(name.replace(/\[\d+\]$/, ''))!;
         const { phase = 'missing', generation = 1 } = byName.get(name) ?? {};
-        // Lists of different lengths have no corresponding items.
+        // If the `foreach` list now has a different length, its items cannot be matched with the
+        // earlier ones.
         const { count = items } = run.expansions.get(template.index) ?? {};
         const wasRemade = generation > 1 || this.#remade.has(`${requestKey} ${name}`);
         if (phase !== 'succeeded' && count === items && !wasRemade)

@@ -25,7 +25,8 @@ export class PartitionChecker implements Checker {
     this.#report = report;
     this.#ledger = ledger;
     ledger.onRepeat = ({ name, runId, node }) => {
-      // A node that was confirmed to be off may hold the only record of a success.
+      // A repeat is allowed once an operator has confirmed that a node is off, because that node
+      // may hold the only record of the success.
       if (this.#vouched.size === 0)
         report(
           'S43',
@@ -58,7 +59,8 @@ export class PartitionChecker implements Checker {
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined) continue;
       this.#learnName(state, module.run);
-      // During a partition the other side does not see this success and treats the module as lost.
+      // Ignore a success during a partition, because the other side cannot see it and treats the
+      // module as lost.
       if (event.phase === 'succeeded' && !hasExclusiveDivergedCell(state))
         this.#ledger.succeeded({ runId: event.runId, name: moduleName(module) });
       if (event.phase === 'claimed' && command?.type === 'claimBatch')

@@ -54,7 +54,10 @@ export class PolicyChecker implements Checker {
   readonly #nodes = new Set<NodeId>();
   /** Number of claims that were checked against the policies. */
   judged = 0;
-  /** Number of executions over a limit that S28 tolerates, for the same reasons as S20. */
+  /**
+   * Number of executions that exceeded a `limit` but were excused because of clock drift, a
+   * suspend, or the restart of a node that was confirmed to be off.
+   */
   crowdsExcused = 0;
 
   constructor(report: Report, ledger: Ledger, conditions: Conditions) {
@@ -64,8 +67,8 @@ export class PolicyChecker implements Checker {
   }
 
   /**
-   * S28 for actual executions. Like S20, it holds only while the clocks meet the assumptions of
-   * leases.
+   * S28: reports that more executions are running than a `limit` allows. The limit is guaranteed
+   * only while clock drift and suspends stay within what leases tolerate.
    */
   #crowd(
     { key, max }: Limit,
@@ -206,7 +209,7 @@ export class PolicyChecker implements Checker {
         'S29',
         `${name} was claimed while ${run.paused ? 'its run' : 'the queue'} was paused`,
       );
-    // The module's first execution also counts.
+    // Add one for the execution that is being hedged.
     const claimed = othersOf(run, module) + 1;
     const { parallelMax = 0 } = run.spec?.policy ?? {};
     if (parallelMax > 0 && claimed >= parallelMax)
@@ -262,8 +265,8 @@ export class PolicyChecker implements Checker {
   }
 
   /**
-   * S28 for claims in the log. Even a reconnecting node cannot take a permit that another claim
-   * holds.
+   * S28: checks that a new claim in the log does not exceed the module's limits, and records its
+   * permits. This also applies to a node that reconnects.
    */
   #hold(cell: FollowedCell, module: ModuleSpec, event: ModuleEvent): void {
     for (const { key, max } of module.policy?.limits ?? []) {

@@ -1,7 +1,7 @@
 /**
- * S10 by brute force: any two quorums of any configurations that electable nodes could use
- * intersect. The check runs when a configuration is appended or the leader changes, and results are
- * cached per pair of configurations.
+ * Checks S10 by brute force: it collects the configurations of all nodes that could be elected, and
+ * verifies that any two of their quorums intersect. The check runs when a configuration is appended
+ * or the leader changes. Results are cached per pair of configurations.
  */
 import { isVoter, votersOf } from '../../src/core/raft/config.ts';
 import {
@@ -100,8 +100,9 @@ export class QuorumChecker implements Checker, LogListener {
   }
 
   /**
-   * Whether the member would grant a vote based on logs alone; terms and leases only make it
-   * stricter. A disk that now belongs to another member grants nothing.
+   * Whether the member would vote for a candidate whose log ends at `own`. Only the logs are
+   * compared, since terms and leases can only prevent further votes. Returns false if the member's
+   * disk now belongs to another member.
    */
   #grants(member: MemberId, cell: CellId, own: Place): boolean {
     const node = this.#nodeOf(nodeOfMember(member));

@@ -1,6 +1,6 @@
 /**
- * L13: after the last fault, every artifact, log and submitted file of a retained run that a healthy
- * node has is soon on a second disk.
+ * L13: soon after the last fault, every file of a retained run is on two disks, provided that a
+ * healthy node still has it. This covers artifacts, module logs and submitted files.
  */
 import { submittedBlobs } from '../../src/core/cell/spec/files.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
@@ -35,7 +35,7 @@ export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broke
   let problem = '';
   const isRepaired = (): boolean => {
     const state = cluster.leader(alive)?.replica?.state;
-    // Repair begins when all members are upgraded, and some seeds end with older ones.
+    // Repair starts only after all members are upgraded, and some seeds end before that.
     if (state !== undefined && state.level < INVENTORY_LEVEL) return true;
     problem = state === undefined ? 'there is no leader' : singleCopyIn(state, core.nodes, alive);
     return problem === '';
@@ -67,7 +67,10 @@ function isSound({ blobs }: SimNode, cid: Cid): boolean {
   return blobs.whole.has(cid) && !isCorruptBlob(blobs, cid);
 }
 
-/** A copy that a fault took or changed counts only until its node notices. */
+/**
+ * Whether the node counts as having a copy of the blob. A copy that a fault deleted or corrupted
+ * still counts until the node detects the damage.
+ */
 function countsAsCopy(node: SimNode, cid: Cid): boolean {
   if (isSound(node, cid) && node.blobs.whole.get(cid)!.loose !== true) return true;
   return node.blobs.harmed.has(cid) && node.runtime?.blobs.get(cid) !== undefined;

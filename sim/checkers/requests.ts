@@ -25,7 +25,7 @@ export class RequestChecker implements Checker {
         'S21',
         `request ${command.requestKey} created run ${reply.runId} after it had already created run ${before}`,
       );
-    // A cell also knows the request keys of cells that it imported or succeeded.
+    // A cell also has the request keys of its predecessors and of cells that merged into it.
     const { former, origins: homes } = node.replica?.state.lineage ?? {};
     const isFromElsewhere =
       before === undefined && reply.duplicate && (former?.length ?? 0) + (homes?.size ?? 0) > 0;

@@ -1,6 +1,6 @@
 /**
- * Checks that acknowledged data is durable (S5, S8), against what would survive a power loss at
- * that moment.
+ * Checks that acknowledged data is durable (S5, S8). Each acknowledgement is compared with the data
+ * that would survive a power loss at that moment.
  */
 import type { CellId, LogIndex, MemberId, NodeId, Term } from '../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../src/core/lib/ids.ts';
@@ -15,8 +15,8 @@ export class SyncChecker implements Checker, LogListener {
   readonly #nodeOf: (id: NodeId) => NodeView | undefined;
   readonly #held = new Map<string, LogIndex>();
   /**
-   * The former contents of disks that a fault damaged. A member may have acknowledged them just
-   * before.
+   * For each member whose disk a fault damaged, a function that tests whether the disk held an
+   * entry before. The member may have acknowledged such entries just before the damage.
    */
   readonly #lost = new Map<string, (index: LogIndex, term: Term) => boolean>();
 
@@ -75,16 +75,16 @@ export class SyncChecker implements Checker, LogListener {
       return;
     const synced = node.synced(cell);
     const { term, votedFor } = synced.hard;
-    // (a) The reply's term must be synced.
+    // The reply's term must be synced.
     if (message.term > term)
       this.#report(
         'S8',
         `${node.name} replied to ${to} in term ${message.term}, but its disk has only term ${term}`,
       );
-    // A later term on disk means that this reply was durable earlier and the node has since moved
-    // on.
+    // If the disk already has a later term, the node has moved on and the reply's vote and entries
+    // can no longer be checked.
     if (message.term !== term) return;
-    // (b) A granted vote must be synced.
+    // A granted vote must be synced.
     if (message.type === 'voteReply' && message.granted && votedFor !== to)
       this.#report(
         'S8',
@@ -93,7 +93,7 @@ export class SyncChecker implements Checker, LogListener {
     // Rule 10 in docs/internals/raft.md: the acknowledged entries must match the leader's own log.
     if (message.type === 'appendReply' && message.ok)
       this.#agrees(node, to, message.term, message.index);
-    // (c, d) Acknowledged entries, or a snapshot that covers them, must be synced.
+    // Acknowledged entries, or a snapshot that covers them, must be synced.
     if (message.type === 'appendReply' && message.ok && message.index > synced.lastIndex) {
       this.#report(
         'S8',

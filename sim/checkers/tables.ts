@@ -1,7 +1,8 @@
 /**
- * S47: a pause or drain that was committed stays in force until a resume that came after it, and a
- * committed resume is never undone, through snapshots, takeovers and merges. The checker does not
- * look at rows. It works out from write ids which pauses each resume can have known about.
+ * S47: a committed pause or drain stays in force until a later resume, and a committed resume is
+ * never undone. Both hold across snapshots, takeovers and merges. The checker does not rely on the
+ * state's table rows. It uses write IDs to determine which pauses had reached a cell before each
+ * resume.
  */
 import { cancelledFor, findRun } from '../../src/core/cell/state/accessors.ts';
 import { isRunFinal, type CellState } from '../../src/core/cell/state/state.ts';
@@ -31,14 +32,20 @@ interface Write {
 export class TableChecker implements Checker {
   readonly #report: Report;
   readonly #writes = new Map<string, Write>();
-  /** The writes that each cell has applied or inherited, and those that a merge has brought. */
+  /**
+   * The IDs of the writes in each cell. `own` were applied there or inherited from its predecessor,
+   * and `imported` arrived through a merge.
+   */
   readonly #cells = new Map<CellId, { own: Set<string>; imported: Set<string>; index: number }>();
   /** Pauses that a resume has certainly ended, and pauses that a resume may have ended. */
   readonly #ended = new Set<string>();
   readonly #mayHaveEnded = new Set<string>();
   /** Pauses that were resent to a second cell, and may be in force there. */
   readonly #doubled = new Set<string>();
-  /** Targets that were also written in a way that this checker cannot follow. */
+  /**
+   * Targets that were also paused or resumed without a write ID from `flagWriteId`. They are not
+   * checked.
+   */
   readonly #unknown = new Set<string>();
   readonly #departed = new Set<string>();
 
@@ -67,7 +74,8 @@ export class TableChecker implements Checker {
     this.#writes.set(write.id, write);
     known.own.add(write.id);
     if (write.on) return;
-    // The pauses of a run arrive with the run, which may be before or after their write ids.
+    // In a merge, a run's pauses arrive with the run itself. That may be before or after their
+    // write IDs arrive.
     const isOfRun = target.startsWith('run ');
     for (const { id } of this.#pausesOf(target)) {
       const isImported = known.imported.has(id);
@@ -77,7 +85,10 @@ export class TableChecker implements Checker {
     }
   }
 
-  /** A cell that takes over also applies entries that were never committed. */
+  /**
+   * Starts tracking a new cell from the writes in its state. After a takeover, these include writes
+   * that the previous cell never committed.
+   */
   #inherit(cell: CellId, state: CellState, first: Command | undefined) {
     const parent = this.#cells.get(state.lineage.former.at(-1)?.id as CellId);
     const known = { own: new Set<string>(), imported: new Set<string>(), index: 0 };
@@ -139,7 +150,10 @@ function targetOf({ runs }: CellState, command: Command): string | undefined {
   return command.type === 'runPause' ? `run ${runs.get(command.run)?.requestKey}` : undefined;
 }
 
-/** @returns undefined for a run that has ended, is being cancelled or has a duplicate. */
+/**
+ * Whether the target is paused or drained. Returns undefined for a run that has ended, is being
+ * cancelled or has a duplicate.
+ */
 function isPaused(state: CellState, target: string): boolean | undefined {
   if (target === 'queue') return state.queuePaused !== null;
   if (target.startsWith('node ')) return state.drained.has(target.slice(5) as NodeId);

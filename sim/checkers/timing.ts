@@ -55,7 +55,10 @@ export class TimingChecker implements Checker {
     return this.#demand !== undefined;
   }
 
-  /** Reports a violation if the deadline has passed and the requirement is still open. */
+  /**
+   * Reports a violation if the deadline has passed and the required claim or election has not
+   * happened.
+   */
   overdue(): void {
     if (this.#demand !== undefined && this.#now() - this.#demand.sinceMs > this.#demand.boundMs)
       this.#met();

@@ -10,7 +10,8 @@ import { bothWays, type Path } from './partitions.ts';
 import type { SimNode } from '../sim-node.ts';
 
 /**
- * Range of outage durations. It brackets the 15 s after which one side of a partition takes over.
+ * Minimum and maximum duration of an outage. Some outages are shorter and some longer than the 15 s
+ * after which one side of a partition takes over.
  */
 const APART_MS = [12_000, 40_000] as const;
 /** Longest time from the first message of a merge to its end. */
@@ -18,8 +19,8 @@ const MERGE_MS_MAX = 300;
 /** Longest time from the end of a merge until the joining node has the new log. */
 const JOIN_MS_MAX = 100;
 /**
- * Fraction of joins that are interrupted. Few joins happen during the fault phase, so every seed
- * interrupts some.
+ * Fraction of joins that are interrupted. Joins are rare during the fault phase, so this rate
+ * applies to every seed.
  */
 const JOIN_BREAK_RATE = 0.6;
 const BROKEN_OFF_MEAN_MS = 5000;
@@ -93,7 +94,10 @@ export class CellFaults {
     });
   }
 
-  /** Switches off up to all but one of the nodes, so that the rest often lack a quorum. */
+  /**
+   * Switches off a random number of nodes, leaving at least one up. The remaining nodes often lack
+   * a quorum.
+   */
   #switchOff(): boolean | 'nothing' {
     const { cluster, random } = this.#bench;
     const up = random.shuffle(cluster.up());
@@ -128,8 +132,9 @@ export class CellFaults {
   }
 
   /**
-   * Interrupts a join: the joining node loses power or its network, or its new leader dies, for
-   * long enough that it has to continue alone.
+   * Interrupts a node that is joining the merge target, by partitioning it off or killing its new
+   * leader. The outage lasts long enough that the node has to continue alone. Sometimes the node
+   * also crashes.
    */
   #breakOffJoin(joiner: SimNode): void {
     const { cluster, random } = this.#bench;

@@ -1,7 +1,7 @@
 /**
- * Offline disk damage: flipped bits, a wiped disk, a restored backup, or a clone of another node's
- * disk. A node that loses synced data loses its membership, so only as many are damaged as a quorum
- * can repair.
+ * Damages the disk of a stopped node: flipped bits, a wiped disk, a restored backup, or a clone of
+ * another node's disk. A node that loses synced data loses its membership, so a node is damaged
+ * only if a quorum remains to repair it.
  */
 import type { CellId } from '../../src/core/lib/ids.ts';
 import { recoverLog, type Recovered } from '../../src/runtime/storage/recover.ts';
@@ -90,9 +90,9 @@ export class DiskDamage {
   }
 
   /**
-   * Takes a backup and, on a later attempt, restores it. Only the restore counts as the fault.
-   * After it, safety is not guaranteed (see docs/internals/raft.md), so violations are only
-   * counted.
+   * Rolls a disk back in two calls: the first takes a backup, and a later one restores it. Only the
+   * restore counts as the fault. Safety is not guaranteed after a rollback (see
+   * docs/internals/raft.md), so later violations are counted but do not fail the seed.
    */
   #rollback(): Injection {
     const { cluster, random } = this.#bench;
@@ -120,8 +120,8 @@ export class DiskDamage {
   }
 
   /**
-   * Reports a pending restore. A backup taken at the very end of the fault phase has no occasion to
-   * be restored.
+   * Returns the injection result while a backup awaits its restore: `false` normally, or `nothing`
+   * if the restore is due too close to the end of the fault phase.
    */
   #waiting(): Injection {
     const { cluster } = this.#bench;

@@ -1,6 +1,6 @@
 /**
- * Faults of disks in use: a failing operation, a stall, or no space left. On a full disk another
- * program takes any freed space at once, so only overwrites succeed.
+ * Disk faults on running nodes: a failing operation, a stall, or a full disk. On a full disk,
+ * another program immediately takes any freed space, so only overwrites succeed.
  */
 import type { DiskFault, DiskOperation } from '../ports/disk.ts';
 import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
@@ -14,8 +14,8 @@ export class DiskFaults {
 
   constructor(bench: FaultContext) {
     this.#bench = bench;
-    // Restart a node that exited, as a service manager would, and count it. Only an injected fault
-    // may cause such an exit.
+    // When a node exits because of an injected disk error, count the exit and restart the node, as
+    // a service manager would.
     bench.cluster.onFatal = (node) => {
       bench.count('endedByDisk');
       bench.after(bench.random.exponential(bench.mix.downMeanMs), () => {

@@ -9,8 +9,8 @@ export interface FaultContext {
   readonly mix: FaultMix;
   readonly random: Prng;
   /**
-   * Runs `action` after a delay, unless the fault phase has ended by then. Active faults then stay
-   * active.
+   * Runs `action` after a delay, unless the fault phase has ended by then. If the action would have
+   * healed a fault, that fault stays active.
    */
   after(delayMs: number, action: () => void): void;
   count(kind: string): void;
@@ -20,10 +20,11 @@ export interface FaultContext {
 
 /**
  * The result of one attempt to inject a fault.
- * - `true`: it happened.
- * - `false`: it had an occasion and has not happened yet. The attempt is repeated.
- * - `nothing`: it had no occasion, because no suitable node or file was there. The attempt is repeated.
- * - An object: it is armed, and counts itself when it happens. `hadOccasion` reports whether its trigger has occurred.
+ * - `true`: the fault happened.
+ * - `false`: the fault was possible but has not happened yet. The attempt is repeated.
+ * - `nothing`: there was no suitable node or file. The attempt is repeated.
+ * - An object: the fault waits for a trigger, such as the next disk write, and counts itself when
+ *   it happens. `hadOccasion` reports whether the trigger has occurred.
  */
 export type Injection = boolean | 'nothing' | { readonly hadOccasion: () => boolean };
 

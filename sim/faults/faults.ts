@@ -32,7 +32,10 @@ export interface FaultMix {
   readonly slowEveryMs: number;
   readonly slowMeanMs: number;
   readonly slowTurnMs: number;
-  /** A node loses a local prerequisite, so modules fail there immediately. */
+  /**
+   * Mean interval at which a node loses a local prerequisite, such as a mount. Modules then fail on
+   * that node immediately.
+   */
   readonly lackEveryMs: number;
   readonly lackMeanMs: number;
   /** Maximum relative drift of each node's clocks. Above `DRIFT_MAX`, S20 is not guaranteed. */
@@ -43,7 +46,10 @@ export interface FaultMix {
   readonly clockJumpMaxMs: number;
   /** A node's supervisor is killed together with its executions. */
   readonly supervisorLostEveryMs: number;
-  /** The probability that a claim or a result enters the log a second time. Other commands do so more often. */
+  /**
+   * The probability that a claim or a result enters the log a second time. For other commands the
+   * probability is higher.
+   */
   readonly resendRate: number;
   /** Mean duration of one write and sync. */
   readonly diskMeanMs: number;
@@ -68,19 +74,25 @@ export interface FaultMix {
   readonly blobsFullMeanMs: number;
   /** A user pins a blob, which must then be kept. This is not a fault. */
   readonly blobPinnedEveryMs: number;
-  /** A disk reports a size that barely fits its blobs, or is smaller. */
+  /**
+   * Mean interval at which a disk starts to report a size that barely fits its blobs, or is too
+   * small for them.
+   */
   readonly blobsTightEveryMs: number;
   readonly blobsTightMeanMs: number;
   /** A bit flips in a blob on a running or stopped node. */
   readonly blobRottenEveryMs: number;
   /** Another program writes to a blob's file. */
   readonly blobWrittenEveryMs: number;
-  /** A node leaves gracefully and comes back. */
+  /** Mean interval at which a node leaves gracefully. The node restarts later. */
   readonly leaveEveryMs: number;
   /** Number of nodes that first start during the fault phase, one at a time. */
   readonly lateNodes: number;
   readonly joinEveryMs: number;
-  /** All nodes start on the first released version and are upgraded one at a time. */
+  /**
+   * Mean interval between node upgrades. If it is not 0, all nodes start on the first released
+   * version.
+   */
   readonly upgradeEveryMs: number;
 }
 
@@ -305,7 +317,8 @@ function drawNetwork(random: Prng): NetworkOptions {
     resetRate: on() ? random.between(0, 0.002) : 0,
     stallRate: on() ? random.between(0, 0.005) : 0,
     stallMeanMs: random.between(100, 2000),
-    // The scale favours small rates, because a clog rate of 2 % lets almost nothing through.
+    // The distribution favours small rates, because a clog rate of 2 % already blocks almost all
+    // traffic.
     clogRate: narrow.chance(0.4) ? narrow.scale(0.0001, 0.02) : 0,
     clogMeanMs: narrow.between(100, 3000),
     pathCapacity: narrow.chance(0.4) ? narrow.int(2, 20) : Infinity,

@@ -72,8 +72,8 @@ export class FaultInjector implements FaultContext {
   }
 
   /**
-   * Returns the enabled kinds that never happened although they had an occasion or were never
-   * attempted.
+   * Returns the enabled fault kinds that never happened, except those that never found a suitable
+   * node, file or trigger.
    */
   neverFired(): string[] {
     const isMissed = (attempts: ReadonlySet<Injection>): boolean =>

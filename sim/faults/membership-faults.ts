@@ -2,7 +2,7 @@
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 
-/** Fraction of leaving nodes that stop at once, without finishing their executions. */
+/** Fraction of leaving nodes that stop immediately, without finishing their executions. */
 const HURRIED = 0.3;
 
 export class MembershipFaults {

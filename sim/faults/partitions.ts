@@ -102,8 +102,8 @@ export function bothWays(left: readonly NodeId[], right: readonly NodeId[]): Pat
 }
 
 /**
- * Returns all directions between different nodes except those for which `stays` is true of their
- * indexes.
+ * Returns the directed paths between all pairs of nodes, except the pairs of indexes for which
+ * `stays` returns true.
  */
 function unless(ids: readonly NodeId[], stays: (a: number, b: number) => boolean): Path[] {
   return ids.flatMap((from, a) =>

@@ -1,4 +1,7 @@
-/** A fault that puts commands of every kind into the log a second time, at once or some seconds later. */
+/**
+ * A fault that puts commands of every kind into the log a second time, immediately or some seconds
+ * later.
+ */
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
@@ -6,7 +9,10 @@ import type { CellId } from '../../src/core/lib/ids.ts';
 import type { FaultContext } from './fault-kind.ts';
 
 const DELAY_MEANS_MS = [0.1, 100, 2000];
-/** Most commands are claims and results. All others are resent this many times as often. */
+/**
+ * Claims and results make up most of the log, so all other commands are resent with this multiple
+ * of their probability.
+ */
 const RARE_FACTOR = 10;
 
 const needsWriteId = new Set(['sessionOpen', 'cancel', 'runPause', 'queuePause', 'nodeDrain']);
@@ -27,7 +33,8 @@ export function startResending(bench: FaultContext): void {
     applied({ node, cell, command, first }) {
       if (!first || command === undefined || (node.replica?.state.level ?? 0) < TABLES_LEVEL)
         return;
-      // A command that was proposed just before the level rose has no write id.
+      // A command that was proposed just before the cell's feature level rose has no write ID, so
+      // resending it would not be safe.
       if (needsWriteId.has(command.type) && writeIdOf(command) === undefined) return;
       const isCommon = command.type === 'claimBatch' || command.type === 'results';
       if (!random.chance(mix.resendRate * (isCommon ? 1 : RARE_FACTOR))) return;

@@ -81,9 +81,9 @@ export function checkHistory(
 }
 
 /**
- * Drops redundant operations with unknown outcome. Only the first such submit and cancel are kept,
- * since later ones can do nothing that the first could not, and such reads have no effect.
- * Otherwise a client that retries for minutes would make the search intractable.
+ * Drops redundant operations whose outcome is unknown. Of those, only the first submit and the
+ * first cancel are kept: repeating them has no further effect, and reads have none at all. Without
+ * this, a client that retries for minutes would make the search intractable.
  */
 function withoutIdle(operations: readonly ClientOperation[]): ClientOperation[] {
   const seen = new Set<Call['type']>();

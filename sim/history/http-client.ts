@@ -57,8 +57,8 @@ export function nodeOfClient(client: Client): HttpNode {
 }
 
 /**
- * A client whose operations are recorded. They may overlap, but stale reads are ordered only if
- * they do not.
+ * A client that records its operations in the history. Operations may overlap, but the order of
+ * stale reads is checked only for reads that do not overlap.
  */
 export class RecordedClient {
   readonly name: string;

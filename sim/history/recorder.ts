@@ -5,11 +5,11 @@ export interface RecorderInit {
   /** Returns a monotonic time in ms: virtual time or `performance.now()`. */
   readonly now: () => number;
   /**
-   * Receives each event at once as a line of JSON, for example to append it to a file that survives
-   * a crash.
+   * Receives each event immediately as a line of JSON, for example to append it to a file that
+   * survives a crash.
    */
   readonly sink?: (line: string) => void;
-  /** Receives each event at once. */
+  /** Called with each event as soon as it is recorded. */
   readonly onEvent?: (event: HistoryEvent) => void;
 }
 

@@ -64,7 +64,8 @@ export function isEnded(phase: KnownPhase): boolean {
 }
 
 /**
- * Splits a module's text into its generation and its result, which is '' while it is unfinished.
+ * Splits a recorded module state, `RESULT` or `#2 RESULT`, into its generation and its result. The
+ * result is '' while the module is unfinished.
  */
 function apart(text: string): { readonly generation: number; readonly result: string } {
   const [, generation, result] = /^#(\d+) (.*)$/.exec(text) ?? [];
@@ -116,8 +117,8 @@ export function reaches(
 }
 
 /**
- * Whether a view is consistent: a run ends exactly when its last module does, or later if the files
- * of a cached module must be located first.
+ * Whether an observed run is self-consistent: it has ended exactly if all its modules have. The
+ * exception is a run with a cached module, which stays live until that module's files are located.
  */
 export function isPossible({ phase, modules }: ObservedRun): boolean {
   if (modules.length === 0) return true;

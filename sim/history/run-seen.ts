@@ -3,7 +3,10 @@ import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { ObservedRun } from './events.ts';
 
-/** The fields of a run's view, from HTTP or in-process, that the specification covers. */
+/**
+ * The fields of a run's view that the linearizability check uses. The view may come from the HTTP
+ * API or an in-process call.
+ */
 export interface ObservableRun {
   readonly phase: ObservedRun['phase'];
   readonly reason?: string;
@@ -15,7 +18,7 @@ export interface ObservableRun {
   }[];
 }
 
-/** The reasons for which a merge cancels a run because of its duplicate. */
+/** The cancel reasons that a merge uses when both cells have a run for the same request. */
 const duplicateReasons = ['duplicate', 'duplicateRemoved', 'duplicateCancelled'] as const;
 
 export function observeRun({ phase, reason = '', moduleList }: ObservableRun): ObservedRun {

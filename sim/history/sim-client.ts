@@ -50,8 +50,8 @@ export class SimClient {
   }
 
   /**
-   * Reruns a run, which is recorded as an ordinary submit. The run is assumed to have a group and
-   * conditions.
+   * Reruns a run. The history records the rerun as an ordinary submit, and assumes that the run may
+   * have a concurrency group and conditions.
    */
   rerun(
     node: SimNode,
@@ -130,8 +130,9 @@ export class SimClient {
     if (incarnation === undefined) return false;
     const pending = this.#recorder.invoke(this.name, call);
     const { process, runtime } = incarnation;
-    // Each cell has its own order of operations, and once a merge starts two cells answer for one
-    // run. Replies from the other cell therefore count as unknown.
+    // Once a merge starts, two cells can answer for one run, and each orders operations in its own
+    // way. A reply from a cell other than the run's own is therefore recorded as an unknown
+    // outcome.
     const returned = (reply: Reply): void =>
       isForeign(runtime, call) ? pending.lost('answered by another cell') : pending.returned(reply);
     process.run(() => ask(runtime, { ...pending, returned }));

@@ -33,8 +33,8 @@ export interface Model<State, Input, Output> {
 }
 
 /**
- * An operation of the history. Only the order of the times matters. An operation that ends when
- * another starts overlaps it.
+ * An operation of the history. Its times are used only for ordering. If one operation ends at the
+ * same time as another starts, they count as concurrent.
  */
 export interface Operation<Input, Output> {
   readonly input: Input;
@@ -219,8 +219,8 @@ class Search<State, Input, Output> {
   }
 
   /**
-   * Backtracks through the most recent real choice.
-   * @returns That operation, or undefined if no choice is left.
+   * Undoes placed operations, up to and including the most recent one that had alternatives.
+   * @returns The index of that operation, or undefined if there is none.
    */
   #undoChoice(): number | undefined {
     for (;;) {
@@ -244,8 +244,8 @@ class Search<State, Input, Output> {
   }
 
   /**
-   * Records a dead end. The latest return that the search ever got stuck on is reported as the
-   * explanation.
+   * Records that the search is stuck at this operation's return. Of all such dead ends, the latest
+   * in the history is reported as the explanation.
    */
   #blockedBy(operation: number): void {
     if (this.#best !== undefined && this.#rank[operation]! <= this.#rank[this.#best.blocked]!)

@@ -119,7 +119,7 @@ export class Lan {
         `link set p${index} master sw`,
         `link set p${index} up`,
       ]);
-      // Disable duplicate address detection, so that addresses are usable at once.
+      // Disable duplicate address detection, so that addresses are usable immediately.
       run('ip', [
         'netns',
         'exec',

@@ -81,7 +81,10 @@ function remove(isMeant: (name: string) => boolean): string[] {
   return [...meant, ...mounted.map(({ path }) => path)];
 }
 
-/** @param prefix A name prefix that starts with `ownPrefix()`. */
+/**
+ * Removes the namespaces and mounts that this process created under `prefix`.
+ * @param prefix A name prefix that starts with `ownPrefix()`.
+ */
 export function removeOwn(prefix: string): void {
   remove((name) => name === prefix || name.startsWith(`${prefix}-`));
 }

@@ -1,6 +1,7 @@
 /**
- * A bounded list of changes. When it is full, the oldest changes are folded into one last value per
- * key, so that the newest part, which contains any violation, can always be replayed.
+ * A bounded list of changes. When it is full, the oldest changes are dropped and only their last
+ * value per key is kept. The end of the simulation, where any violation is, can therefore always be
+ * replayed.
  */
 
 export class Changes<T extends readonly [time: number, ...rest: unknown[]]> {

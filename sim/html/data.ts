@@ -4,7 +4,10 @@
  */
 import type { EventKind } from '../timeline/events.ts';
 
-/** The tuples below encode each of these values as its index in the list. */
+/**
+ * The report data stores each node state, role and similar value as its index in one of these
+ * lists.
+ */
 export const NODE_STATES = ['down', 'up', 'paused'] as const;
 export const NODE_ROLES = ['seeking', 'worker', 'standby', 'voter', 'candidate', 'leader'] as const;
 export const LINK_STATES = ['open', 'cut', 'clogged'] as const;

@@ -152,7 +152,8 @@ export class Recording {
 
   #stepped(view: NodeView): void {
     const node = this.#byName.get(view.name);
-    // Record role and term changes at once. The commit index is left to the next sample.
+    // Record role and term changes immediately. A change of the commit index alone waits for the
+    // next sample.
     if (node !== undefined && this.#roleKey(node) !== this.#lastNode[node.index]) this.#node(node);
   }
 

@@ -13,9 +13,9 @@ import { TraceHash } from './trace.ts';
 
 export { WALL_EPOCH_MS } from './machine-clock.ts';
 
-/** More deferred calls than this after one event indicate an infinite loop. */
+/** If one event causes more deferred calls than this, the kernel assumes an infinite loop. */
 export const DEFERRED_PER_EVENT_MAX = 100_000;
-/** More events than this at one instant indicate an infinite loop. */
+/** If more events than this fire at the same virtual time, the kernel assumes an infinite loop. */
 const EVENTS_PER_INSTANT_MAX = 100_000;
 
 /**
@@ -106,8 +106,8 @@ export class Kernel {
   }
 
   /**
-   * Reschedules a held event for `Process.resume`. It fires now, or for a timer, as much later as
-   * the machine was suspended.
+   * Reschedules an event that was held while its process was paused. A timer is postponed by the
+   * time that the machine was suspended. Any other event fires now.
    */
   release(event: Scheduled, sleptMs: number): void {
     event.time =
@@ -265,7 +265,7 @@ class Event implements KernelEvent {
   }
 }
 
-/** One incarnation of a node, with its clock. */
+/** A simulated node process, from one start until it dies. It also provides the node's clock. */
 export class Process implements Clock {
   readonly name: string;
   readonly #kernel: Kernel;
@@ -338,8 +338,8 @@ export class Process implements Clock {
   }
 
   /**
-   * Runs a callback from the environment (disk, network, supervisor) within this process, at once
-   * unless it is paused or busy.
+   * Runs a callback from the environment (disk, network, supervisor) within this process. The
+   * callback runs immediately unless the process is paused or busy.
    */
   run(callback: () => void): void {
     this.#kernel.runAs(this, callback);
@@ -370,10 +370,11 @@ export class Process implements Clock {
   // ── Slow machines ──────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Makes each turn take `turnCostMs`, during which other events queue. The normal value is 0.
-   * @param pieceCostMs Cost of a turn that continues sliced work. Slices much smaller than in
-   * production cost proportionally less, so that yielding more often does not slow the machine
-   * down.
+   * Makes each event-loop turn take `turnCostMs`, during which other events queue. The normal value
+   * is 0.
+   * @param pieceCostMs Cost of a turn that runs one slice of a longer task. Callers lower it when
+   * slices are much smaller than in production, so that the extra turns do not slow the node down
+   * further.
    */
   slowDown(turnCostMs: number, pieceCostMs = turnCostMs): void {
     this.#turnCostMs = turnCostMs;

@@ -1,6 +1,6 @@
 /**
  * A logarithm built from basic arithmetic only. The last bit of `Math.log` varies between
- * JavaScript engines and versions, and one different bit produces a different history.
+ * JavaScript engines and versions, and one different bit would change the rest of a simulation.
  */
 
 /*!

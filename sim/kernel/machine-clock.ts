@@ -6,7 +6,8 @@
 /** How a machine's clocks differ from virtual time. */
 export interface ClockShape {
   /**
-   * Offset of the monotonic clock from virtual time, so that no two processes agree by accident.
+   * Offset of the monotonic clock from virtual time. It keeps the clocks of different processes
+   * from matching by accident.
    */
   readonly monotonicOffsetMs: number;
   /** Offset of the wall clock from the simulation's epoch. */
@@ -24,8 +25,8 @@ export class MachineClock {
   sleptMs = 0;
   #rate: number;
   /**
-   * Virtual time of the last rate change or wake-up. The next two fields hold the clock readings at
-   * that time.
+   * Virtual time of the last rate change or wake-up. `#monotonic` and `#wall` hold the clock
+   * readings at that time.
    */
   #since = 0;
   #monotonic: number;
@@ -46,7 +47,10 @@ export class MachineClock {
     return this.#asleepSince !== undefined;
   }
 
-  /** @param now Virtual time in ms, as in all methods of this class. */
+  /**
+   * Returns the monotonic clock's reading.
+   * @param now Virtual time in ms.
+   */
   monotonic(now: number): number {
     return this.#monotonic + ((this.#asleepSince ?? now) - this.#since) * this.#rate;
   }

@@ -1,7 +1,8 @@
 import type { StageSetup, Stage } from '../runner/stage.ts';
 
 /**
- * A short script on a formed cluster. It passes unless a mutant disables a rule that it depends on.
+ * A drill is a short test script that runs on a formed cluster. It passes normally, and must fail
+ * when a mutant (a deliberately injected bug) disables the protocol rule that it tests.
  */
 export interface Drill {
   readonly scenery: StageSetup;

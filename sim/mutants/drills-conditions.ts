@@ -54,8 +54,8 @@ const cancelledRun: Drill = {
 };
 
 /**
- * A module's failure is stored on a quorum, and then the leader is cut off. Its decision about the
- * cleanup module is lost with it.
+ * A module's failure is stored on a quorum, and then the leader is partitioned off. The leader's
+ * decision whether to run the cleanup module is lost.
  */
 const leaderDiesBeforeCleanUp: Drill = {
   scenery: SCENERY,

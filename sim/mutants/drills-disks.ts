@@ -36,7 +36,10 @@ const damagedVoter: Drill = {
   },
 };
 
-/** The only log with runs is damaged, and an empty node bootstraps a cell beside it. */
+/**
+ * The only log that contains runs is damaged, and a second node with an empty disk bootstraps a new
+ * cell.
+ */
 const damagedBesideEmpty: Drill = {
   scenery: { nodes: 2, absent: 1 },
   play(stage) {

@@ -15,7 +15,7 @@ const CLAIM_MS = 500;
 const SILENT_MS = 1200;
 
 /**
- * Breaks the link between the leader and one follower. The other nodes must not follow that
+ * Breaks the link between the leader and one follower. The other nodes must not elect that
  * follower.
  */
 function breakOneLink(stage: Stage, ms: number): void {
@@ -49,7 +49,10 @@ const brokenLink: Drill = {
   },
 };
 
-/** Like `brokenLink`, but only the leases are checked. */
+/**
+ * Breaks the link between the leader and one follower, without checking for unnecessary elections
+ * (L10). This drill is for the lease checks.
+ */
 const brokenLinkLeases: Drill = {
   scenery: { nodes: 5 },
   play: (stage) => breakOneLink(stage, 12_000),
@@ -97,7 +100,8 @@ const handOver: Drill = {
 };
 
 /**
- * During a leadership transfer, the TimeoutNow overtakes the last entry on its way to the target.
+ * During a leadership transfer, the target receives the TimeoutNow message before the last log
+ * entry.
  */
 const handOverOvertakes: Drill = {
   scenery: { nodes: 3 },
@@ -149,8 +153,8 @@ const handOverToStandby: Drill = {
 };
 
 /**
- * The leader reaches only one follower, without which the others have no quorum (as in the
- * scenario `hub-quorum-loss`).
+ * The leader reaches only one follower, and the other followers cannot form a quorum without that
+ * one (as in the scenario `hub-quorum-loss`).
  */
 const hub: Drill = {
   scenery: { nodes: 5 },

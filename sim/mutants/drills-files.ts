@@ -79,7 +79,10 @@ const forgottenResult: Drill = {
   },
 };
 
-/** Nodes that never saw the submitter run functions whose code is a blob. */
+/**
+ * A run's functions are stored as a blob that only the leader has at first. The other nodes must
+ * fetch it to run them.
+ */
 const codeElsewhere: Drill = {
   scenery: { nodes: 4 },
   play(stage) {
@@ -118,8 +121,8 @@ const oldAndNeeded: Drill = {
 };
 
 /**
- * The node of a checkpointed module is lost together with the module's input, which has different
- * content when it is rebuilt.
+ * The node that runs a checkpointed module fails, and the module's input file is lost too. The
+ * rebuilt input has different content.
  */
 const madeAgain: Drill = {
   scenery: { nodes: 4 },

@@ -3,8 +3,8 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Drill } from './drill.ts';
 
 /**
- * Only the leader is upgraded, for longer than it would wait before raising the level if all nodes
- * were.
+ * Only the leader is upgraded. The cluster then stays mixed for longer than the leader normally
+ * waits before raising the feature level.
  */
 const firstUpgraded: Drill = {
   scenery: { nodes: 3, level: 0 },

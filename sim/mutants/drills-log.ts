@@ -10,8 +10,9 @@ import type { Drill } from './drill.ts';
 import { modulesOf, type Stage } from '../runner/stage.ts';
 
 /**
- * Kills the leader while it alone knows of a commit.
- * @returns The next leader, before its Noop is committed.
+ * Kills the leader after it has committed an entry but before any follower has learned of that
+ * commit.
+ * @returns The next leader, before its no-op is committed.
  */
 function freshLeader(stage: Stage): SimNode {
   const old = stage.leader;
@@ -77,8 +78,8 @@ const staleRead: Drill = {
 };
 
 /**
- * A follower that was dropped from the configuration keeps its old replica. It serves the leader's
- * state while it reaches the leader, and has only its stale replica otherwise.
+ * A follower that was dropped from the configuration keeps its old replica. While it can reach the
+ * leader, it answers reads from the leader's state. Otherwise it has only that stale replica.
  */
 const leftOutReader: Drill = {
   scenery: { nodes: 5, network: { cutNoticedMinMs: 100, cutNoticedMaxMs: 200 } },
@@ -182,8 +183,8 @@ const leaderLeaves: Drill = {
 };
 
 /**
- * The final configuration reaches only the voters that it demotes, and then the leader dies
- * permanently.
+ * The last entry of a membership change reaches only the voters that the change demotes. Then the
+ * leader dies permanently.
  */
 const finalOnlyToDemoted: Drill = {
   scenery: { nodes: 5 },
@@ -284,8 +285,9 @@ const snapshotToLaggard: Drill = {
 };
 
 /**
- * A process dies with entries written but not synced. It restarts while the leader has nothing new
- * to send and cannot hear it, so its first reply is based only on what it read from the page cache.
+ * A follower's process dies with entries written but not synced. When it restarts, the leader has
+ * nothing new to send and receives nothing from it. Its first reply is therefore based only on what
+ * it read from the page cache.
  */
 const killedWhileWriting: Drill = {
   scenery: { nodes: 3, diskMeanMs: 20 },

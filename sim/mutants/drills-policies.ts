@@ -164,7 +164,10 @@ const unevenWaves: Drill = {
   },
 };
 
-/** Of three idle nodes, the one that gets the first module fails every module. */
+/**
+ * One of three idle nodes lacks a prerequisite, so every module fails there. That node gets the
+ * first claim.
+ */
 const machineThatLacks: Drill = {
   scenery: SCENERY,
   play(stage) {

@@ -43,7 +43,8 @@ const deadSocket: Drill = {
 };
 
 /**
- * Work is assigned to a partitioned node, and the assignments arrive long after its fence deadline.
+ * Effectful modules are assigned to a partitioned node. The assignments arrive long after the
+ * node's lease has expired.
  */
 const lateAssign: Drill = {
   scenery: { nodes: 5, network: SILENT },
@@ -59,8 +60,8 @@ const lateAssign: Drill = {
 };
 
 /**
- * An effectful module finishes just in time on a partitioned node. Its result arrives after another
- * node has restarted the module.
+ * An effectful module finishes on a partitioned node just before the node's lease expires. Its
+ * result arrives after another node has restarted the module.
  */
 const lateResult: Drill = {
   scenery: { nodes: 5, network: SILENT },
@@ -147,8 +148,8 @@ const twoNeeds: Drill = {
 };
 
 /**
- * A module ends and a second one takes its slot. A third must then be claimed at once on another
- * node.
+ * A module ends and a second one takes its slot. A third module must then be claimed immediately on
+ * another node.
  */
 const slotFreedOnce: Drill = {
   scenery: { nodes: 3, slots: 1 },
@@ -165,7 +166,7 @@ const slotFreedOnce: Drill = {
   },
 };
 
-/** A node's process is killed while its modules run, and restarts at once. */
+/** A node's process is killed while its modules run, and restarts shortly afterwards. */
 const killedWorker: Drill = {
   scenery: { nodes: 5 },
   play(stage) {

@@ -1,6 +1,6 @@
 /**
- * A mutant that replaces the queue of pending proposals, so that the production code needs no flag
- * for it.
+ * A mutant (deliberate bug) that acknowledges submits before they are committed. It replaces the
+ * queue of pending proposals, so the production code needs no flag for it.
  */
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';

@@ -1,6 +1,6 @@
 /**
- * A mutant that proposes a level increase on the leader's behalf without waiting, so that the
- * production code needs no flag for it.
+ * A mutant (deliberate bug) that raises the feature level before all members support it. It
+ * proposes the increase on the leader's behalf, so the production code needs no flag for it.
  */
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { Process } from '../kernel/kernel.ts';

@@ -1,12 +1,16 @@
 /**
- * The drill, invariants and seed that catch each mutant. `npm run sim:mutants` checks all rows and
- * prints the new seed when a code change moves it.
+ * For each mutant (deliberate bug), the drill, invariants and seed that detect it. `npm run
+ * sim:mutants` checks all rows. If a code change means that a different seed is needed, it prints
+ * that seed.
  */
 import type { DrillName } from './drills.ts';
 
 export interface Hunt {
   readonly mutant: string;
-  /** A second mutant that must also be enabled, because its rule would otherwise mask this one. */
+  /**
+   * A second mutant that must also be enabled, because the rule that it disables would otherwise
+   * hide the effect of `mutant`.
+   */
   readonly partner?: string;
   /** The invariants (docs/internals/invariants.md) that may detect the mutant first. */
   readonly invariants: readonly string[];
@@ -194,9 +198,9 @@ export const hunts: readonly Hunt[] = [
 ];
 
 /**
- * Redundant safeguards: no simulation detects these mutants, because another rule masks them. The
- * rules stay in case the other rule is wrong or a member runs an older version. Unit tests cover
- * each one (test/core/raft/support).
+ * Mutants that no simulation detects, because a second rule makes up for the rule that they
+ * disable. These redundant rules are kept in case the second rule is wrong or a member runs an
+ * older version. Unit tests cover each of them (test/core/raft/support).
  */
 export const redundantSafeguards: readonly { readonly mutant: string; readonly why: string }[] = [
   {

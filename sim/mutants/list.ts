@@ -14,7 +14,10 @@ export interface Mutant {
   readonly breaks: string;
 }
 
-/** Hedging mutants have no drills yet; the reference model in test/core/cell catches them. */
+/**
+ * All mutants except those for hedging, which have no drills yet. The reference model in
+ * test/core/cell catches those.
+ */
 export const mutants: readonly Mutant[] = [
   ...raftMutants,
   ...cellMutants,

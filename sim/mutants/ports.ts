@@ -1,7 +1,7 @@
 /**
- * Mutants implemented in the simulated ports, so that the production code needs no flags for them.
- * A sync that the disk skips is equivalent to one that the runtime never requested, and likewise
- * for a kill that the supervisor skips.
+ * Mutants (deliberate bugs) that are implemented in the simulated disk and executor, so that the
+ * production code needs no flags for them. For example, a disk that skips a sync has the same
+ * effect as a node that never requests it.
  */
 import type { Clock } from '../../src/ports/clock.ts';
 import { storeInSteps, type Disk, type DiskDone, type DiskSpace } from '../../src/ports/disk.ts';
@@ -72,7 +72,7 @@ export type PortMutant = (typeof portMutants)[number]['name'];
 const SEGMENT = /^log-/;
 
 /**
- * A disk that skips the syncs selected by the mutants. Those syncs complete at once and make
+ * A disk that skips the syncs selected by the mutants. Those syncs complete immediately and make
  * nothing durable.
  */
 export class ForgetfulDisk implements Disk {
@@ -83,7 +83,7 @@ export class ForgetfulDisk implements Disk {
   #wrote = false;
   /** Whether the last frame written contains entries. */
   #entries = false;
-  /** The file last synced or renamed, which is the one that a following directory sync is for. */
+  /** The file last synced or renamed. The next directory sync is assumed to be for this file. */
   #last = '';
 
   constructor(disk: Disk, clock: Clock, mutants: ReadonlySet<string>) {

@@ -23,6 +23,7 @@ export const timingMutants = [
 type TimingMutant = (typeof timingMutants)[number]['name'];
 
 /**
+ * Returns the timing settings as changed by the enabled mutants.
  * @param mutants Read on every access, because a scenario enables mutants only after the cluster
  * has formed.
  */

@@ -6,7 +6,9 @@ import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { DURATION_FORM, parseDuration } from '../../src/pipeline/text/units.ts';
 
 export interface Durations {
-  /** Duration in ms of modules that are not in `byModule` and declare none. */
+  /**
+   * Default duration in ms, for modules that have no entry in `byModule` and declare no duration.
+   */
   readonly otherwiseMs: number;
   readonly byModule: ReadonlyMap<string, number>;
   /** Multiplier for declared durations. */

@@ -24,7 +24,10 @@ const LIMIT_AFTER_LAST_FAULT_MS = 600_000;
 
 type Print = (text: string) => void;
 
-/** @returns The exit code. */
+/**
+ * Simulates the user's pipeline and prints the report.
+ * @returns The exit code.
+ */
 export async function runPipeline(
   args: MainArguments,
   given: PipelineArguments,

@@ -14,7 +14,7 @@ export const nullBlobStore: BlobPlace = {
   putTree: () => Promise.resolve(named(0)),
   putBytes: ({ byteLength }) => Promise.resolve(named(byteLength)),
   fetch: () => Promise.resolve(named(0)),
-  // Only a real cluster knows a tree's files. Report one, so that a `foreach` over the tree still
-  // runs.
+  // Only a real cluster can list a tree's files. Return one dummy file, so that a `foreach` over
+  // the tree still runs.
   files: () => Promise.resolve([{ path: 'file', ...named(0), executable: false }]),
 };

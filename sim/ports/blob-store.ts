@@ -16,7 +16,7 @@ import type { DiskSpace } from '../../src/ports/disk.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
 const OPERATION_MS = 0.3;
-/** Time to sync a small blob once a caller waits for the sync. */
+/** Time in ms to sync a small blob when a caller is waiting for it to become durable. */
 const SETTLE_MS = 30;
 /** Time until a small blob is synced if no caller waits for it. */
 const LAZY_MS = 40_000;
@@ -49,18 +49,19 @@ export class BlobDisk {
   readonly partsAt = new Map<Cid, number>();
   readonly pins = new Set<Cid>();
   /**
-   * Blobs that were lost or corrupted by a fault, or expired as copies. A blob leaves the set when
-   * it is stored durably again.
+   * Blobs whose absence the checkers excuse: a fault deleted or corrupted them, or they were
+   * fetched copies that expired. A blob leaves the set when it is stored durably again.
    */
   readonly harmed = new Set<Cid>();
   /**
-   * Time in ms for which a copy is kept after its last use. A result that takes longer may name a
-   * holder that has already deleted its copy.
+   * Time in ms for which a copy is kept after its last use. If a result takes longer than this to
+   * commit, it may list a holder that has already deleted its copy.
    */
   sparedMs = Infinity;
   /**
-   * Locally produced blobs that were deleted after `sparedMs`. That is allowed for a copy held for
-   * another node, but not for the node's own outputs.
+   * Blobs that this node produced itself and deleted after `sparedMs`. The checkers allow that if
+   * the node is listed as holding a copy for another node, but not if the blob is its own module's
+   * output.
    */
   readonly expired = new Set<Cid>();
   /** Called before the node deletes a complete blob. */

@@ -26,7 +26,7 @@ const channels: readonly Channel[] = ['raft', 'work', 'bulk', 'blob'];
 
 interface Lane {
   readonly channel: Channel;
-  /** The frame that the current turn is still adding to. */
+  /** The frame that collects the messages sent during the current event-loop turn. */
   open: Frame | undefined;
   /** Frames that were sent while the path was full, oldest first. */
   readonly backlog: Frame[];

@@ -103,7 +103,10 @@ export class Platter {
     };
   }
 
-  /** Like `beginSync`, for the directory entries. */
+  /**
+   * Starts a sync of the directory.
+   * @returns A function that completes the sync, making the directory changes so far durable.
+   */
   beginFolderSync(): () => void {
     const count = this.#folderChanges.length;
     return () => {
@@ -132,6 +135,7 @@ export class Platter {
   }
 
   /**
+   * Simulates a power loss.
    * @param tornChance Probability that the unsynced changes of a file or the directory partly
    * survive instead of all being lost.
    */
@@ -197,8 +201,8 @@ export class Platter {
   }
 
   /**
-   * Decides which directory changes survive: either a prefix, as with a journal, or any that do not
-   * depend on a lost one.
+   * Decides which unsynced directory changes survive a power loss. Either the first few survive, as
+   * on a journaling file system, or a random subset in which none depends on a lost change.
    */
   #settleFolder(
     random: Random | undefined,

@@ -280,7 +280,10 @@ export function imageReader(image: ReadonlyMap<string, Uint8Array>): Pick<Disk, 
   };
 }
 
-/** Shortens a write that a kill interrupted. After a power loss the write is torn later anyway. */
+/**
+ * Returns the part of a write that took effect before the process was killed. For a power loss it
+ * returns the whole write, because `losePower` tears unsynced writes itself.
+ */
 function partOf(change: FileChange, kind: CrashOptions['kind'], random: Random): FileChange {
   if (change.type !== 'write' || kind !== 'process' || random.float() < 0.5) return change;
   return {

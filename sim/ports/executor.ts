@@ -1,6 +1,6 @@
 /**
  * The simulated Executor port. Modules run in their own processes, so they continue while the node
- * is paused. The supervisor kills them when the node dies or misses its last fence deadline.
+ * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
@@ -40,7 +40,10 @@ const FAIL_MEAN_MS = 20;
 const PRINT_MS = 100;
 /** Amount of output kept when a module is stopped. */
 const TAIL_BYTES = 1024;
-/** A shorter log is not stored. Modules that run for about two seconds print this much. */
+/**
+ * Module logs smaller than this are not stored. A simulated module prints this much in about two
+ * seconds.
+ */
 const LOG_BYTES_MIN = 256;
 /**
  * Longest time from a node's death until its last module dies. docs/internals/leases.md allows 1 s.
@@ -53,8 +56,8 @@ interface Running {
   readonly done: (outcome: Outcome) => void;
   timer: Timer | undefined;
   /**
-   * Virtual start time. It is earlier than the ledger's for a module that was running before the
-   * simulation began.
+   * Virtual start time. For a module that was already running when the simulation began, it is
+   * earlier than `record.startedAt`.
    */
   beganAt: number;
   /** Virtual time at which the execution finishes by itself. */
@@ -81,8 +84,8 @@ export class SimExecutor implements Executor {
   #deadline: Timer | undefined;
 
   /**
-   * @param modules The process for everything that runs beside the node. It is suspended with the
-   * machine but not paused with the node.
+   * @param modules The simulated process that runs the supervisor and the modules. It stops when
+   * the machine is suspended, but not when only the node's process is paused.
    * @param added Notifies the node of a new blob on its disk.
    * @param fails Whether every module that starts now fails immediately.
    */
@@ -168,8 +171,8 @@ export class SimExecutor implements Executor {
     }
     for (const { cid, what } of taken) {
       if (!isCorruptBlob(this.#shelf, cid)) continue;
-      // Bit rot that leaves no trace cannot be detected locally, so it is counted instead of
-      // reported.
+      // A node cannot detect a flipped bit that leaves the modification time unchanged, so this is
+      // counted instead of reported as a violation.
       if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.undetectedRot += 1;
       else this.#ledger.onMissingInput?.(record, { cid, what: `an intact copy of ${what}` });
     }
@@ -215,7 +218,8 @@ export class SimExecutor implements Executor {
     const { execution, record } = running;
     running.keeping = this.#modules.setTimer(everyMs, () => {
       const doneMs = beforeMs + this.#kernel.now - record.startedAt;
-      // The node turns the files that the supervisor copied into blobs.
+      // The supervisor has copied the checkpoint's files, and the node's process now stores them as
+      // blobs.
       this.#kernel.after(0, this.#process, () => {
         const files = storeSimCheckpoint(
           this.#shelf,
@@ -323,7 +327,7 @@ export class SimExecutor implements Executor {
   }
 
   /**
-   * Kills the modules after the node has died: at once on a power loss, otherwise when the
+   * Kills the modules after the node has died: immediately on a power loss, otherwise when the
    * supervisor sees its pipe close.
    */
   nodeDied(how: 'process' | 'power'): void {
@@ -458,7 +462,7 @@ export class SimExecutor implements Executor {
       startedAt: Math.round(this.#process.wall() - durationMs),
       durationMs,
     };
-    // The callback must never fire from within a call to the port.
+    // Defer the callback, because the Executor interface must never call back synchronously.
     this.#kernel.after(0, this.#process, () => running.done(outcome));
   }
 }

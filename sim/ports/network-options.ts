@@ -1,6 +1,6 @@
 /**
- * Settings of the simulated network. Real links are TCP; `nastyChannels` adds faults that TCP would
- * hide.
+ * Settings of the simulated network. Links behave like TCP, except that channels in `nastyChannels`
+ * also lose, duplicate and reorder frames.
  */
 import type { Channel } from '../../src/ports/transport.ts';
 
@@ -17,8 +17,8 @@ export interface NetworkOptions {
   readonly stallRate: number;
   readonly stallMeanMs: number;
   /**
-   * Probability per frame that the whole path to the other host clogs, on all channels, for at most
-   * 5 s.
+   * Probability per frame that the whole path to the other host becomes congested. That delays all
+   * channels, for at most 5 s.
    */
   readonly clogRate: number;
   readonly clogMeanMs: number;

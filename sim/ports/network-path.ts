@@ -1,13 +1,14 @@
 /**
  * The state shared by all connections from one host to another: the number of frames in flight and
- * any clog. It models a router's queue, which does not distinguish connections or channels.
+ * any congestion (a "clog"). It models a router's queue, which does not distinguish connections or
+ * channels.
  */
 
 /** Maximum duration of a clog. */
 const CLOG_MAX_MS = 5000;
 
 export class NetworkPath {
-  /** Virtual time before which no new frame arrives. */
+  /** Virtual time at which the congestion ends. No newly sent frame arrives earlier. */
   cloggedUntil = 0;
   #inFlight = 0;
   #waiting: (() => void)[] | undefined;

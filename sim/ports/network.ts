@@ -48,8 +48,8 @@ export class Network implements Medium {
   options: NetworkOptions;
   onSend: SendHook | undefined;
   /**
-   * Virtual time at which the last frame now in flight arrives. The network is calm only after
-   * that.
+   * Virtual time at which the last frame now in flight arrives. Delays from earlier faults can last
+   * until then.
    */
   latestArrival = 0;
   readonly #byId = new Map<NodeId, Host>();

@@ -156,7 +156,8 @@ export class SimTransport implements Transport, Endpoint {
             !this.#network.canReach(sender.host, target.host)
           )
             continue;
-          // As in a real mesh, duplicates are sent, and so count as traffic.
+          // Count the message as traffic even if the target already has the beacon, since a real
+          // gossip mesh also sends duplicates.
           sender.host.messagesSent += 1;
           sender.host.bytesSent += bytes.length;
           if (arrival.has(target)) continue;

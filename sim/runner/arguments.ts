@@ -66,7 +66,10 @@ Exit codes:
   12  Safety violation`;
 
 export type TraceDetail = 'off' | 'on' | 'all';
-/** `table` prints the Markdown table for docs/internals/scenarios.md. */
+/**
+ * The value of `--list`. With `table`, the scenarios are printed as a Markdown table for
+ * docs/internals/scenarios.md.
+ */
 type ListForm = 'no' | 'yes' | 'table';
 
 export interface PipelineArguments {
@@ -115,7 +118,10 @@ type Mode = 'pipeline' | 'seeds' | 'scenario';
 interface OptionSpec {
   readonly takes: Takes;
   readonly repeatable?: boolean;
-  /** The mode in which the option is allowed, or with `not-` the one in which it is rejected. */
+  /**
+   * The only mode in which the option is allowed. With the prefix `not-`, the only mode in which it
+   * is rejected.
+   */
   readonly mode?: Mode | 'not-pipeline' | 'not-scenario';
 }
 

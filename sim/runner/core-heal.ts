@@ -18,14 +18,14 @@ export type Broken = 'dead' | 'paused' | 'asleep' | 'slow' | 'cut' | 'deaf' | 'm
 
 const WAYS: readonly Broken[] = ['dead', 'paused', 'asleep', 'slow', 'cut', 'deaf', 'mute'];
 /**
- * Turn duration of a permanently slow node. It is busy most of the time but keeps up; a slower node
- * would be equivalent to a paused one.
+ * Duration in ms of each event-loop turn on a permanently slow node. The node is busy most of the
+ * time but keeps up. Any slower, it would behave like a paused node.
  */
 const SLOW_TURN_MS = 8;
 /**
- * Factor that shortens a slow node's turns for each setting that gives it more turns than in
- * production: blob sweeps every second instead of every ten minutes, and slices of a few log
- * entries instead of hundreds.
+ * Some simulation settings give a node more event-loop turns than in production: blob sweeps every
+ * second instead of every ten minutes, and slices of a few log entries instead of hundreds. For
+ * each such setting, a slow node's turn duration is multiplied by this factor.
  */
 const BUSY_SHARE = 0.6;
 const STEPS_OF_FEW = 200;
@@ -48,8 +48,8 @@ export function mainHistory(cluster: Cluster): CellHistory | undefined {
 }
 
 /**
- * Picks a random core that is a quorum in every configuration that could still take effect, heals
- * it and breaks all other nodes.
+ * Picks a random set of nodes that is a quorum in every configuration that could still take effect.
+ * It heals those nodes (the "core") and breaks all others.
  */
 export function healCore(cluster: Cluster, random: Prng): Core {
   const history = mainHistory(cluster);
@@ -100,9 +100,10 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
 }
 
 /**
- * Whether the core is still a quorum in every configuration. Within one election timeout of losing
- * the broken nodes, a leader may have proposed a configuration in which they are the majority. Such
- * a cell cannot recover (see docs/internals/raft.md), so liveness is not required.
+ * Whether the healthy nodes are still a quorum in every configuration. In the first election
+ * timeout after the other nodes broke, a leader may have proposed a configuration in which the
+ * broken nodes are the majority. Such a cell cannot recover (see docs/internals/raft.md), so
+ * liveness is not required.
  */
 export function coreIsMajority(cluster: Cluster, core: Core): boolean {
   return configsAtTail(cluster, cluster.checkers.logs.history(core.cell)).every((config) =>

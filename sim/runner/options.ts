@@ -43,7 +43,10 @@ export interface SimOptions {
    * frequent.
    */
   readonly storage: StorageTuning;
-  /** Blob retention. Undefined selects the production value, which no simulation reaches. */
+  /**
+   * Blob retention period. Undefined selects the production value, which is longer than any
+   * simulation.
+   */
   readonly blobRetentionMs: number | undefined;
   readonly faults: FaultMix;
   readonly parting: PartingMix | undefined;
@@ -51,7 +54,8 @@ export interface SimOptions {
 }
 
 /**
- * Runs are expensive to simulate, so half of the seeds submit few and leave more time for faults.
+ * Choices for the mean interval between submits. Runs are expensive to simulate, so half of the
+ * seeds submit rarely, which leaves more CPU time for faults.
  */
 const SUBMIT_EVERY_MS = [400, 1000, 3000, 3000, 10_000, 10_000, 10_000, 10_000];
 /**
@@ -62,13 +66,13 @@ const PARTING_SUBMIT_EVERY_MS = [2000, 5000, 5000];
 /** Mean number of modules in a pipeline. */
 const MODULES_MEAN = 4.5;
 /**
- * With 0, snapshots follow the entry count alone even for a large state. That is the most expensive
- * setting, so it is rare.
+ * With 0, a snapshot is taken after a fixed number of entries even if the state is large. That is
+ * the most expensive setting to simulate, so it is drawn rarely.
  */
 const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1_000_000];
 /**
- * Mean extra time per module for hung, repeated and lost executions. With it, a single node can
- * keep up with the workload.
+ * Allowance per module for hung, repeated and lost executions. It keeps the submit rate low enough
+ * for a single node to keep up.
  */
 const OVERHEAD_MS = 300;
 
@@ -130,8 +134,8 @@ function drawStorage(random: Prng): StorageTuning {
 }
 
 /**
- * Draws short sweep intervals and retentions, so that sweeps happen. In production they are minutes
- * and a week.
+ * Draws short blob sweep intervals and retention periods, so that blobs are deleted within a
+ * simulation. In production the interval is minutes and the retention is a week.
  */
 function drawHousekeeping(random: Prng): Pick<StorageTuning, 'blobSweepMs' | 'blobRecentMs'> & {
   readonly blobRetentionMs: number | undefined;

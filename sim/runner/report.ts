@@ -61,8 +61,9 @@ export class Totals {
 }
 
 /**
- * @param elapsedMs Elapsed wall time. With several processes it is less than the sum over the
- * seeds.
+ * Formats the totals of a sweep.
+ * @param elapsedMs Elapsed wall time. With several processes, it is less than the sum of the seeds'
+ * wall times.
  */
 export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string {
   const {

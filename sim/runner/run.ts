@@ -19,14 +19,14 @@ import type { SimNode } from '../sim-node.ts';
 import { Workload } from '../workload/workload.ts';
 
 /**
- * A fault phase of this length is enough for every enabled fault to happen. Disk losses need the
- * longest, since they wait until a quorum would survive.
+ * A fault phase of this length is enough for every enabled fault to happen. Disk losses take the
+ * longest, because they are delayed until the cell can lose a disk and keep its quorum.
  */
 const ALL_FAULTS_MS = 45_000;
 
 /**
- * A requested copy counts as needed until it is given up, which takes a minute if its holder stops
- * responding.
+ * Extra time allowed before unneeded blobs must be gone. A blob that is being copied counts as
+ * needed until the copy is abandoned, which takes a minute if its holder stops responding.
  */
 const TIDY_MS = 60_000;
 
@@ -78,11 +78,11 @@ export interface SimFigures {
    */
   readonly cells: number;
   /**
-   * 1 if a membership change just before the liveness phase left the core without a quorum,
-   * otherwise 0.
+   * 1 if a membership change just before the liveness phase left the healthy nodes without a
+   * quorum, otherwise 0.
    */
   readonly cornered: number;
-  /** Virtual ms from healing the core until all work has ended. */
+  /** Virtual ms from healing a majority of the nodes until all work has ended. */
   readonly recoveryMs: number;
 }
 
@@ -227,7 +227,7 @@ export class Simulation {
   #calm(): void {
     const cluster = this.#cluster;
     cluster.network.options = { ...WIRED, delayMinMs: this.#options.faults.network.delayMinMs };
-    // Let stalls and clogs in progress end before the liveness bounds start.
+    // Wait for disk stalls and network delays to end before starting the liveness deadlines.
     const stalledUntil = Math.max(
       cluster.network.latestArrival,
       ...cluster.nodes.map((node) => node.diskStalledUntil),
@@ -265,8 +265,8 @@ export class Simulation {
   }
 
   /**
-   * L5: a second cell is legitimate only if an isolated node knew no cell or had waited long enough
-   * for its own.
+   * L5: a second cell is allowed only if an isolated node had no previous cell, or had timed out
+   * waiting for that cell.
    */
   #mayHaveFounded(): void {
     const { cluster } = this;
@@ -308,7 +308,9 @@ export class Simulation {
     }
   }
 
-  /** Checks L11, but only if all wall clocks roughly agree. */
+  /**
+   * Checks that unneeded blobs have been deleted (L11), but only if all wall clocks roughly agree.
+   */
   #tidy(): void {
     const { blobRetentionMs, storage, faults } = this.#options;
     if (

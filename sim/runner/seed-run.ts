@@ -34,7 +34,10 @@ export function replayCommand(
   );
 }
 
-/** @param teller Observes the simulation, if given. */
+/**
+ * Simulates one seed.
+ * @param teller If given, observes the simulation for the timeline or report.
+ */
 function simulateSeed(
   args: MainArguments,
   seed: string,
@@ -49,7 +52,10 @@ function simulateSeed(
   return simulation.result(performance.now() - started);
 }
 
-/** @param quiet Whether to print nothing unless the seed fails, as in a range of seeds. */
+/**
+ * Runs one seed and prints its result.
+ * @param quiet Whether to print nothing unless the seed fails, as in a range of seeds.
+ */
 export function runSeed(
   args: MainArguments,
   seed: string,

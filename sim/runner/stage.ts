@@ -1,7 +1,7 @@
 /**
  * The test bed for drills and scenarios: a small healthy cluster with helpers to break it at an
- * exact moment. A drill is the shortest script in which only one rule prevents a violation.
- * Scenarios use the larger set of helpers in scenarios/scene.ts.
+ * exact moment. A drill is a minimal script that tests one protocol rule. Scenarios use the larger
+ * set of helpers in scenarios/scene.ts.
  */
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { ModuleSpec, RunPolicy, RunSpec } from '../../src/core/cell/spec/types.ts';

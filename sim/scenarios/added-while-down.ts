@@ -1,8 +1,10 @@
 /**
- * A node is added while another is down. In other systems that yields a cluster of four with two
- * missing (canonical/microk8s#2348, #2898, #4252). Here the new node replaces the dead one in one
- * step. Then two of the three voters fail, so the third reports that it is stalled, rejects writes
- * and commits nothing; the replaced node cannot help. When one of the two returns, the cluster
+ * A node is added while one of three voters is down. In other systems that yields a cluster of four
+ * with two missing (canonical/microk8s#2348, #2898, #4252). In Skein the new node replaces the dead
+ * one in one step.
+ *
+ * Then two of the three voters fail. The third must report that it is stalled, reject writes and
+ * commit nothing, even with the replaced node's help. When one of the two returns, the cluster
  * continues. (The merge scenarios cover takeovers.)
  */
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';

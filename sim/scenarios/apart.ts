@@ -20,7 +20,7 @@ export function partition(scene: Scene, second: SimNode): void {
   scene.demandTakeover(second);
 }
 
-/** Heals the partition, and waits until the merge target waits for no other cell. */
+/** Heals the partition and waits until the merge is complete. */
 export function merge(scene: Scene): void {
   scene.healAll();
   demandOneCell(scene);

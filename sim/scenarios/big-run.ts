@@ -1,4 +1,7 @@
-/** A run that takes about 180 KB in the log, so that a few of them exceed one message. */
+/**
+ * Padding per module. It makes a run take about 180 KB in the log, so that a few runs exceed one
+ * message.
+ */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { modulesOf } from '../runner/stage.ts';
 

@@ -1,6 +1,7 @@
 /**
- * All nodes lose power at once, several times, while clients write. In nats-io/nats-server#7564,
- * acknowledgements were sent before the sync. Every acknowledged run must survive.
+ * All nodes lose power simultaneously, several times, while clients write. Every acknowledged run
+ * must survive. In nats-io/nats-server#7564, data was lost because acknowledgements were sent
+ * before the sync.
  */
 import type { Scenario } from './scenario.ts';
 

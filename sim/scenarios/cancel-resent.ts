@@ -1,6 +1,6 @@
 /**
- * A run with a cleanup module is cancelled once through a follower, whose connection stalls until
- * it has resent the cancel.
+ * A client cancels a run with a cleanup module through a follower. The follower's connection to the
+ * leader stalls, so the follower resends the cancel.
  */
 import { ALL_STATUSES_MASK } from '../../src/core/cell/spec/limits.ts';
 import { chain, pairOf, send, TWO_NODES } from './apart.ts';

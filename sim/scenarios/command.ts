@@ -10,7 +10,10 @@ import type { Scenario } from './scenario.ts';
 
 type Print = (text: string) => void;
 
-/** @param table Whether to print the Markdown table for the documentation. */
+/**
+ * Prints all scenarios.
+ * @param table Whether to print the Markdown table for the documentation.
+ */
 export function listScenarios(table: boolean, print: Print): void {
   if (table) {
     print(scenarioTable());
@@ -20,7 +23,10 @@ export function listScenarios(table: boolean, print: Print): void {
   for (const { name, description: tells } of scenarios) print(`${name.padEnd(width)}  ${tells}`);
 }
 
-/** @returns The highest exit code of all seeds. */
+/**
+ * Runs the scenario with each seed.
+ * @returns The highest exit code of all seeds.
+ */
 export function runScenario(args: MainArguments, scenario: Scenario, print: Print): number {
   let exitCode = EXIT_OK;
   let paged = false;

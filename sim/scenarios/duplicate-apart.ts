@@ -1,6 +1,6 @@
 /**
- * Two requests are each submitted on both sides of a partition. The first runs on both sides; the
- * second runs on one side and waits on the other.
+ * Two requests are each submitted on both sides of a partition. The first request runs on both
+ * sides. The second runs on one side and stays queued on the other.
  */
 import { chain, merge, pairOf, partition, release, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';

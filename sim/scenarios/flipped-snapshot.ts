@@ -22,8 +22,8 @@ export const flippedSnapshot: Scenario = {
   play(scene) {
     const workload = scene.clients();
     const [a, b, ...rest] = scene.five();
-    // Wait until the log is compacted. Before that it covers the whole snapshot, and the damage
-    // would be harmless.
+    // Wait until the log is compacted. Until then the node could rebuild its state from the log, so
+    // a damaged snapshot would be harmless.
     const needed = (): boolean => {
       const { segments, snapshots } = listStorage(imageReader(b.disk.syncedImage()));
       return snapshots.length > 0 && (segments[0]?.sequence ?? 0) > 1;

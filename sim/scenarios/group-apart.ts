@@ -1,4 +1,7 @@
-/** During a partition a release starts on the node that led, and a later one waits on the other node. */
+/**
+ * During a partition, a run of a concurrency group starts on the old leader. A later run of the
+ * same group waits on the other node.
+ */
 import { chain, merge, pairOf, partition, release, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The standby in a cluster of two nodes is paused, as by a blocking function or a laptop suspend.
- * It must not conclude that the leader has failed.
+ * The standby in a cluster of two nodes is paused, for example by a blocking function or a laptop
+ * suspend. When it resumes, it must not conclude that the leader has failed.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,4 +1,7 @@
-/** A cluster that already has five voters and two standbys gives a joining node no log. */
+/**
+ * A node joins a cluster that already has five voters and two standbys, so it becomes a worker and
+ * receives no log.
+ */
 import type { Scenario } from './scenario.ts';
 import { demandReleased, keepsLog, twoClusters } from './two-clusters.ts';
 

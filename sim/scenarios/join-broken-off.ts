@@ -1,7 +1,7 @@
 /**
- * Two single-node clusters merge, and the merge target disappears before the other node has its
- * log. That node must continue from its previous log, even across power losses, and must not start
- * an effectful module that the other side may be running.
+ * Two single-node clusters merge, and the merge target becomes unreachable before the joining node
+ * has received the merged log. The joining node must continue from its own previous log, even
+ * across power losses. It must not start an effectful module that the merge target may be running.
  */
 import type { SimNode } from '../sim-node.ts';
 import { modulesOf } from '../runner/stage.ts';
@@ -9,7 +9,10 @@ import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';
 import { startMerge, demandOneCell, demandReleased, twoClusters } from './two-clusters.ts';
 
-/** More disk operations than it takes to set a log aside, or to restore it. */
+/**
+ * Upper bound for the disk operations that a node needs to set its log aside during a merge, or to
+ * restore it.
+ */
 const WRITES_MAX = 12;
 
 export const joinBrokenOff: Scenario = {

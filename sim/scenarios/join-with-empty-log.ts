@@ -1,6 +1,6 @@
 /**
- * The merge target dies while the joining node's new log is still empty. That node must continue
- * all runs, as it would with the new log.
+ * The merge target dies while the joining node's new log is still empty. The joining node must
+ * still continue all runs, just as if it had received the new log.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

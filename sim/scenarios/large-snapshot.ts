@@ -42,7 +42,8 @@ export const largeSnapshot: Scenario = {
     // At this rate a megabyte takes seven seconds.
     network.options = { ...network.options, bytesPerMs: 150 };
     scene.boot(laggard);
-    // The log keeps no tail here, so the follower can catch up only after the workload stops.
+    // This scenario keeps no log entries behind a snapshot, so the follower can catch up only after
+    // the workload stops.
     scene.run(8000);
     workload.stop();
     const there = (): boolean =>

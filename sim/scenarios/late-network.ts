@@ -1,6 +1,6 @@
 /**
- * A node that was confirmed to be off is switched on again, and its network comes up later than
- * Skein.
+ * A node that an operator confirmed to be off is switched on again. Skein starts on it before its
+ * network is up.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,6 +1,6 @@
 /**
- * A node is partitioned just as its cell merges into another. Its executions may keep running for
- * some seconds.
+ * A node is partitioned just as its cell merges into another. The node's executions may keep
+ * running for some seconds.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

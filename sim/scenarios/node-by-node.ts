@@ -34,7 +34,8 @@ export const nodeByNode: Scenario = {
     const [a, b, c] = scene.three();
     install(scene, a, LEVEL, 'killed');
     install(scene, b, LEVEL, 'stopped');
-    // An old leader never raises the level, so a new one has to lead while another node is old.
+    // A leader on the old version never raises the feature level. Make an upgraded node lead while
+    // another node is still old.
     scene.until('three voters', () => scene.replica(scene.newLeader()).config.voters.length === 3);
     if (scene.leader === c) scene.call(c, (replica) => replica.transfer(scene.member(b)));
     scene.until('a leader with the new version', () => scene.cluster.leader()?.level === LEVEL);

@@ -1,4 +1,7 @@
-/** During a partition a release waits on the node that took over, and a later one is published on the other node. */
+/**
+ * During a partition, a run of a concurrency group waits on the node that took over. A later run of
+ * the same group completes on the other node.
+ */
 import { chain, merge, pairOf, partition, release, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 

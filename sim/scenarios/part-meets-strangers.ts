@@ -1,6 +1,7 @@
 /**
- * A node is partitioned from its cluster and connected to an unrelated one. That cluster imports
- * the node's runs and, like the node, must leave them to the original cluster.
+ * A node is partitioned from its cluster and connected to an unrelated cluster, which imports the
+ * node's runs. The unrelated cluster must not execute those runs, because the original cluster is
+ * still running them.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

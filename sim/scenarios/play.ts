@@ -10,7 +10,7 @@ export interface Played {
 }
 
 /**
- * @param init Its mutants are enabled only after the cluster has formed.
+ * @param init The seed and the mutants. The mutants are enabled only after the cluster has formed.
  * @param attach Called with the cluster before any node starts.
  */
 export function playScenario(

@@ -1,8 +1,8 @@
 /**
- * A follower loses power just after acknowledging entries, and pauses force the next quorum to be
- * that follower plus one that lacks them. In nats-io/nats-server#7567 this lost acknowledged
- * messages. Here acknowledged entries are synced, so the follower still has them and becomes
- * leader.
+ * A follower loses power just after acknowledging entries. Pauses then force the next quorum to
+ * consist of that follower and a node that lacks the entries. In nats-io/nats-server#7567 this lost
+ * acknowledged messages. In Skein acknowledged entries are synced, so the follower still has them
+ * and becomes leader.
  */
 import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,8 +1,8 @@
 /**
- * Four modules need 16 MiB of files that one node with two slots holds, on a network where the
- * transfer takes seconds. If the modules are short, all four run on that node although another is
- * idle. If they are long, two run on the other node, which fetches the files. Modules without
- * inputs use the idle slots meanwhile.
+ * Four modules need 16 MiB of files that are on one node with two slots. Transferring the files
+ * takes seconds. If the modules are short, all four run on that node although another node is idle.
+ * If they are long, two run on the other node, which fetches the files. Modules without inputs use
+ * the idle slots meanwhile.
  */
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { LARGE_OUTPUT } from '../workload/files.ts';

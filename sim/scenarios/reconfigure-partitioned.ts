@@ -16,8 +16,8 @@ export const reconfigurePartitioned: Scenario = {
     for (let round = 0; round < 3; round += 1) {
       const [a, b, c, d, e] = scene.five();
       scene.split([a, b]);
-      // The minority proposes three voters. It holds two of those, but only two of the five current
-      // ones.
+      // The minority side proposes a set of three voters. It contains two of those three, but only
+      // two of the five current voters.
       scene.call(a, (replica) =>
         replica.changeConfig(scene.members(a, b, c), scene.members(d, e), []),
       );

@@ -1,8 +1,8 @@
 /**
- * A removed node is wiped and rejoins under its old ID. It receives the log from the start, whose
- * first configuration names it as the only voter, and is partitioned halfway through. In
- * databendlabs/openraft#2002 and redisraft#2 such a node formed its own quorum. Here its new disk
- * is a new member, which those configurations do not name.
+ * A removed node is wiped and rejoins under its old node ID. It receives the log from the start,
+ * and is partitioned halfway through. The log's first configuration names this node as the only
+ * voter. In databendlabs/openraft#2002 and redisraft#2 such a node formed its own quorum. In Skein
+ * a node with a new disk is a new member, so the old configurations do not name it.
  */
 import { bigRun } from './big-run.ts';
 import { wipe } from './disks.ts';

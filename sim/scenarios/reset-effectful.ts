@@ -1,7 +1,8 @@
 /**
- * The connection to a live worker breaks. After a one-second break the worker reports its
- * executions and keeps them. After a longer one, its effectful modules are reassigned only once its
- * fence deadline has killed them, although the dead connection was detected long before.
+ * The connection to a live worker breaks. After a one-second break, the worker reconnects and keeps
+ * its executions. After a longer break, its effectful modules are reassigned only once its lease
+ * has expired and it has killed them, even though the leader detected the dead connection long
+ * before.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,8 +1,8 @@
 /**
- * In nats-io/nats-server#7850, replaying old configuration entries at a restart set the cluster
- * size to 1 and produced a second leader. Here all nodes lose power and restart partitioned from
- * each other, with logs and snapshots that cover every configuration since the first single-voter
- * one.
+ * All nodes lose power and restart partitioned from each other. Their logs and snapshots contain
+ * every past configuration, including the first, which had a single voter. In
+ * nats-io/nats-server#7850, replaying such old entries at a restart set the cluster size to 1 and
+ * produced a second leader.
  */
 import type { Scenario } from './scenario.ts';
 

@@ -61,8 +61,8 @@ export class Scene extends Stage {
   }
 
   /**
-   * Reports a stuck script as a violation, since every awaited condition must occur when no rule is
-   * disabled.
+   * Reports a script that cannot continue as a liveness violation. In a correct cluster, every
+   * condition that a scenario waits for must occur.
    */
   protected override stuck(what: string): never {
     this.cluster.report('L1', what);
@@ -239,8 +239,8 @@ export class Scene extends Stage {
   }
 
   /**
-   * Stops a node at once, like a second SIGTERM.
-   * @returns A function that reports whether it has exited.
+   * Makes a node leave without finishing its executions, like a second SIGTERM.
+   * @returns A function that reports whether the node has exited.
    */
   leave(node: SimNode): () => boolean {
     this.cluster.leaveNode(node, true);

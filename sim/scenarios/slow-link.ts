@@ -1,8 +1,8 @@
 /**
  * A burst of large submits crosses links of 8 Mbit/s. Entries in flight delay the leader's
- * heartbeats. With a fixed window of megabytes, the followers would elect a new leader before the
- * first reply, which would then repeat the cycle forever. The window therefore adapts to the
- * replies.
+ * heartbeats. If the leader could have megabytes in flight, the followers would time out and elect
+ * a new leader, which would suffer the same fate. The replication window therefore adapts to the
+ * followers' replies.
  */
 import { bigRun } from './big-run.ts';
 import type { Scenario } from './scenario.ts';

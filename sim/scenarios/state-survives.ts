@@ -1,7 +1,7 @@
 /**
- * Only lost work is redone. The nodes that hold an intermediate file lose power and their disks, so
- * its producer runs again in a new generation, and no other module does. The final artifact is on
- * two nodes when the run ends, so losing its producer costs nothing.
+ * Only lost work is redone. The nodes that hold an intermediate file lose their disks, so the
+ * module that produced the file runs again, and no other module does. The final artifact is on two
+ * nodes when the run ends, so it survives the loss of the node that produced it.
  */
 import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';

@@ -47,8 +47,8 @@ export const suspendedLaptop: Scenario = {
     scene.newLeader(scene.others(leader));
     scene.run(3000);
     scene.cluster.resumeNode(leader);
-    // A node checks for a suspend every 100 ms. Anything that it proposes before that cannot be
-    // committed.
+    // Wait for the woken leader to detect the suspend, which it checks for every 100 ms. Nothing
+    // that it proposes before then can be committed.
     scene.run(150);
     const plans = (): boolean =>
       scene.replica(leader).raft.term === term && scene.replica(leader).mayPlan();

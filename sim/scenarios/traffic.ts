@@ -5,7 +5,10 @@
 import type { Channel } from '../../src/ports/transport.ts';
 import { steadyCluster, type SteadyInit } from './steady.ts';
 
-/** One round of beacons in a cluster of 300 nodes, after which every node knows all others. */
+/**
+ * Duration of one round of beacons in a cluster of 300 nodes. After it, every node has received a
+ * beacon from all others.
+ */
 const SETTLE_MS = 12_000;
 const COUNTED_MS = 24_000;
 

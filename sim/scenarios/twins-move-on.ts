@@ -1,6 +1,6 @@
 /**
- * Two nodes accept the same request and merge. The merged cell then merges into a third one with
- * both runs.
+ * Two separate cells accept the same request and merge. The merged cell, which now has both
+ * duplicate runs, then merges into a third cell.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -10,8 +10,8 @@ export interface Side {
 }
 
 /**
- * Starts the absent nodes as a second cluster behind a partition, and submits a run to each
- * cluster.
+ * Starts the nodes that are not running yet as a second cluster, partitioned from the first. Then
+ * it submits a run to each cluster.
  */
 export function twoClusters(scene: Scene): { readonly senior: Side; readonly junior: Side } {
   const here = scene.cluster.up();

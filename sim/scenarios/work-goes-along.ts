@@ -1,7 +1,7 @@
 /**
- * Two nodes are partitioned and healed. The old leader merges into the other node's cell while it
- * runs a deployment and a run that it accepted alone. Neither may restart, and a client that
- * follows a run there must see it end.
+ * Two nodes are partitioned and reconnected. The old leader merges into the other node's cell while
+ * it is running a deployment and a run that it accepted during the partition. Neither run may
+ * restart, and a client that follows a run on the old leader must see it end.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

@@ -32,7 +32,10 @@ const styles: Partial<Record<EventKind, Style>> = {
   violation: ['bold', 'red'],
 };
 
-/** @param colour Whether to add terminal colours. */
+/**
+ * Formats an event as one line.
+ * @param colour Whether to add terminal colours.
+ */
 export function formatEvent(
   { time, kind, who, text, strip }: TimelineEvent,
   colour = false,

@@ -110,7 +110,7 @@ export class Leadership {
     this.#say('leader', name, `becomes leader in term ${term}; ${story}`);
   }
 
-  /** Reopens the period of a leader that was paused and not replaced. */
+  /** Marks a leader as leading again after it resumed from a pause without having been replaced. */
   #goesOn(name: string, cell: CellId, term: number): void {
     const reign = this.#current.get(cell);
     if (reign?.node === name && reign.term === term) reign.until = undefined;

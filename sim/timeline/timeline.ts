@@ -13,7 +13,10 @@ import { readable } from './names.ts';
 import { stripOf } from './strip.ts';
 import { WorkTimeline } from './work.ts';
 
-/** Node log events that the timeline already reports in its own lines. */
+/**
+ * Matches node log events that are hidden by default, because the timeline has its own lines for
+ * them.
+ */
 const TOLD_OTHERWISE = /^(?:leader-elected|membership):/;
 const QUIET_NOTES = /^(?:session-opened|cell-joining):/;
 const MENDS = /^(?:heal|resumes|starts|ends:|is fast again|regains|its disk recovers)/;

@@ -110,7 +110,8 @@ export class WorkTimeline {
         );
         return 0;
       case 'ready':
-        // A module that is ready for the first time gets no line, since its claim follows at once.
+        // A module that is ready for the first time gets no timeline line, because the line for its
+        // claim follows immediately.
         if (event.fence !== 0)
           this.#say(
             command?.type === 'results' ? 'result' : 'plan',

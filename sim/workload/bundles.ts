@@ -1,6 +1,6 @@
 /**
- * Bundles (function code stored as blobs) for simulated runs. A function's name encodes its
- * behaviour, so the bytes are arbitrary.
+ * Bundles (function code stored as blobs) for simulated runs. A simulated function's behaviour is
+ * encoded in its name, so a bundle's content does not matter.
  */
 import type { FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { submittedBlobs } from '../../src/core/cell/spec/files.ts';

@@ -1,7 +1,7 @@
 /**
- * Checkpoints of simulated modules, which record the progress and the inputs so that the next
- * execution can resume. Some modules also vary their output when rebuilt; otherwise every
- * checkpoint would match its inputs.
+ * Checkpoints of simulated modules. A checkpoint records the module's progress and inputs, so that
+ * the next execution can resume. Some modules produce a different output when they are rebuilt,
+ * which tests that checkpoints from outdated inputs are discarded.
  */
 import type { BlobFile, FilesRef, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { encodeTree } from '../../src/protocol/tree-codec.ts';
@@ -10,7 +10,10 @@ import type { BlobDisk } from '../ports/blob-store.ts';
 import { isCorruptBlob, storeSimBlob, simBlobOf, type BlobAdded } from './files.ts';
 import type { Prng } from '../kernel/prng.ts';
 
-/** Mean extra duration of a module with checkpoints, which are at least one second apart. */
+/**
+ * Mean extra duration of a module with checkpoints. The module needs it because checkpoints are at
+ * least one second apart.
+ */
 export const CHECKPOINTED_MS = 3000;
 const EVERY_MS = [1000, 1000, 2000];
 const VARIES_RATE = 0.5;
@@ -21,7 +24,10 @@ export interface CheckpointProgress {
   readonly doneMs: number;
 }
 
-/** @param rate Probability that a module has checkpoints. */
+/**
+ * Adds checkpoints to some of the run's modules.
+ * @param rate Probability that a module has checkpoints.
+ */
 export function withCheckpoints(random: Prng, rate: number, spec: RunSpec): RunSpec {
   const varying = (module: ModuleSpec): ModuleSpec =>
     random.chance(VARIES_RATE)
@@ -36,8 +42,8 @@ export function withCheckpoints(random: Prng, rate: number, spec: RunSpec): RunS
 }
 
 /**
- * Adds checkpoints to a module and lengthens it so that they occur, unless it fails, hangs or could
- * time out.
+ * Adds checkpoints to a module and makes it run long enough to write some. A module that fails,
+ * hangs or could time out is returned unchanged.
  */
 function checkpointed(random: Prng, module: ModuleSpec): ModuleSpec {
   const { action } = module;

@@ -14,13 +14,13 @@ import type { PolicyMix } from './policies.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 
-/** A run, a node to drain, or undefined for the queue. */
+/** The target of a pause: a run, a node to drain, or undefined for the whole queue. */
 type Target = KnownRun | NodeId | undefined;
 
 const RETRY_MS = 1000;
 /** Minimum interval between two rounds of `resumeAll`. */
 const RESUME_AGAIN_MS = 5000;
-/** A paused run is one of this many newest runs. */
+/** The run to pause is picked from this many most recent runs. */
 const AMONG = 4;
 /** The probability that a node is drained together with a pause. */
 const DRAIN_RATE = 0.3;

@@ -85,8 +85,8 @@ export function drawPipeline(random: Prng, mix: PipelineMix, name: string): RunS
 }
 
 /**
- * Longest grace period. A leaving node waits this long for a module, and the checkers wait for the
- * node.
+ * Longest grace period of a generated module. It is limited because a leaving node waits this long
+ * for a module to stop, and the checkers wait for that node.
  */
 const GRACE_MS_MAX = 8_000;
 const DESCRIBED_RATE = 0.1;
@@ -252,7 +252,9 @@ function excuseItems(random: Prng, modules: ModuleSpec[]): void {
   }
 }
 
-/** Turns some list outputs into matrices, for all their consumers. */
+/**
+ * Turns some modules' list outputs into matrices, and updates the modules that iterate over them.
+ */
 function makeMatrices(random: Prng, modules: ModuleSpec[]): void {
   const makers = new Set<number>();
   for (const [index, module] of modules.entries()) {
@@ -279,8 +281,8 @@ function literalList(random: Prng): ForeachSource {
 }
 
 /**
- * Returns the lists that a dependency offers. The outputs of all items of a `foreach` also form a
- * list.
+ * Returns the outputs of a dependency that a `foreach` can iterate over. If the dependency itself
+ * has `foreach`, its items' outputs together form a list.
  */
 function listsOf({ foreach, files }: ModuleSpec, module: number): ForeachSource[] {
   const outputs = files?.outputs ?? [];

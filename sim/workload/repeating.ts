@@ -17,10 +17,13 @@ export interface RepeatMix {
   readonly failedOnlyRate: number;
 }
 
-/** A repeated pipeline or run is one of this many newest ones. */
+/** The pipeline or run to repeat is picked from this many most recent ones. */
 const AMONG = 6;
 
-/** Draws a repeat mix. Most seeds have no repeats. */
+/**
+ * Draws the settings for repeated submits and reruns. For most seeds it returns undefined, which
+ * disables them.
+ */
 export function drawRepeats(random: Prng): RepeatMix | undefined {
   if (random.chance(0.6)) return undefined;
   return {
@@ -56,8 +59,8 @@ export class Repeating {
   }
 
   /**
-   * Caches some modules. A simulated module's output depends on its name, so the name goes into its
-   * environment and thus its cache key.
+   * Randomly enables caching for a module. A simulated module's output depends on its name, so the
+   * name is added to its environment to make it part of the cache key.
    */
   #maybeCached(module: ModuleSpec): ModuleSpec {
     return module.effectful || !this.#random.chance(this.#mix.cacheRate)

@@ -80,7 +80,10 @@ const CLIENTS = 6;
 const OPEN_MAX = 50;
 /** Maximum number of attempts for one cancel. */
 const CANCELS_MAX = 5;
-/** Reads target one of this many newest runs, so that each run is read often while it changes. */
+/**
+ * The run to read is picked from this many most recent runs, so that each run is read often while
+ * it changes.
+ */
 const READ_AMONG = 4;
 /** Mean delay before an answered request is repeated or its run is cancelled. */
 const SECOND_THOUGHT_MS = 1000;
@@ -114,7 +117,10 @@ export class Workload {
   readonly #checkpoints: Prng;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
-  /** The runs that clients are waiting for, each with the node process that they wait on. */
+  /**
+   * The runs whose end clients are waiting for, each with the node and boot number of the process
+   * that serves the client.
+   */
   readonly #waits = new Set<{
     readonly node: SimNode;
     readonly boot: number;
