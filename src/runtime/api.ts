@@ -118,7 +118,7 @@ export interface RunList {
   /** The last run of this page if more pages follow; otherwise ''. */
   readonly next: RunId | '';
   readonly groupsCount: number;
-  /** The first groups, ordered by their most recent run, newest first. */
+  /** Up to `limit` groups. The group with the most recent run comes first. */
   readonly groups: readonly RunGroup[];
 }
 
@@ -178,8 +178,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
    */
   readonly memoryUsed?: number;
   /**
-   * The memory reserved for the module, in bytes, or its current request if it has not finished; 0
-   * for none.
+   * The memory in bytes that was reserved for the module. For an unfinished module, the amount that
+   * it currently requests. 0 means none.
    */
   readonly memoryAsked?: number;
   /** Output values by name. */
@@ -191,8 +191,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   /** A reference to the full log; null if `tail` contains all of it. */
   readonly log: LogRef | null;
   /**
-   * The number of earlier executions whose results were not used. `log` returns their output if it
-   * is still retained.
+   * The number of earlier executions whose results were not used. `NodeApi.log` returns their
+   * output if it is still retained.
    */
   readonly earlierExecutions: number;
   /** The module's artifacts, by output name. */
@@ -210,7 +210,10 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly generation: number;
   /** A human-readable reason for the current phase, if the phase needs an explanation. */
   readonly note: string;
-  /** The module's priority, or else its run's, from 1 to 10. Higher priorities start first. */
+  /**
+   * The module's priority, from 1 to 10, which defaults to the run's priority. Higher priorities
+   * start first.
+   */
   readonly priority: number;
   /** The limits and mutexes that the module holds while it runs. A mutex is a limit of 1. */
   readonly limits: readonly Limit[];
@@ -299,7 +302,7 @@ export interface WaitingRun {
   readonly runId: RunId;
   readonly shortId: string;
   readonly name: string;
-  /** Describes the run that it is waiting for. */
+  /** A human-readable description of the run that must finish first. */
   readonly waits: string;
 }
 
@@ -315,13 +318,16 @@ export interface PriorityView {
 export interface LimitView {
   readonly key: string;
   /**
-   * The maximum number of holders. If the holders declare different values, this is the largest; 0
-   * if all their runs have finished.
+   * How many executions may hold the limit at the same time. If the current holders declare
+   * different maximums, this is the largest. It is 0 if the runs of all holders have finished.
    */
   readonly max: number;
   readonly held: number;
   readonly holders: readonly {
-    /** The holder's run; '' if the run was removed while the execution may still be stopping. */
+    /**
+     * The run whose execution holds the limit; '' if the run was removed while the execution may
+     * still be stopping.
+     */
     readonly runId: RunId | '';
     readonly module: string;
     readonly node: string;
@@ -373,14 +379,18 @@ export interface QueueView {
 /** Options for a write that does not create a run. */
 export interface WriteOptions {
   /**
-   * Identifies the request. Repeating the same operation on the same target with this key, through
-   * any node, changes nothing and succeeds as the first request did.
-   * @default a new key, which is in `data.requestKey` of an error whose outcome is unknown
+   * An idempotency key. Repeating the same operation on the same target with this key, through any
+   * node, changes nothing and succeeds as the first request did.
+   * @default a generated key; if the write fails with an unknown outcome, the error has the key in
+   * `data.requestKey`
    */
   readonly requestKey?: string;
 }
 
-/** Lists unreachable nodes that may keep running work because they have not received a write. */
+/**
+ * Warns that a write has not reached the nodes on the other side of a partition, so they may keep
+ * running the affected work.
+ */
 export interface PartitionWarning {
   readonly nodes: readonly { readonly nodeId: NodeId; readonly name: string }[];
   readonly message: string;
@@ -420,7 +430,8 @@ export interface RowOptions extends WriteOptions {
 /** A change to a run or to one of its modules. */
 export interface RunEvent {
   /**
-   * Increases with each event within a cell. Event streams use it as the event ID and to resume.
+   * Increases with each event within a cell. Event streams use this number as the event ID, so a
+   * client can resume after it.
    */
   readonly sequence: number;
   /** When the event occurred, in Unix milliseconds. */
@@ -448,15 +459,17 @@ export interface RunEvent {
   /** Whether the event ends an execution that produced log output. */
   readonly printed: boolean;
   /**
-   * The number of items that a `foreach` module was just expanded into. The items, `NAME[0]`
-   * onward, are now ready modules of the run. Null for all other events.
+   * Set when a `foreach` module has just been expanded: the number of items created. The items
+   * (`NAME[0]`, `NAME[1]`, …) are now ready modules of the run. Null for all other events.
    */
   readonly items: number | null;
 }
 
 /** A change to the cluster's nodes, leader, voters or queue. */
 export interface ClusterEvent {
-  /** Shares one sequence with run events. */
+  /**
+   * The event's sequence number. Cluster events and run events are numbered by the same counter.
+   */
   readonly sequence: number;
   /** When the event occurred, in Unix milliseconds. */
   readonly at: number;
@@ -508,7 +521,7 @@ export interface NodeView {
   readonly slotsUsed: number;
   /** The one-minute load average divided by the number of cores. */
   readonly load: number;
-  /** Memory in use, in bytes. Older nodes do not report this, `diskFree` or `diskTotal`. */
+  /** Memory in use, in bytes. Older nodes omit `memoryUsed`, `diskFree` and `diskTotal`. */
   readonly memoryUsed?: number;
   /** Free space on the disk that holds the data directory, in bytes. */
   readonly diskFree?: number;
@@ -592,11 +605,11 @@ export interface ClusterStatus {
     readonly version: string;
   };
   /**
-   * Set while the node has no contact with a quorum: the time of the last contact, in Unix
-   * milliseconds. The rest of the status dates from that time.
+   * When the node last had contact with a quorum, in Unix milliseconds. Set only while that contact
+   * is lost; the rest of the status dates from this time.
    */
   readonly asOf?: number;
-  /** '' while the node belongs to no cell. */
+  /** The ID of the node's cell; '' while the node belongs to no cell. */
   readonly cellId: CellId | '';
   /** The Raft term, which increases with each election. */
   readonly term: number;
@@ -629,8 +642,8 @@ export interface ClusterStatus {
   readonly apart?: {
     readonly nodes: readonly { readonly nodeId: NodeId; readonly name: string }[];
     /**
-     * Whether this side leaves those runs to the unreachable nodes until an operator declares the
-     * nodes permanently lost.
+     * Whether this side of the partition has suspended the shared runs, leaving them to the
+     * unreachable nodes. It resumes them if an operator declares those nodes permanently lost.
      */
     readonly yields: boolean;
   };
@@ -653,19 +666,25 @@ export interface ClusterStatus {
    * @default none
    */
   readonly troubles?: readonly NodeTrouble[];
-  /** Absent until the leader has reported it, and while any member runs an older version. */
+  /**
+   * The number of files that lack a second copy. Absent until the leader has reported it, and while
+   * any member runs an older version.
+   */
   readonly replication?: Replication;
 }
 
 /** How many retained files (artifacts, logs and submitted files) lack a second copy. */
 export interface Replication {
-  /** Files that exactly one online node has. */
+  /** The number of files that are stored on exactly one online node. */
   readonly singleCopyFiles: number;
   readonly singleCopyBytes: number;
-  /** Files that only offline nodes have. */
+  /** The number of files that are stored only on offline nodes. */
   readonly offlineFiles: number;
   readonly offlineBytes: number;
-  /** Whether the leader is still counting after a change of nodes, so that the numbers may be too low. */
+  /**
+   * Whether the leader is still recounting after nodes joined or left. If so, the counts may be too
+   * low.
+   */
   readonly checking: boolean;
   /** Whether some files cannot be copied because no other node has space for them. */
   readonly outOfSpace: boolean;
@@ -678,13 +697,13 @@ export interface MergeView {
   readonly name: string;
   /** The cell that sends its runs. */
   readonly from: string;
-  /** The cell that imports them. */
+  /** The cell that imports the runs. */
   readonly into: string;
   /** How long ago the merge began, in ms. */
   readonly forMs: number;
   /** Runs that the current phase of the merge has yet to transfer. */
   readonly runsLeft: number;
-  /** Bytes that remain to be sent of the runs in transit. */
+  /** The unsent bytes of the runs that are currently being transferred. */
   readonly bytesLeft: number;
   /**
    * Set while the merge is not progressing. The code is `unreachable`, `waiting`, `upgrade-needed`,
@@ -769,8 +788,9 @@ export interface Activity {
   }[];
   readonly stepMs: number;
   /**
-   * Shorter executions, aggregated by start time into buckets of `stepMs` that begin at `at`. `ms`
-   * is their total run time, and `failed` is the number that failed.
+   * Executions shorter than `stepMs`, grouped by start time into buckets of that length. `at` is
+   * the start of a bucket, `ms` the total run time of its executions, and `failed` the number that
+   * failed.
    */
   readonly busy: readonly {
     readonly node: string;
@@ -794,7 +814,10 @@ export interface ModuleExecutions {
  * The modules of a run in columnar form: the same index in each column refers to the same module.
  */
 export interface RunTable {
-  /** The last event reflected in the table. Apply later events to keep the table current. */
+  /**
+   * The sequence number of the last event reflected in the table. Apply later events to keep the
+   * table current.
+   */
   readonly sequence: number;
   readonly run: RunSummary;
   readonly params: Readonly<Record<string, Json>>;
@@ -833,8 +856,8 @@ export interface RunTable {
     /** The index of an item's parent `foreach` module; -1 for other modules. */
     readonly itemOf: readonly number[];
     /**
-     * The index in `demands`; -1 if the module can run on any node, needs one slot and is not
-     * effectful.
+     * The index of the module's requirements in `demands`; -1 if the module can run on any node,
+     * needs one slot and is not effectful.
      */
     readonly demand?: readonly number[];
   };
@@ -848,8 +871,8 @@ export interface RunTable {
     readonly names: readonly string[];
   }[];
   /**
-   * The conditions of modules that have an `if` or are allowed to fail, by module index. Items
-   * inherit their parent's entry unless they are listed.
+   * The condition fields of each module that has an `if` or is allowed to fail. `module` is the
+   * module's index. A `foreach` item without its own entry uses the entry of its parent module.
    */
   readonly terms?: readonly (ConditionFields & { readonly module: number })[];
   /**
@@ -858,8 +881,8 @@ export interface RunTable {
    */
   readonly cleansUp?: boolean;
   /**
-   * The requirements of modules that need more than a single slot on any node. Absent in responses
-   * from older nodes.
+   * The requirements of modules that need several slots or particular nodes, or are effectful.
+   * Absent in responses from older nodes.
    */
   readonly demands?: readonly {
     readonly slots: number;
@@ -871,7 +894,7 @@ export interface RunTable {
   readonly past?: {
     /** The module's index. */
     readonly module: readonly number[];
-    /** The index in `nodes`. */
+    /** The index in `nodes` of the node that ran the execution. */
     readonly node: readonly number[];
     readonly state: readonly ExecutionEndShown[];
     /** The columns ending in `AfterMs` are measured from the run's submission. */
@@ -960,7 +983,9 @@ export type LogEvent =
       readonly node: string;
       readonly why: 'node' | 'dropped' | 'silent';
     }
-  /** All output so far has been delivered. Sent once per execution. */
+  /**
+   * Marks that the stream has caught up with the output produced so far. Sent once per execution.
+   */
   | { readonly type: 'idle' }
   /** The stream has ended. `final` is true if the module has finished. */
   | { readonly type: 'end'; readonly phase: ModulePhaseShown; readonly final: boolean };
@@ -1028,8 +1053,8 @@ export interface NodeApi {
   /** Returns the state of the cluster, as seen by this node. */
   status(): ClusterStatus;
   /**
-   * Returns when this node's state was last known to be current, in Unix milliseconds, or undefined
-   * while the node is in contact with a quorum.
+   * Returns undefined while the node is in contact with a quorum. Otherwise returns when its state
+   * was last known to be current, in Unix milliseconds.
    */
   asOf(): number | undefined;
   /** Returns all nodes of the cluster, as seen by this node. */
@@ -1046,8 +1071,8 @@ export interface NodeApi {
   /**
    * Starts a new run from a finished one.
    * @param options.failedOnly Reuses the results of successful modules and runs only the rest.
-   * @param options.modules Like `failedOnly`, but also reruns these modules and their dependents,
-   * even if they succeeded.
+   * @param options.modules Implies `failedOnly`, but also reruns these modules and their
+   * dependents, even if they succeeded.
    * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_SPEC_GONE
    */
   rerun(
@@ -1064,7 +1089,10 @@ export interface NodeApi {
    * @throws SkeinError RUN_LIVE
    */
   remove(run: string): Promise<RunSummary>;
-  /** A repeated request returns only the run ID, because the rest of the run has been deleted. */
+  /**
+   * Deletes a finished run, using a request key. A repeated request returns only the run ID,
+   * because the run has already been deleted.
+   */
   remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
   /** Cancels a run and stops its running modules. */
   cancel(run: string, reason?: string, options?: WriteOptions): Promise<Warned<RunSummary>>;
@@ -1097,7 +1125,8 @@ export interface NodeApi {
    */
   moduleOf(run: string, module: string, options?: ReadOptions): Promise<ModuleView>;
   /**
-   * Returns the executions of all runs on each node, and the leaders, over the last ten minutes.
+   * Returns the activity of the last ten minutes: the executions on each node, and which node was
+   * leader when.
    */
   activity(signal?: AbortSignal): Promise<Activity>;
   /**
@@ -1123,16 +1152,19 @@ export interface NodeApi {
     listener: (event: RunEvent) => void,
   ): () => void;
   /**
-   * Like `watch`, but delivers events in batches. All followers of a run receive the same array
-   * objects, so work derived from a batch can be cached. An empty batch means that the listener has
-   * caught up.
+   * Subscribes to run events as `watch` does, but delivers them in batches. All listeners of a run
+   * receive the same array objects, so work derived from a batch can be cached. An empty batch
+   * means that the listener has caught up.
    */
   follow(
     run: string,
     afterSequence: number | undefined,
     listener: (events: readonly RunEvent[]) => void,
   ): () => void;
-  /** Like `follow` for all runs, with cluster events interleaved in sequence order. */
+  /**
+   * Subscribes to batches of events from all runs, with cluster events interleaved in sequence
+   * order.
+   */
   followAll(
     afterSequence: number | undefined,
     listener: (events: readonly (RunEvent | ClusterEvent)[]) => void,
@@ -1204,7 +1236,7 @@ export interface NodeApi {
    */
   removeCaches(keys: readonly string[]): Promise<readonly CacheView[]>;
   /**
-   * Stops (`on`) or resumes assigning new work to a node.
+   * Drains a node if `on` is true, so that it is assigned no new work. Otherwise ends the drain.
    * @param node A node name, a peer ID or a unique prefix.
    */
   drain(node: string, on: boolean, options?: WriteOptions): Promise<void>;
@@ -1227,9 +1259,12 @@ export interface NodeApi {
   listRows?(table: string, options?: ReadOptions): Promise<RowView[]>;
   /** Returns the rows of one key: none, one, or several if both sides of a partition created one. */
   getRows?(table: string, key: string, options?: ReadOptions): Promise<RowView[]>;
-  /** Creates or updates a row, and returns the rows that the key then has. */
+  /** Creates or updates a row, and returns all rows with that key after the write. */
   putRow?(table: string, key: string, value: Json, options?: RowOptions): Promise<RowView[]>;
-  /** Deletes the rows of a key, if it has any, and returns those that remain. */
+  /**
+   * Deletes the rows with this key, or only `options.row` if it is given. Returns the key's
+   * remaining rows.
+   */
   deleteRows?(table: string, key: string, options?: RowOptions): Promise<RowView[]>;
   /**
    * Removes this node from the cluster and stops it once its modules have finished.

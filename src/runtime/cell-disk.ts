@@ -36,7 +36,7 @@ export class CellDisk {
    * message.
    */
   #identityLost = false;
-  /** Set if the log is corrupt. `trouble` is the description shown to the operator. */
+  /** Set if the log is corrupt. `damageText` is the description shown to the operator. */
   #damaged: { readonly damage: Damage; readonly damageText: string } | undefined;
   #keepsRuns = false;
   #previous: PreviousLog | undefined;
@@ -53,7 +53,10 @@ export class CellDisk {
     return this.#identity.cellId;
   }
 
-  /** This disk's Raft member ID; '' while the disk may not hold a log. */
+  /**
+   * This disk's Raft member ID; '' if the disk has no identity yet, its log is corrupt, or the node
+   * does not vote.
+   */
   get member(): MemberId | '' {
     const { storageId } = this.#identity;
     return storageId === '' || this.#damaged !== undefined || !this.#context.init.vote
@@ -75,7 +78,10 @@ export class CellDisk {
     return this.#damaged?.damageText ?? '';
   }
 
-  /** Whether the disk has an unopened log in which runs were accepted. */
+  /**
+   * Whether the disk has a log that contains runs but is not open, for example because it is
+   * corrupt.
+   */
   get keepsRuns(): boolean {
     return this.#keepsRuns;
   }
@@ -139,7 +145,7 @@ export class CellDisk {
     return undefined;
   }
 
-  /** Keeps the log of a node that no longer votes, without opening it. */
+  /** Leaves the existing log on disk unopened, because the node was restarted with `--no-vote`. */
   #setAside(recovered: Recovered): void {
     this.#keepsRuns = holdsRuns(recovered);
     const voter = soleVoter(recovered);
@@ -184,7 +190,7 @@ export class CellDisk {
     return recoverLog(previousFiles(this.#context.ports.disk));
   }
 
-  /** Keeps the current log as the previous one. `renew` must follow. */
+  /** Sets the current log aside as the previous log. The caller must call `renew` next. */
   *keepAsPrevious(previous: PreviousLog): Flow {
     yield* setAside(this.#context.ports.disk, this.#guard, previous);
     this.#previous = previous;

@@ -46,11 +46,14 @@ export interface CellHostHooks extends Pick<LeaderHooks, 'requests' | 'inventory
   /** Called when this node has created the cell. */
   founded(cell: CellId): void;
   /**
-   * Called when this node has taken over as the new cell `cell`, continuing from the log of
-   * `before`.
+   * Called after a takeover. `cell` is the new cell, and `before` is the cell whose log it
+   * continues.
    */
   tookOver(cell: CellId, before: CellId): void;
-  /** Whether the node works for this cell. Only that cell's log may be created locally. */
+  /**
+   * Whether the node works for the given cell. A node creates a local log only for the cell that it
+   * works for.
+   */
   worksFor(cell: CellId): boolean;
 }
 
@@ -105,8 +108,8 @@ export class CellHost {
   }
 
   /**
-   * Whether the local log contains accepted runs. Runs not known to be committed count too, because
-   * after a restart without a quorum none are.
+   * Whether the local log contains accepted runs. Possibly uncommitted runs count too, because a
+   * node that restarts without a quorum cannot know which entries are committed.
    */
   get holdsRuns(): boolean {
     if (mutant(this.#context.init, 'damage-forgotten'))
@@ -118,12 +121,18 @@ export class CellHost {
     return this.#task !== undefined;
   }
 
-  /** Whether the files of a new cell are being written. The node joins that cell once they are. */
+  /**
+   * Whether this node is writing the files of a cell that it is creating. It joins the cell when
+   * the writes finish.
+   */
   get founding(): boolean {
     return this.#task === 'founding';
   }
 
-  /** This disk's Raft member ID; '' while the disk may not hold a log. */
+  /**
+   * This disk's Raft member ID; '' if the disk has no identity yet, its log is corrupt, or the node
+   * does not vote.
+   */
   get member(): MemberId | '' {
     return this.#disk.member;
   }
@@ -156,17 +165,17 @@ export class CellHost {
   }
 
   /**
-   * The previous log, until the current one can replace it. This disk became a new member after its
-   * old cell was imported, so a log whose configuration includes that member also contains the
-   * import.
+   * The log kept from before a merge; undefined once this node is a member in its current log. The
+   * node got its new member ID after its old cell was imported, so a log that lists that ID also
+   * contains the imported runs.
    */
   get previous(): PreviousLog | undefined {
     return this.isMember ? undefined : this.#disk.previous;
   }
 
   /**
-   * The previous log, if this node can continue from it. A corrupt current log with runs is never
-   * overwritten.
+   * The previous log, if this node may restore it. Restoring is not allowed if it would overwrite a
+   * corrupt current log that contains runs.
    */
   get restorable(): PreviousLog | undefined {
     const isDamaged = this.damaged !== undefined && this.#disk.keepsRuns;
@@ -258,8 +267,8 @@ export class CellHost {
   }
 
   /**
-   * Writes the genesis entry, then starts as if recovering from it. The identity file names the
-   * cell only after the log exists, because an identity without a log means that the log was lost.
+   * Writes the genesis entry, then opens the log as if after a restart. The cell ID is written to
+   * the identity file last, because recovery treats a cell ID without a log as a lost log.
    */
   *#found(self: MemberId): Flow {
     this.#task = 'founding';
@@ -348,11 +357,11 @@ export class CellHost {
   }
 
   /**
-   * Continues as a new cell from the previous log, because the cell that this node was joining is
-   * gone. A partial copy of that cell's log is discarded: it ends before this node became a member,
-   * so no commit depends on it.
-   * @param yields Whether to leave the unfinished runs to that cell.
-   * @param targetNodes The nodes that could still lead that cell.
+   * Starts a new cell from the previous log, because the merge target is gone. Any partial copy of
+   * the target's log is discarded. That is safe because the copy ends before this node became a
+   * member, so no commit depends on it.
+   * @param yields Whether to leave the unfinished runs to the merge target.
+   * @param targetNodes The nodes that could still lead the merge target.
    */
   restore(yields: boolean, targetNodes: readonly NodeId[]): void {
     const previous = this.restorable;
@@ -411,8 +420,8 @@ export class CellHost {
   }
 
   /**
-   * Removes the previous log. The caller must have established that enough other disks hold its
-   * runs.
+   * Deletes the previous log. The caller must first ensure that the runs in it are stored on enough
+   * other nodes.
    */
   releasePrevious(): void {
     if (!this.busy && this.#disk.previous !== undefined) run(this.#release());
@@ -469,10 +478,10 @@ export class CellHost {
   /**
    * Deletes the current log, if any, making this disk a new, empty member. Use this only if no data
    * can be lost: the cell has a quorum without this log, or never accepted a run. See
-   * docs/internals/raft.md. It does nothing while another storage operation is in progress, so
-   * callers must retry.
-   * @param previous If given, the current log is kept as the previous log, unless an earlier one is
-   * still kept.
+   * docs/internals/raft.md. The call does nothing while another storage operation is in progress,
+   * so callers must retry.
+   * @param previous If given, the current log is set aside as the previous log. If a previous log
+   * already exists, only its metadata is updated.
    */
   renewStorage(done: () => void, previous?: PreviousLog): void {
     if (!this.busy) run(this.#renew(done, previous));
@@ -611,8 +620,9 @@ export class CellHost {
   }
 
   /**
-   * Called when the leader has committed a session for this node, which is not voting. A quorum
-   * without this disk therefore has every accepted entry, and a corrupt log can be discarded.
+   * Discards this node's log if it is corrupt. Called once the leader has committed a session for
+   * this node without this node's vote, which proves that a quorum of other nodes has every
+   * accepted entry.
    */
   heldByCell(): void {
     if (this.damaged === undefined || this.busy) return;
@@ -634,8 +644,8 @@ export class CellHost {
   }
 
   /**
-   * Steps down after this process was paused. It may stand for election again once the others have
-   * had a chance.
+   * Steps down as leader after this process was paused. The node may stand for election again once
+   * the other voters have had a chance to.
    */
   resign(): void {
     this.#replica?.stepDown('did not run');
@@ -643,7 +653,10 @@ export class CellHost {
   }
 }
 
-/** Returns the members, and the nodes whose disks could become members. */
+/**
+ * Returns the nodes that could become leader: current members, and nodes that are eligible to
+ * become members.
+ */
 function nodesThatCouldLead(config: Config, { sessions }: CellState): Set<NodeId> {
   const { voters, outgoing, standbys } = config;
   const nodes = new Set([...voters, ...outgoing, ...standbys].map(nodeOfMember));

@@ -69,8 +69,8 @@ export class NodeContext {
   }
 
   /**
-   * Returns a random starting point for request IDs. A peer may answer the previous process's
-   * request late, over the new connection, and that response must not match a new request.
+   * Returns a random starting point for request IDs. After a restart, a peer may still respond to a
+   * request from the old process, and that response must not match a new request.
    */
   firstId(): number {
     return Math.floor(this.ports.random.float() * FIRST_IDS);
@@ -88,7 +88,10 @@ export class NodeContext {
     );
   }
 
-  /** Like `sendWork`, for the blob channel. */
+  /**
+   * Sends a message on the blob channel. A message to this node is delivered in the next event loop
+   * turn.
+   */
   sendBlob(to: NodeId, message: BlobMessage): boolean {
     if (to !== this.self) return this.ports.transport.send(to, 'blob', encodeBlob(message));
     this.defer(() => this.receiveBlob(this.self, message));
@@ -96,8 +99,8 @@ export class NodeContext {
   }
 
   /**
-   * Sends a message on the work channel. A message to this node is delivered in the next turn,
-   * which prevents re-entrancy.
+   * Sends a message on the work channel. A message to this node is delivered in the next event loop
+   * turn, which prevents re-entrancy.
    */
   sendWork(to: NodeId, message: WorkMessage): boolean {
     const { transport } = this.ports;
@@ -111,7 +114,7 @@ export class NodeContext {
     return true;
   }
 
-  /** Whether the node is this node or is connected to it. */
+  /** Whether `node` is reachable: it is the local node or a connected peer. */
   isThere(node: NodeId): boolean {
     return node === this.self || this.ports.transport.isConnected(node);
   }
@@ -158,8 +161,8 @@ export class NodeContext {
   }
 
   /**
-   * Like `every`, but for intermittent work, so that an idle node is not woken. The routine sleeps
-   * until `wake` is called, and sleeps again when `work` returns false.
+   * Creates a periodic task that runs only while there is work, so that an idle node is not woken.
+   * The routine sleeps until `wake` is called, and sleeps again when `work` returns false.
    */
   routine(intervalMs: () => number, work: () => boolean): Routine {
     const routine: Routine = new Routine(

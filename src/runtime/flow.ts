@@ -20,7 +20,7 @@ export function* wait<T = void>(begin: (done: (value: T) => void) => void): Flow
 }
 
 /**
- * Like `wait`, for error-first callbacks. Errors are returned as values; a thrown exception is a
+ * Waits for an error-first callback, and returns its value or its error. A thrown exception is a
  * bug and ends the process.
  */
 export function* attempt<T = void>(

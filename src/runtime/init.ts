@@ -45,14 +45,18 @@ export interface NodePorts {
   /** Undefined if the platform has no compressor. Files are then sent and received uncompressed. */
   readonly compressor: Compressor | undefined;
   /**
-   * If undefined, conditions on results and outputs cannot be evaluated, and their modules fail.
+   * Evaluates `if` conditions that refer to results and outputs. If it is undefined, modules with
+   * such conditions fail.
    */
   readonly evaluateCondition?: EvaluateCondition;
-  /** If undefined, cache keys are used literally. */
+  /** Evaluates the expressions in cache keys. If it is undefined, the keys are used literally. */
   readonly evaluateCacheKeys?: EvaluateCacheKeys;
   /** The fencing hook. If undefined, only an operator can confirm that a node is off. */
   readonly ensureOff?: EnsureOff;
-  /** If undefined, the node has only the tools listed in its capabilities. */
+  /**
+   * Finds tools installed on the host. If it is undefined, the node has only the tools listed in
+   * its capabilities.
+   */
   readonly toolFinder?: ToolFinder;
   readonly observer: Observer;
   /**
@@ -76,7 +80,10 @@ export interface Timing {
    * A worker kills its effectful modules this long after it sent its last acknowledged keepalive.
    */
   readonly selfFenceMs: number;
-  /** How long after a worker's last connection closes its non-effectful claims are released. */
+  /**
+   * The delay between a worker's last connection closing and the release of its non-effectful
+   * claims.
+   */
   readonly socketGraceMs: number;
   readonly voterDeadMs: number;
   readonly memberForgottenMs: number;
@@ -167,14 +174,15 @@ export interface StorageTuning {
   readonly snapshotLogBytesMax?: number;
   /** The number of entries kept before a snapshot, for followers that are slightly behind. */
   readonly tailEntriesMax?: number;
-  /** How many `Slice` steps of a large submission are applied per turn. */
+  /** The work budget, in `Slice` steps, for applying a large submission in one event loop turn. */
   readonly stepsPerSlice?: number;
   /** The size at which a new log segment is started. */
   readonly segmentBytes?: number;
   /** The interval between checks for expired blobs. */
   readonly blobSweepMs?: number;
   /**
-   * How long a blob is protected after its last use, because its purpose may not be recorded yet.
+   * How long a blob is protected from deletion after its last use, because the log may not refer to
+   * it yet.
    */
   readonly blobRecentMs?: number;
 }
@@ -205,11 +213,14 @@ export interface Probe {
   readAsked?(node: NodeId, cell: CellId, id: number): void;
   /** Called when a read index is confirmed, or with an undefined `index` if it failed. */
   readEnded?(node: NodeId, cell: CellId, id: number, index: LogIndex | undefined): void;
-  /** Called when the node starts querying which of its blobs are needed, before a sweep. */
+  /**
+   * Called before a garbage collection sweep, when the node starts querying which of its blobs are
+   * still needed.
+   */
   sweeping?(node: NodeId): void;
   /**
    * Called when the leader proposes claims. `sessions` are the sessions eligible for work,
-   * excluding those that it avoids.
+   * excluding nodes on which modules keep failing.
    */
   planned?(node: NodeId, claims: readonly ClaimItem[], sessions: readonly PlannableSession[]): void;
   /** Called when the worker starts an execution. */

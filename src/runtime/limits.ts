@@ -2,7 +2,10 @@
 
 /** The maximum number of limit keys listed in the queue view. The rest are only counted. */
 export const LIMITS_SHOWN_MAX = 100;
-/** The maximum number of holders listed per limit. The rest are only counted. */
+/**
+ * The maximum number of executions that the queue view lists as holding one limit or mutex. The
+ * rest are only counted.
+ */
 export const LIMIT_HOLDERS_SHOWN_MAX = 20;
 /**
  * The maximum number of paused runs, and of waiting runs, listed in the queue view. The rest are

@@ -68,7 +68,7 @@ const RETRY_MS = 1000;
 
 const STRONG = { consistency: 'strong' } as const;
 
-/** A write that fails with one of these may have been recorded. */
+/** A write that fails with one of these error codes may still have been committed. */
 const UNKNOWN_OUTCOMES: ReadonlySet<ErrorCode> = new Set([
   'NO_LEADER',
   'NO_QUORUM',
@@ -167,8 +167,8 @@ export class RuntimeNodeApi implements NodeApi {
   cancel(run: string, reason = '', options: WriteOptions = {}): Promise<Warned<RunSummary>> {
     return this.#withKey(options, async (key) => {
       const found = await this.#resolve(run);
-      // For an unfinished run the reducer detects a repeat itself, which saves a query to the
-      // leader.
+      // Check for an earlier attempt only if necessary, since that queries the leader. For an
+      // unfinished run given by ID, the reducer detects repeated requests itself.
       if (found.final || isLatest(run)) {
         const earlier = await this.#earlierRun(options, 'cancel', run, found);
         if (earlier !== undefined) return this.#warned(await this.summary(earlier, STRONG));
@@ -188,8 +188,8 @@ export class RuntimeNodeApi implements NodeApi {
         late = error;
       });
       const now = await this.summary(found.runId, STRONG);
-      // In a cell that does not record write IDs, an earlier attempt whose response was lost may
-      // have cancelled the run.
+      // RUN_FINAL counts as success if the run is cancelled and no write IDs are available. An
+      // earlier attempt of this request may have cancelled the run and lost its response.
       if (
         late !== undefined &&
         (now.phase !== 'cancelled' || (await this.#accepted(options, ['cancel'])) !== null)
@@ -437,8 +437,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   /**
-   * Resolves a run. A run missing from the local state may have just been accepted, so the leader
-   * is asked too.
+   * Looks up a run by ID, prefix or `latest`. If the local state lacks the run, the leader is
+   * queried, because the run may have just been accepted.
    */
   async #resolve(run: string, options: ReadOptions = {}): Promise<Resolved> {
     for (;;) {
@@ -449,8 +449,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   /**
-   * Performs a request that needs a run's number. If this node changes cells, the number is
-   * resolved again and the request is repeated.
+   * Performs a request that identifies a run by its number, which is valid only within one cell. If
+   * this node changes cells, the number is looked up again and the request is repeated.
    */
   async #ofRun<T>(found: Resolved, ask: (number: Resolved['number']) => Promise<T>): Promise<T> {
     for (let place = found; ; place = await this.#resolve(found.runId, { consistency: 'strong' })) {
@@ -487,8 +487,9 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   /**
-   * Returns the run ID, or '' for other targets, of each accepted write with this key and
-   * operation. Returns null if the caller gave no key or the cell does not record writes.
+   * Looks up earlier accepted writes with this request key and operation. Returns one element per
+   * write: its run ID, or '' if it targeted no run. Returns null if the caller gave no key or the
+   * cell does not record writes.
    */
   async #accepted(
     { requestKey }: WriteOptions,
@@ -570,7 +571,8 @@ export class RuntimeNodeApi implements NodeApi {
         (found) => {
           if (!ended) end = this.#runtime.followers.follow(found, afterSequence, listener);
         },
-        // Retry if no node could be queried, which is temporary. An unknown run has no events.
+        // Retry after temporary errors, such as no node being reachable. Give up if the run does
+        // not exist.
         (error: unknown) =>
           void (
             isSkeinError(error, 'RUN_NOT_FOUND') || this.#runtime.context.after(RETRY_MS, begin)
@@ -673,8 +675,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   /**
-   * Confirms that a node is off. The write ID uses the name as given, because a fenced node may no
-   * longer be resolvable on a retry.
+   * Confirms that a node is powered off. The write ID uses the node name as given, because on a
+   * retry the name may no longer resolve to a node ID.
    */
   vouch(node: string, by: string, options: WriteOptions = {}): Promise<void> {
     const operation = ['vouch', node];
@@ -705,9 +707,9 @@ export class RuntimeNodeApi implements NodeApi {
       await promise<void>(undefined, (done) => this.#runtime.recoverCluster(done, write));
       if (!takesOver) return;
       this.#takeoverWrite = write;
-      // A takeover is not a log command, so record its write ID for the other nodes by deleting a
-      // key that cannot exist. If that fails, a retry through another node is rejected and changes
-      // nothing.
+      // Record the write ID, so that other nodes recognize a retry. A takeover is not a log
+      // command, so use a harmless delete of a nonexistent row. If that write fails, a retry
+      // through another node is rejected and changes nothing.
       this.#runtime.write(
         { type: 'delete', table: 'pauses', key: '', row: '', write },
         () => undefined,
@@ -739,8 +741,8 @@ export class RuntimeNodeApi implements NodeApi {
     const { context } = this.#runtime;
     return new Promise((resolve) => {
       if (context.stopped) return resolve();
-      // With concurrent calls, only the first to finish gets its callback, because it stops the
-      // node.
+      // Also resolve when the node stops. If `leave` is called concurrently, the first call to
+      // finish stops the node, and the other calls never get their callbacks.
       context.onStop(resolve);
       this.#runtime.leave(options.now === true, resolve);
     });
@@ -820,8 +822,8 @@ export class RuntimeNodeApi implements NodeApi {
     if (host.leader !== undefined) return host.leader.replication;
     const reported = told.replication(cell);
     if (reported !== undefined || current === undefined) return reported;
-    // A node that has just joined must not report files as replicated before the leader confirms
-    // it.
+    // The leader has not reported the counts yet. Show them as being checked, so that a newly
+    // joined node does not claim that all files are replicated.
     const { level, runs } = current.state;
     return level < INVENTORY_LEVEL ? undefined : { ...NOT_COUNTED, checking: runs.size > 0 };
   }

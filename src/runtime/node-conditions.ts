@@ -1,14 +1,15 @@
 /**
  * The registry of this node's conditions, such as a full disk. `status`, `node list`, `node view`,
- * `module explain` and every node's HTTP API show them. It only reports; the component that detects
- * a condition also handles it.
+ * `module explain` and every node's HTTP API show them. The registry only reports conditions; the
+ * component that detects one also handles it.
  *
  *     context.troubles.report('disk-full', `only ${sizeText(free)} are free in ${folder}`);
  *     context.troubles.clear('disk-full');
  *
  * Call `report` whenever the condition is observed. The latest text is shown, and one line is
- * logged when the condition starts. If its end cannot be observed, as with a process that failed to
- * start, `report(code, text, lastsMs)` expires it that long after the last report.
+ * logged when the condition starts. Some conditions have no observable end, such as a process that
+ * failed to start. For those, `report(code, text, lastsMs)` clears the condition `lastsMs` after
+ * the last report.
  *
  * In `src/io`, the same object is `troubles` in `start.ts`. To add a condition, extend
  * `ConditionCode` and document it in the manual.

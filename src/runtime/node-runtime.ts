@@ -56,7 +56,10 @@ const WRITE_TIMEOUT_MS = 30_000;
 /** The number of past leaders to remember. */
 const LEADERS_KEPT = 100;
 
-/** Events that can make the cell established, which its beacon must then announce. */
+/**
+ * Events that can give the cell its first state worth keeping (`established`). The beacon must
+ * announce that change.
+ */
 const establishes: ReadonlySet<CellEvent['type']> = new Set([
   'runSubmitted',
   'nodeDrain',
@@ -362,9 +365,9 @@ export class NodeRuntime {
   }
 
   /**
-   * The local replica, if it can serve slightly stale reads. It cannot if this member was removed
-   * from the configuration while offline: the leader then answers its keepalives but no longer
-   * sends it the log.
+   * The local replica, if it is recent enough to serve reads. It is undefined if this member was
+   * removed from the configuration while offline. In that case the leader answers the node's
+   * keepalives but no longer sends it the log.
    */
   get current(): Replica | undefined {
     const { replica } = this;
@@ -381,8 +384,8 @@ export class NodeRuntime {
   }
 
   /**
-   * Whether this node is in contact with a leader that has a quorum, through Raft or, without a
-   * log, through keepalive replies.
+   * Whether this node is in contact with a leader that has a quorum. A member knows this from Raft,
+   * and a node without a log from keepalive replies.
    */
   get hasQuorum(): boolean {
     if (this.current !== undefined) return this.host.hasLiveLeader();
@@ -461,8 +464,8 @@ export class NodeRuntime {
    * Continues all runs, because an operator has declared the unreachable nodes permanently lost.
    */
   recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
-    // The phase lags behind a newly elected leader, whose cell must not lose this voter to a
-    // takeover.
+    // Also check for a live leader, because `phase` can still be `stalled` just after an election.
+    // A takeover would then cost the working cell a voter.
     const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
     if (!isStalled) return this.write({ type: 'insist', write }, done);
     if (this.host.restorable !== undefined) {

@@ -1,8 +1,8 @@
 /**
  * Sends large payloads on the work channel with back-pressure. A payload is a sequence of messages,
- * and the next one is queued only while the peer's queue is short. The queue therefore never
- * overflows, and keepalives and results, which are sent directly, wait behind one window at most.
- * See docs/internals/raft.md.
+ * and the next one is queued only while the peer's send queue is below a limit (the window). The
+ * queue therefore never overflows. Keepalives and results bypass the pacing, and wait behind at
+ * most one window of data. See docs/internals/raft.md.
  */
 import type { NodeId } from '../core/lib/ids.ts';
 import { mutant } from '../core/lib/mutants.ts';
@@ -15,8 +15,8 @@ export const SLICE_BYTES = 64 * 1024;
 /** The next message is queued only while the peer's queue is smaller than this. */
 const WINDOW_BYTES = 2 * SLICE_BYTES;
 /**
- * The window grows up to this size while the link drains it between turns, so that a busy node can
- * still fill a fast link.
+ * The maximum send window. The window grows while the link empties it between event loop turns, so
+ * that a busy node can still saturate a fast link.
  */
 const WINDOW_BYTES_MAX = 8 * SLICE_BYTES;
 /**
@@ -25,8 +25,8 @@ const WINDOW_BYTES_MAX = 8 * SLICE_BYTES;
  */
 const INTERLEAVED_MAX = 4;
 /**
- * The bounds of the interval at which a full window is polled. It doubles while the link accepts
- * nothing.
+ * The minimum and maximum intervals for polling a full send queue. The interval doubles while the
+ * link accepts nothing.
  */
 const POLL_MS_MIN = 1;
 const POLL_MS_MAX = 32;
@@ -49,7 +49,10 @@ export function sliceOf(bytes: Uint8Array, part: number): Uint8Array {
 
 export interface Payload {
   readonly parts: number;
-  /** Builds a message when its turn comes, or returns undefined if it is no longer needed. */
+  /**
+   * Builds message number `part` just before it is sent. Returns undefined if the message is no
+   * longer needed.
+   */
   message(part: number): WorkMessage | undefined;
   /** Called once, when the last message is queued or the transfer fails. This may happen before `send` returns. */
   ended?(isSent: boolean): void;
@@ -64,8 +67,8 @@ export interface Transfer {
   readonly parts: number;
   readonly partsSent: number;
   /**
-   * When the transfer last advanced, in monotonic ms. While it is queued, progress of the transfers
-   * ahead of it counts.
+   * When the transfer last advanced, in monotonic ms. Until it is fully sent, progress of any
+   * transfer on the same link counts.
    */
   readonly progressAt: number;
   cancel(): void;
@@ -90,8 +93,8 @@ class Outgoing implements Transfer {
   readonly parts: number;
   partsSent = 0;
   /**
-   * Cleared when the transfer ends, because callers keep the transfer for longer than its bytes are
-   * needed.
+   * The payload, which is cleared when the transfer ends to free its memory. Callers may keep the
+   * transfer object for much longer.
    */
   payload: Payload | undefined;
   readonly #link: Link;
@@ -161,8 +164,8 @@ export class PacedSender {
   }
 
   /**
-   * Whether the peer's queue is longer than paced transfers alone would make it. Resending would
-   * only add to the backlog.
+   * Whether the peer's send queue is well above the pacing window. Callers should not resend then,
+   * because that would only add to the backlog.
    */
   isCongested(to: NodeId): boolean {
     return this.#context.ports.transport.queued(to, 'work') > 2 * WINDOW_BYTES;

@@ -11,8 +11,8 @@ export function stepsPerTurn(context: NodeContext): number {
 const waiting = new WeakMap<NodeContext, Array<() => void>>();
 
 /**
- * Queues a callback. Only one runs per turn, so many concurrent tasks block the node no longer than
- * one does.
+ * Queues a callback for a later event loop turn. Only one callback runs per turn, so many
+ * concurrent tasks block the node no longer than a single task does.
  */
 function inNextTurn(context: NodeContext, callback: () => void): void {
   let queue = waiting.get(context);
@@ -28,9 +28,9 @@ function inNextTurn(context: NodeContext, callback: () => void): void {
 }
 
 /**
- * Runs the first slice synchronously, so small work finishes before this returns. Each further
- * slice gets its own turn.
- * @param done Called once, unless the node stops first, in which case `stopped` is called.
+ * Runs `work` in slices, one per event loop turn. The first slice runs synchronously, so small
+ * tasks finish before this function returns.
+ * @param done Called once with the result. If the node stops first, `stopped` is called instead.
  */
 export function inTurns<T>(
   context: NodeContext,

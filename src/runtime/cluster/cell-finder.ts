@@ -20,14 +20,14 @@ import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
 
 /**
- * How long a member of a leaderless cell without runs waits, with another cell visible, before it
- * switches to that cell.
+ * How long a member waits before it abandons its cell for another visible cell. This applies only
+ * if its own cell has no leader and no runs.
  */
 const ABANDON_AFTER_MS = 5000;
 const HINT_ADDRESSES_MAX = 16;
 /**
- * After meeting a node with an incompatible version, no cell is created for this long. That node is
- * redialled every minute.
+ * How long this node refrains from creating a cell after it meets a peer with an incompatible
+ * version. Such a peer is redialled every minute.
  */
 const FOREIGN_MS = 3 * 60_000;
 
@@ -135,8 +135,8 @@ export class CellFinder {
   }
 
   /**
-   * Returns the cell information for this node's beacon. A node without the log names the cell but
-   * does not relay its leader.
+   * Returns the cell information for this node's beacon. A node that does not store the log
+   * advertises the cell but not its leader.
    */
   sighting(): CellSighting | null {
     const { host, discovery } = this.#parts();
@@ -188,7 +188,8 @@ export class CellFinder {
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
     this.#transit.contacts(this.#cell, contacts);
-    // This node's own entry is included, because an unfamiliar address for it may reveal a clone.
+    // Pass this node's own entry to the transport too, because an unfamiliar address in it may
+    // reveal a clone of this node.
     for (const { node, addresses } of contacts)
       if (addresses.length > 0) this.#context.ports.transport.learn(node, addresses);
   }
@@ -231,24 +232,28 @@ export class CellFinder {
 
   /** Switches to the new cell that continues the log of `before` after a takeover. */
   tookOver(cell: CellId, before: CellId): void {
-    // If the previous log was restored instead, the worker's run numbers belong to a different
-    // cell.
+    // Keep the worker's executions only if the new cell continues the current log. After restoring
+    // the previous log, their run numbers would refer to a different cell.
     if (before === this.#cell) this.#parts().worker.renamed(cell);
     this.setCell(cell);
   }
 
-  /** Continues from the previous log. @param yields whether to leave its unfinished runs to the unreachable cell. */
+  /**
+   * Restores the previous log as a new cell.
+   * @param yields Whether to leave the unfinished runs to the unreachable merge target.
+   */
   restore(yields: boolean): void {
     this.#transit.restore(yields);
   }
 
   /**
-   * Joins the best visible cell. A cell being created is joined first and later closed like any
-   * newer cell, because the node cannot be in two at once.
+   * Joins the highest-ranked visible cell. If this node is already creating a cell, it finishes
+   * that first, because it cannot be in two cells. The new cell later closes in favour of the
+   * higher-ranked one.
    */
   #maybeJoin(): void {
     const { host } = this.#parts();
-    // A log with runs from an unidentified cell keeps the node out of all other cells, which may
+    // If the local log has runs but its cell ID is unknown, join no cell, because that cell might
     // not have those runs.
     if (host.founding || host.holdsRuns) return;
     const best = this.#parts().discovery.bestCell('');
@@ -269,8 +274,8 @@ export class CellFinder {
   // ── Closing and leaving a cell ──
 
   /**
-   * Yields to a higher-ranked cell: by closing immediately if this cell never had a run, and
-   * otherwise by merging. See docs/internals/merges.md.
+   * Joins `other` if it outranks this cell. A cell that never had a run closes immediately; any
+   * other cell merges. See docs/internals/merges.md.
    */
   #maybeClose(other: CellSighting): void {
     const { leader, replica } = this.#parts().host;
@@ -329,7 +334,8 @@ export class CellFinder {
   }
 
   /**
-   * Leaves a closed cell. The local log, if there is one, may not yet show which cell imported it.
+   * Leaves a cell that has closed. The local log, if any, may not record the merge target yet, so
+   * beacons are the fallback.
    */
   #leaveClosedCell(): void {
     const { host, discovery } = this.#parts();
@@ -347,7 +353,8 @@ export class CellFinder {
       this.setCell('');
       const sighting = to === '' ? undefined : discovery.leaderOf(to);
       if (sighting !== undefined) this.#join(sighting);
-      // No other cell is known to have the runs in the previous log, so wait for the target.
+      // Wait for the merge target, because no other cell is known to have the runs in the previous
+      // log.
       else if (host.restorable !== undefined) this.setCell(to);
       else this.#maybeJoin();
     });
@@ -377,8 +384,9 @@ export class CellFinder {
   }
 
   /**
-   * Whether the node is stuck in a closed cell. This happens if it learned of the close from a
-   * snapshot, which has no events, or became leader afterwards.
+   * Whether the node is stuck in a closed cell because it did not act on the close event. This
+   * happens if the close arrived in a snapshot, which emits no events, or if the node became leader
+   * afterwards.
    */
   #isLeftBehind(now: number): boolean {
     const { host } = this.#parts();
@@ -408,7 +416,8 @@ export class CellFinder {
     // runs.
     if (!host.isMember && !host.holdsRuns) return false;
     if (state.closedFor !== '' || discovery.leaderOf(replica.cell) !== undefined) return false;
-    // A voter whose node is also a standby has lost the disk that held the vote.
+    // Do not count a voter whose node also appears as a standby. That node rejoined with a new
+    // disk, so its old vote is lost.
     const anew = new Set(config.standbys.map(nodeOfMember));
     const lacksMajority = [config.voters, config.outgoing].some((voters) => {
       const there = voters
@@ -433,9 +442,9 @@ export class CellFinder {
   }
 
   /**
-   * Takes over. By default, only the standby of a two-node cell that has seen its leader since
-   * starting also continues the unfinished runs. A node that just started may have been replaced
-   * long ago.
+   * Performs a takeover. By default, the new cell continues unfinished runs only if this node is
+   * the standby of a two-node cell and has seen the leader since startup. A freshly started node
+   * may have been replaced long ago.
    */
   #goOn(): void {
     const { host } = this.#parts();
@@ -455,8 +464,8 @@ export class CellFinder {
   }
 
   /**
-   * Clears the version mismatch of a peer that connected: it was upgraded, or had only just started
-   * listening.
+   * Forgets a peer's version mismatch once the peer connects. Either it was upgraded, or it had
+   * only just started listening when the mismatch was reported.
    */
   peerUp(peer: NodeId): void {
     if (this.#foreign.delete(peer) && this.#foreign.size === 0)
@@ -484,8 +493,8 @@ export class CellFinder {
   }
 
   /**
-   * Switches to another visible cell if this one has no leader. A node without a log simply
-   * switches. A node with a log does so only if that log has no runs, and joins as a new member.
+   * Switches to another visible cell if the current cell has no leader. A node that stores a log
+   * switches only if the log has no runs, and then joins as a new member.
    */
   #maybeAbandon(now: number): void {
     const { host, discovery } = this.#parts();
@@ -515,7 +524,8 @@ export class CellFinder {
       'cell-abandoned',
       `cell ${this.#cell.slice(0, 8)} has no leader; switching to cell ${other.id.slice(0, 8)}`,
     );
-    // The other cell is this one's successor, so running executions continue for it.
+    // The other cell took over from this one, so keep the running executions and report them to the
+    // new cell.
     if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {
       this.tookOver(other.id, this.#cell);
       this.#hintedBy(other);

@@ -1,7 +1,6 @@
 /**
  * Node discovery: publishes and receives beacons, and maintains the table of known nodes.
- * Everything here is only a hint. The runtime decides whether to create, join or close a cell,
- * using the rules in `cells`.
+ * Everything here is only a hint. `CellFinder` decides whether to create, join or close a cell.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { outranks } from '../../core/cell/merge/rank.ts';
@@ -32,8 +31,8 @@ const BEACONS_IN_BURST_MAX = 250;
 /** The shorter beacon interval used while the node is searching for a cell. */
 const SEEKING_BEACON_MS = 500;
 /**
- * How long an encoded beacon is reused to greet new connections, since a hundred may arrive at
- * once.
+ * How long an encoded beacon is cached for sending to newly connected peers. A hundred peers may
+ * connect at the same time.
  */
 const GREETING_KEPT_MS = 100;
 
@@ -65,14 +64,15 @@ export class Discovery {
   readonly #hooks: DiscoveryHooks;
   readonly #nodes = new Map<NodeId, KnownNode>();
   /**
-   * Caches the node whose beacon `leaderOf` last used for each cell. `leaderOf` is called for every
+   * For each cell, caches the node whose beacon names the leader. `leaderOf` is called for every
    * beacon, and would otherwise scan thousands of nodes.
    */
   readonly #leaderTold = new Map<CellId, KnownNode>();
   #sequence = 0;
   #announced = '';
   /**
-   * A beacon scheduled with a random delay, to spread out changes that all nodes announce at once.
+   * The timer of a delayed beacon. The delay is random, so that nodes do not all announce the same
+   * change simultaneously.
    */
   #soon: Timer | undefined;
   #greeting: { readonly bytes: Uint8Array; readonly at: number; readonly key: string } | undefined;
@@ -122,7 +122,7 @@ export class Discovery {
 
   /**
    * Publishes a beacon if a field that other nodes act on (cell, leader, stopping) has changed. In
-   * a large cluster, changes that no node is waiting for are published after a random delay.
+   * a large cluster, a non-urgent change is published after a random delay.
    */
   publishIfChanged(): void {
     const key = this.#said();
@@ -156,9 +156,9 @@ export class Discovery {
   }
 
   /**
-   * Encodes this node's beacon. If it is too large, it is retried with fewer addresses and without
-   * conditions or tools found since startup. If it still does not fit, this logs an error once and
-   * returns undefined.
+   * Encodes this node's beacon. An oversized beacon is shrunk by dropping most addresses, the node
+   * conditions, and the tools found since startup. If it is still too large, this logs an error
+   * once and returns undefined.
    */
   #encode(): Uint8Array | undefined {
     this.#sequence += 1;
@@ -196,8 +196,8 @@ export class Discovery {
       version: init.version,
       sequence: this.#sequence,
       votes: init.vote,
-      // Tools found since startup are the first to be dropped, because the leader also gets them
-      // through the session.
+      // When shrinking the beacon, omit the tools found since startup. The leader also learns of
+      // them through the session.
       capabilities: troublesMax === 0 ? init.capabilities : this.#context.capabilities,
       load,
       receiveBytesPerSecond,
@@ -299,7 +299,9 @@ export class Discovery {
     return best;
   }
 
-  /** Returns a cell that has a leader and took over from the given cell. */
+  /**
+   * Returns the cell that replaced `cell` in a takeover, provided that the new cell has a leader.
+   */
   successorOf(cell: CellId): CellSighting | undefined {
     for (const known of this.#nodes.values()) {
       const other = known.beacon.cell;
@@ -331,7 +333,10 @@ export class Discovery {
     return false;
   }
 
-  /** Returns the highest-term report of the cell's leader among fresh beacons. */
+  /**
+   * Returns the cell's leader as advertised in recent beacons. If beacons disagree, the highest
+   * term wins.
+   */
   leaderOf(cell: CellId): CellSighting | undefined {
     let best = this.#leaderTold.get(cell);
     if (best === undefined || !this.isFresh(best)) {

@@ -1,7 +1,7 @@
 /**
- * Persists which cell a node without a log works for. Members recover this from their log. Without
- * it, other nodes would consider themselves new and create their own cell if they started before
- * the network or before their peers.
+ * Persists the cell ID on nodes that store no log; members read the ID from their log. Without this
+ * file, a restarted node would consider itself new, and would create its own cell if it came up
+ * before the network or its peers.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -28,8 +28,8 @@ export class KnownCell {
   }
 
   /**
-   * Whether this node worked for a cell before it restarted. Call this only while it is searching
-   * for one.
+   * Whether this node worked for a cell before it restarted. Call this only while the node is
+   * searching for a cell.
    */
   isMissed(): boolean {
     if (mutant(this.#context.init, 'known-cell-forgotten')) return false;
@@ -46,7 +46,10 @@ export class KnownCell {
     return this.#stored !== '';
   }
 
-  /** Records the cell. Call this periodically while the node has a session there but no log. */
+  /**
+   * Saves the cell ID to disk. Call this periodically while the node has a session in the cell but
+   * stores no log.
+   */
   worksFor(cell: CellId | ''): void {
     const now = this.#context.now();
     if (cell !== this.#cell) {

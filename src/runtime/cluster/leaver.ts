@@ -49,8 +49,9 @@ export class Leaver {
   }
 
   /**
-   * @param now Whether to requeue running modules immediately. A second call can speed up an
-   * earlier one.
+   * Starts leaving the cluster.
+   * @param now Whether to requeue running modules immediately. Passing true also speeds up a
+   * departure that is already in progress.
    */
   leave(now: boolean, done: () => void): void {
     const { worker } = this.#parts;

@@ -1,7 +1,7 @@
 /**
- * Manages a node's log between leaving one cell and receiving the log of the next: whether the old
- * log is kept, when a node that gets no new log may remove it, and when the node continues from it.
- * See docs/internals/raft.md and docs/internals/merges.md.
+ * Manages the previous log, which a node keeps between leaving one cell and receiving the log of
+ * the next. This class decides whether to keep the old log, when to delete it, and when to restore
+ * it. See docs/internals/raft.md and docs/internals/merges.md.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -13,8 +13,8 @@ import type { Discovery } from './discovery.ts';
 import { MERGE_LEVEL } from './merge-source.ts';
 
 /**
- * A node removes its previous log once the new cell's leader has been responding for this long
- * without making it a member.
+ * A node deletes its previous log if the new cell's leader responds for this long but does not add
+ * the node as a member.
  */
 export const PREVIOUS_LOG_KEPT_MS = 60_000;
 
@@ -29,14 +29,14 @@ export class LogTransition {
   /** The members of the target cell, as its leader last listed them. */
   #members: readonly NodeId[] = [];
   /**
-   * When the current unbroken series of leader replies that omit this node from the members
-   * started. `#answeredAt` is the time of the latest reply.
+   * Since when the leader's replies have continuously omitted this node from the member list.
+   * `#answeredAt` is the time of the latest reply.
    */
   #workerSince = Infinity;
   #answeredAt = -Infinity;
   /**
-   * Whether this process set the log aside itself. After a restart, the target cell's membership
-   * may have changed completely.
+   * Whether the previous log was set aside since this process started. If it dates from before a
+   * restart, the merge target's members may have changed completely.
    */
   #isFresh = false;
 
@@ -46,8 +46,9 @@ export class LogTransition {
   }
 
   /**
-   * Makes this disk a new member, keeping its log if it has runs.
-   * @param target The cell that has those runs; '' if unknown.
+   * Resets this disk to a new, empty member. If the current log contains runs, it is kept as the
+   * previous log.
+   * @param target The cell that imported those runs; '' if unknown.
    */
   leave(target: CellId | '', done: () => void): void {
     const { host } = this.#parts();
@@ -76,7 +77,10 @@ export class LogTransition {
     return { cell: replica.cell, agreed: replica.commitMark.index, target, targetNodes };
   }
 
-  /** Handles the leader's list of members. A cell that gives this node no log for long has enough copies without it. */
+  /**
+   * Handles the leader's list of members. If this node stays off the list for a long time, the cell
+   * has enough replicas without it, so the previous log is deleted.
+   */
   contacts(cell: CellId | '', contacts: readonly Contact[]): void {
     const { host } = this.#parts();
     if (host.previous?.target !== cell || contacts.length === 0) return;
@@ -101,10 +105,12 @@ export class LogTransition {
     if (previous === undefined || silentMs <= timing.stalledMs) return;
     if (discovery.leaderOf(cell) !== undefined) return;
     const nodes = this.#targetNodes(previous);
-    // The target may have been taken over or merged. A merge is the only way to be sure that the
-    // other cell has these runs.
+    // The merge target may itself have been replaced by a takeover or merge. If another cell is
+    // visible, restore the previous log and merge into that cell, which is the only way to be sure
+    // that it has these runs.
     const canMerge = discovery.bestCell(cell)?.established === true;
-    // Without any node to wait for, nothing would hold back effectful modules.
+    // Do not restore if no node of the merge target is known. The new cell would have no node to
+    // wait for, so it would start effectful modules that may still be running there.
     if (!canMerge && (init.takeover === 'never' || nodes.length === 0)) return;
     const isSecondOfTwo =
       this.#isFresh && nodes.length === 1 && previous.target !== previous.cell && !canMerge;

@@ -36,8 +36,8 @@ export class MergeAttempts {
   }
 
   /**
-   * Whether an attempt may start. A different target, or a new leader there, ends a long pause
-   * because it may respond differently.
+   * Whether a merge attempt may start now. The backoff is reset if the merge target or its leader
+   * has changed, because the new leader may accept the merge.
    */
   isDue(from: CellId, { id: into, term }: CellSighting): boolean {
     const now = this.#context.now();
@@ -53,8 +53,8 @@ export class MergeAttempts {
   }
 
   /**
-   * Reports that the merge target is known only from gossip. That is normal for a moment, while the
-   * connection opens.
+   * Reports that the merge target appears in gossip but is not connected. This is normal for a
+   * short time, while the connection is being opened.
    */
   unconnected(): void {
     const merge = this.#merge;
@@ -62,8 +62,8 @@ export class MergeAttempts {
   }
 
   /**
-   * Reports that one side's version cannot merge. The report is delayed, because a new cell needs a
-   * moment to raise its level.
+   * Reports that one of the two cells runs a version too old to merge. The report is delayed,
+   * because a new cell needs a moment to raise its protocol level.
    */
   tooOld(isTarget: boolean): void {
     const merge = this.#merge;
@@ -74,7 +74,10 @@ export class MergeAttempts {
     );
   }
 
-  /** Reports that the merge target could import this cell but would lose part of its state. */
+  /**
+   * Reports that the merge target uses an older log format, so importing this cell would lose part
+   * of this cell's state.
+   */
   targetIsOlder(): void {
     const merge = this.#merge;
     if (merge.report().forMs < MERGE_RETRY_MS) return;
@@ -125,7 +128,8 @@ export class MergeAttempts {
     const now = this.#context.now();
     // The chunks of one attempt often fail together, so back off only once.
     if (now < this.#notBefore) return;
-    // A cell that is being merged itself imports nothing, but its own merge target will.
+    // `CELL_CLOSED` is temporary: the target is itself merging into a third cell, which will accept
+    // the import.
     const isPassing = error === undefined || error.code === 'CELL_CLOSED';
     if (isPassing && bytes < LARGE_TRANSFER_BYTES) return this.pause();
     const pauseMsMax = obstacle === 'upgrade-needed' ? UPGRADE_AGAIN_MS_MAX : AGAIN_MS_MAX;

@@ -34,7 +34,9 @@ interface Errand {
   /** When the current attempt stops waiting for a response. */
   until: number;
   transfer: Transfer | undefined;
-  /** The most slices that any attempt has sent. */
+  /**
+   * The highest number of payload slices sent in any one attempt. An increase counts as progress.
+   */
   partsSent: number;
   /** How many attempts have sent all slices of a large request. */
   largeSends: number;
@@ -44,7 +46,10 @@ export class MergeClient {
   readonly #context: NodeContext;
   readonly #hooks: MergeClientHooks;
   readonly #errands = new Map<number, Errand>();
-  /** When each cell last responded or accepted new slices, or else when it was first contacted. */
+  /**
+   * When each cell last responded or accepted more of a payload. Initially, the time of the first
+   * request.
+   */
   readonly #heardAt = new Map<CellId, number>();
 
   constructor(context: NodeContext, hooks: MergeClientHooks) {
@@ -109,7 +114,8 @@ export class MergeClient {
         errand.transfer = forward(this.#context, leader, { id, cell, request }, bytes);
       const isSent = (errand.transfer?.state ?? 'lost') !== 'lost';
       errand.node = isSent ? leader : '';
-      // The payload has to cross the link, and then the links between the members of the other cell.
+      // Allow twice the transfer time: the payload travels to the other cell's leader, and from
+      // there to its followers.
       errand.until = isSent ? now + ATTEMPT_MS + 2 * this.#underWayMs(cell) : 0;
     }
     this.#context.after(errand.node === '' ? RETRY_MS : ATTEMPT_MS, () => this.#try(id));

@@ -1,6 +1,7 @@
 /**
- * The merges that this node takes part in as a leader, and what blocks them. Beacons carry the reports, so `status` shows them
- * on every node of both cells. The log gets one line for each distinct obstacle.
+ * Tracks the merges in which this node leads one of the cells, and what blocks them. Beacons carry
+ * the reports, so `skein status` shows them on every node of both cells. Each distinct obstacle is
+ * logged once.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import type { NoteLevel } from '../../ports/observer.ts';
@@ -35,8 +36,8 @@ export class Merge {
   readonly into: CellId;
   touchedAt = 0;
   /**
-   * The number of runs that the merge target does not have yet. `bytesLeft` is the unsent part of
-   * those in transit.
+   * The number of runs that the merge target does not have yet. `bytesLeft` counts the unsent bytes
+   * of the runs being transferred.
    */
   runsLeft = 0;
   bytesLeft = 0;

@@ -41,7 +41,10 @@ export const MERGE_LEVEL = 3;
 const UNDER_WAY_MAX = 16;
 const UNDER_WAY_BYTES = 2 ** 20;
 
-/** The key for the replicated tables in the map of sent runs. No run has this number. */
+/**
+ * The pseudo run number under which `#sent` tracks the replicated tables. No real run has this
+ * number.
+ */
 const TABLES = 0;
 
 export interface MergeSourceHooks {
@@ -58,13 +61,15 @@ export class MergeSource {
   #leader: Leader | undefined;
   readonly #attempts: MergeAttempts;
   /**
-   * The runs that the merge target already has, with the revision sent. This survives failed
-   * attempts.
+   * The runs that the merge target already has, each with the revision that was sent. The map is
+   * kept across failed attempts.
    */
   #sent:
     | { readonly from: CellId; readonly to: CellId; readonly runs: Map<RunNumber, LogIndex> }
     | undefined;
-  /** Since when the cell has been marked as moving with no attempt in progress. */
+  /**
+   * Since when the log has marked this cell as merging although no merge attempt is in progress.
+   */
   #idleSince: number | undefined;
 
   constructor(context: NodeContext, hooks: MergeSourceHooks) {
@@ -85,14 +90,15 @@ export class MergeSource {
       ? transport.levelOf(senior.leader)
       : undefined;
     if (!this.#attempts.isDue(replica.cell, senior)) return;
-    // A large run that this node started sending in an earlier term is still imported when it
-    // arrives, so wait for it.
+    // If a large run from an earlier term is still being sent, wait for it. The merge target
+    // imports it when it arrives.
     const { mergeClient } = this.#hooks;
     if (mergeClient.hasLargeRequest()) return this.#attempts.watch(mergeClient.bytesLeft());
     if (level === undefined) return this.#attempts.unconnected();
     if (Math.min(state.level, level) < MERGE_LEVEL)
       return this.#attempts.tooOld(level < MERGE_LEVEL);
-    // A cell without tables would lose deletions and change the idempotency keys of live runs.
+    // Do not merge into a cell whose level lacks replicated tables. The merge would lose row
+    // deletions and change the idempotency keys of unfinished runs.
     if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < TABLES_LEVEL) {
       if (state.lineage.mergingInto !== '') this.#takeBack(leader, () => undefined);
       return this.#attempts.targetIsOlder();
@@ -198,8 +204,8 @@ export class MergeSource {
   }
 
   /**
-   * Sends the replicated tables, and returns whether the merge target has them. They go before the
-   * runs, so that a pause applies to the runs that follow.
+   * Sends the replicated tables, and returns whether the merge target has them. Tables are sent
+   * before runs, so that a pause stored in a table is already in effect when the runs arrive.
    */
   *#sendTables(replica: Replica, to: CellId, sent: Map<RunNumber, LogIndex>): Flow<boolean> {
     const { sharedRevision } = replica.state;
@@ -335,8 +341,8 @@ function mergeHeaderOf({ state, config }: Replica): MergeHeader {
   for (const { member, nodeId } of state.sessions.values()) if (member !== '') members.add(nodeId);
   return {
     absent: [...members],
-    // A cell that is itself waiting for diverged cells has started no exclusive modules, apart from
-    // any that it still holds.
+    // Tell the merge target whether this cell may be running exclusive modules. A cell that is
+    // waiting for diverged cells starts none, so only its existing claims count.
     exclusive: !hasExclusiveDivergedCell(state) || holdsExclusive(state),
     requests: Array.from(state.requests, ([key, { run: number, at, home }]) => ({
       key,

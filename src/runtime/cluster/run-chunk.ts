@@ -24,7 +24,11 @@ export interface RunChunk {
   readonly bytes: Uint8Array;
 }
 
-/** @param done Called synchronously if the run is small, and never if the replica stops first. */
+/**
+ * Encodes one run for the merge target.
+ * @param done Called synchronously if the run is small. It is never called if the replica stops
+ * first.
+ */
 export function encodeRunChunk(
   context: NodeContext,
   replica: Replica,

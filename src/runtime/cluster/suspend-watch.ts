@@ -13,11 +13,14 @@ import { LoopLag } from './loop-lag.ts';
 
 const INTERVAL_MS = 100;
 /**
- * Shorter sleeps are within the safety margins of all leases. Clocks that measure sleep may be
- * accurate to only a second.
+ * System sleeps shorter than this are ignored, because they are within the safety margins of all
+ * leases. The clocks that measure sleep may be accurate only to a second.
  */
 const SLEEP_MS_MIN = 1000;
-/** Smaller wall clock changes are drift, which time services correct continuously. */
+/**
+ * Wall clock changes smaller than this are ignored as drift, which time services correct
+ * continuously.
+ */
 const STEP_MS_MIN = 1000;
 
 export interface SuspendHooks {

@@ -1,7 +1,7 @@
 /**
  * Records the recent resource usage of all nodes from their beacons. Every node keeps this history,
- * so it needs no request and outlives a lost node. Each node has a ring buffer with one sample per
- * time step.
+ * so it can be read locally, even for a node that has failed. There is one ring buffer per node,
+ * with one sample per time step.
  */
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { HostResources } from '../../protocol/messages.ts';
@@ -39,7 +39,10 @@ interface Ring {
 export class UsageHistory {
   readonly #rings = new Map<NodeId, Ring>();
 
-  /** @param now Monotonic ms, as in the other methods. */
+  /**
+   * Records a sample.
+   * @param now The monotonic time in milliseconds.
+   */
   note(node: NodeId, now: number, { load, slotsUsed, room }: MachineUse): void {
     const step = Math.floor(now / STEP_MS);
     const ring = this.#rings.get(node) ?? emptyRing(step);

@@ -1,6 +1,6 @@
 /**
- * Sends committed claims to their nodes: first the run's specification if the node lacks it, then
- * all claims from this turn in one message.
+ * Sends committed claims to their nodes. A node first gets the run's specification if it lacks it.
+ * The claims from one event loop turn are then batched into one message.
  */
 import type { CellId, Fence, NodeId, RunNumber } from '../../core/lib/ids.ts';
 import { checkpointFor } from '../../core/cell/rules/checkpoints.ts';
@@ -40,8 +40,8 @@ import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts
 import type { SoftSession } from './leader-sessions.ts';
 
 /**
- * An upper bound on the bytes of a specification that may still be in the transport after its last
- * slice was queued.
+ * The most bytes of a run specification that can still be in transit after its last slice was
+ * handed to the transport.
  */
 const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
 /**
@@ -55,10 +55,7 @@ const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
  */
 const INPUT_BYTES_MAX = 3 * 1024 * 1024;
 
-/**
- * The estimated message size of the reference to one output's files: a CID, a name and some
- * numbers.
- */
+/** The estimated encoded size of one file reference: a CID, a name and a few numbers. */
 const REF_BYTES = 300;
 
 interface Assignment {
@@ -103,7 +100,7 @@ export class Assigner {
       !this.#sendSpec(session, run.number, module)
     )
       return;
-    // A claim that still waits for the link is not queued a second time.
+    // `Infinity` marks a claim that is already in the send queue. Do not queue it twice.
     if (session.assigned.get(fence) === Infinity) return;
     session.assigned.set(fence, this.#context.now());
     const spec = specOf(module);
@@ -151,8 +148,8 @@ export class Assigner {
   }
 
   /**
-   * Handles a worker's report that it lacks a specification. It is resent with the next claim,
-   * unless it may still be in transit.
+   * Handles a worker's report that it lacks a run's specification. The specification is resent with
+   * the next claim, unless the first transfer may still be in transit.
    */
   specMissed(session: SoftSession, run: RunNumber): void {
     const transfer = session.specs.get(run);
@@ -183,7 +180,8 @@ export class Assigner {
       }),
     });
     session.specs.set(run, transfer);
-    // If the transfer was lost, the next keepalive reveals that the claim is unassigned.
+    // If the transfer was lost, the claim is not sent now. It is retried when the worker's next
+    // keepalive does not list it.
     return transfer.state !== 'lost';
   }
 
@@ -217,8 +215,8 @@ export class Assigner {
     this.#context.paced.send(session.node, {
       parts: 1,
       message: () => {
-        // A `stop` message bypasses the queue, so drop claims that have ended in the meantime, or
-        // they would arrive after it.
+        // Drop claims that ended while this message was queued. Their `stop` message bypasses the
+        // queue, so it would arrive before the assignment.
         const claims = state.sessions.get(session.id)?.claims;
         const isEarly = mutant(this.#context.init, 'assign-before-commit') === true;
         const items = all.filter(({ fence }) => isEarly || claims?.has(fence));
@@ -257,7 +255,10 @@ function lostSources(state: CellState, module: ModuleRecord): ReadonlySet<Module
     : new Set([...absentSources(state, module)].filter(isNeverRebuilt));
 }
 
-/** Returns how a dependency ended, listing its lost files as failures even if it succeeded. */
+/**
+ * Returns the result of a dependency. Lost files are added to its failures, even if the dependency
+ * succeeded.
+ */
 function endWithout(run: RunRecord, need: number, lost: ReadonlySet<ModuleRecord>): NeedEnd {
   const end = needEnd(run, need);
   const texts = producersOf(run, need)
@@ -278,8 +279,8 @@ function holdersOf(state: CellState, module: ModuleRecord): (readonly NodeId[])[
           );
     return [...new Set(all)].slice(0, HOLDERS_MAX);
   });
-  // An item uses one file from what may be 10,000 modules, so add the holders of that specific
-  // file.
+  // A `foreach` item uses a single file, which any of 10,000 modules may have produced. Add the
+  // holders of that specific file.
   return module.item === -1
     ? holders
     : [...holders, presentHolders(state, { holders: listedFile(module)?.holders ?? [] })];

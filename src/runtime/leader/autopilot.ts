@@ -20,7 +20,7 @@ const OFFICE_MS_MIN = 30_000;
 
 export interface AutopilotHooks {
   knownNode(node: NodeId): KnownNode | undefined;
-  /** Makes this node step down if the process was suspended and that has not been detected yet. */
+  /** Checks immediately whether the process was suspended, and makes this node step down if so. */
   checkSuspended(): void;
 }
 
@@ -117,7 +117,8 @@ export class Autopilot {
   }
 
   /**
-   * Whether the whole cluster is shutting down, in which case the configuration is left unchanged.
+   * Whether the whole cluster is shutting down. The Raft configuration is not changed during such a
+   * shutdown.
    */
   #closing(): boolean {
     for (const session of this.#leader.sessions.all())
@@ -127,9 +128,9 @@ export class Autopilot {
   }
 
   /**
-   * Releases nodes during a shutdown of the whole cluster. No node is released while any has work
-   * to finish, because recording results needs a quorum. Then all sessions end, and the leader
-   * leaves last because it must release the others.
+   * Returns whether `node` may leave during a shutdown of the whole cluster. All nodes stay until
+   * the last one has finished its work, because recording results needs a quorum. Then all sessions
+   * end. The leader leaves last, because it must answer the other nodes' leave requests.
    */
   #releaseAll(node: NodeId): boolean {
     const { self, ports } = this.#context;
@@ -146,8 +147,8 @@ export class Autopilot {
   }
 
   /**
-   * Whether a node wants to leave. Its beacon counts as well as its request, because a newly
-   * elected leader has not received the request yet.
+   * Whether a node wants to leave, according to its leave request or its beacon. The beacon is
+   * needed because a newly elected leader has not received the request yet.
    */
   #leaves(node: NodeId): boolean {
     return this.#leaving.has(node) || this.#hooks.knownNode(node)?.beacon.stopping === true;
@@ -155,11 +156,11 @@ export class Autopilot {
 
   #tick(): void {
     const { raft } = this.#replica;
-    // After a suspend, responses from before it look recent although they are old.
+    // Check for a system suspend first, because it makes old responses look recent.
     this.#hooks.checkSuspended();
     if (!this.#replica.mayPlan()) return;
-    // Finish a configuration change that has started, or the remaining disks might be unable to
-    // elect a leader.
+    // During a cluster shutdown, start no configuration change. A change in progress is still
+    // completed, or the remaining members might be unable to elect a leader.
     if (this.#closing() && raft.config.outgoing.length === 0) return;
     if (raft.configChangePending && raft.config.outgoing.length === 0) return;
     if (this.#level.look(this.#configured())) return;
@@ -197,8 +198,8 @@ export class Autopilot {
   }
 
   /**
-   * Returns the nodes with a session that could store the log, plus configured members that respond
-   * without a session.
+   * Returns the candidates for membership: nodes that have a session and could store the log, plus
+   * current members that have no session but respond to Raft messages.
    */
   #members(now: number): AutopilotMember[] {
     const members: AutopilotMember[] = [];
@@ -265,7 +266,8 @@ export class Autopilot {
     for (const member of this.#configured()) {
       if (member === this.#replica.self) continue;
       const session = this.#leader.sessions.ofNode(nodeOfMember(member));
-      // Another disk of the same node has a session, so this member is permanently gone.
+      // The node has opened a session with a different disk (member ID), so the old member is
+      // permanently gone.
       const replaced = session !== undefined && session.member !== '' && session.member !== member;
       const bySession =
         session?.member === member && session.downSince === undefined

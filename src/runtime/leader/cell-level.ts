@@ -60,8 +60,8 @@ export class CellLevel {
   }
 
   /**
-   * Whether the node's version is new enough to store the log. A disconnected node is assumed to
-   * be.
+   * Whether the node's version is new enough to store the log. Returns true for a disconnected
+   * node.
    * @param version The node's software version, if known.
    */
   isUnderstoodBy(node: NodeId, version = ''): boolean {

@@ -20,15 +20,15 @@ import { rankedNodes } from '../blobs/ranked-nodes.ts';
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
 
 /**
- * How many nodes are tried in turn for a copy. If none succeeds, the copy on the module's own node
- * must suffice.
+ * How many nodes are asked, one after another, to copy a checkpoint. If all fail, the checkpoint is
+ * recorded with only the original copy.
  */
 const ASKED_FOR_ONE_MAX = 3;
 
 export interface CheckpointIntakeInit extends CopiesInit {
   /**
-   * Returns the nodes other than `node` that could store a copy, in the given order but with full
-   * nodes last.
+   * Returns the nodes other than `node` that could store a copy. They are sorted by `order`, except
+   * that nodes with full disks come last.
    */
   readonly couldKeep: (node: NodeId, order: (nodes: NodeId[]) => NodeId[]) => readonly NodeId[];
 }
@@ -89,8 +89,8 @@ export class CheckpointIntake {
   }
 
   /**
-   * Cancels the copies for executions whose session has ended. Their node is gone, so the copies
-   * would fail and only delay other checkpoints.
+   * Cancels the checkpoint copies of executions whose session has ended. The source node is gone,
+   * so the copies would fail and only delay other checkpoints.
    */
   sessionClosed(): void {
     for (const [fence, pending] of this.#pending)

@@ -1,8 +1,8 @@
 /**
- * The leader's fallback for module timeouts. Workers enforce timeouts; if one fails to, because it
- * hangs or is gone while its session lives, the leader releases the claim a little later. Time is
- * measured on the leader's monotonic clock from when it first saw the claim, because log time may
- * have jumped. Deadlines are kept in a heap, so those that are not due cost nothing.
+ * The leader's fallback for module timeouts. Workers normally enforce timeouts. If a worker hangs,
+ * or is gone while its session is still valid, the leader releases the claim a little later. A
+ * deadline counts from when the leader first saw the claim, on the monotonic clock, because log
+ * timestamps can jump. Deadlines are kept in a heap, so only the due ones are examined.
  */
 import { Heap } from '../../core/lib/heap.ts';
 import type { Fence, RunNumber } from '../../core/lib/ids.ts';
@@ -15,7 +15,7 @@ import type { RunningClaim } from '../../core/cell/spec/types.ts';
 const MARGIN_MS = 10_000;
 
 interface Deadline extends RunningClaim {
-  /** The deadline in monotonic ms, like all times in this file. */
+  /** The deadline, in monotonic milliseconds. */
   readonly at: number;
 }
 

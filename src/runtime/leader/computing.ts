@@ -29,8 +29,8 @@ export class ComputingNodes {
   }
 
   /**
-   * Whether a running function explains why a session is silent or disconnected. This is assumed
-   * until a probe shows that the process is gone.
+   * Whether the session's node is probably silent or disconnected only because a function module is
+   * blocking its event loop. This is assumed until a probe shows that the process is gone.
    */
   explains(state: CellState, { id, node, lastHeardAt }: SoftSession): boolean {
     const now = this.#context.now();

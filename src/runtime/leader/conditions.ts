@@ -1,7 +1,7 @@
 /**
- * Evaluates modules' `if` conditions on the leader and proposes the decisions. The work is sliced,
- * so heartbeats continue however many conditions there are, and runs take turns, so none delays the
- * others for long.
+ * Evaluates modules' `if` conditions on the leader and proposes the decisions. The work is spread
+ * over event loop turns, so that heartbeats continue. Runs are served round-robin, so that no run
+ * delays the others for long.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { itemsAhead, valuesOfNeed } from '../../core/cell/state/foreach.ts';
@@ -21,9 +21,12 @@ import type { ConditionContext, EvaluateCondition } from '../../ports/conditions
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 
-/** The number of decisions per log entry. Each may need 10,000 bytes for its items. */
+/**
+ * The maximum number of decisions per log entry. A decision for a `foreach` module may need 10,000
+ * bytes for its items.
+ */
 const DECISIONS_PER_ENTRY = 16;
-/** The cost of collecting the result of one dependency, in `Slice` steps. */
+/** Collecting the result of one dependency costs this many steps of the `Slice` work budget. */
 const STEPS_PER_NEED = 10;
 
 export interface ConditionsInit {
@@ -40,11 +43,14 @@ interface Evaluation {
 
 export class Conditions {
   readonly #init: ConditionsInit;
-  /** The pending modules of each run by index, with their evaluation once it has started. The first run has the next turn. */
+  /**
+   * The modules whose conditions await evaluation, by run and module index. The value is the
+   * evaluation in progress, if any. Runs are served in map order.
+   */
   readonly #pending = new Map<RunNumber, Map<number, Evaluation | undefined>>();
   /**
-   * The work budget. Only the timer refills it, so all log entries applied in one turn share one
-   * slice.
+   * The work budget for one event loop turn. Only `#timer` refills it, so all log entries applied
+   * in the same turn share the budget.
    */
   readonly #slice: Slice;
   #timer: Timer | undefined;
@@ -54,7 +60,10 @@ export class Conditions {
     this.#slice = new Slice(stepsPerTurn(init.context));
   }
 
-  /** Queues all open conditions, which the previous leader may have left undecided. */
+  /**
+   * Queues all conditions that still await evaluation, since the previous leader may have left some
+   * undecided.
+   */
   rebuild(): void {
     for (const { flow, modules } of this.#init.state().runs.values())
       if (flow !== null) for (const module of modules.filter(awaitsCondition)) this.#add(module);
@@ -102,7 +111,9 @@ export class Conditions {
     });
   }
 
-  /** Evaluates the pending conditions of one run until none is left or the slice is over. */
+  /**
+   * Evaluates the pending conditions of one run until none is left or the work budget is used up.
+   */
   #advance(
     run: RunNumber,
     modules: Map<number, Evaluation | undefined>,

@@ -1,8 +1,8 @@
 /**
  * Checks that the files of a reused result still exist. A result taken from the cache or from an
- * earlier run may be old, and the log only records who had its files at the time. The run cannot
- * finish until a holder confirms them, so requests are sent immediately instead of on the next
- * tick.
+ * earlier run may be old, and the log only records which nodes had its files at the time. The run
+ * cannot finish until a holder confirms the files, so requests are sent immediately instead of on
+ * the next tick.
  */
 import { moduleName } from '../../core/cell/state/accessors.ts';
 import { isRecorded, itemOf, presentHolders } from '../../core/cell/state/copies.ts';
@@ -53,8 +53,9 @@ export class Confirmations {
   }
 
   /**
-   * Queries all recorded holders of the module's files, unless that is already in progress. One
-   * confirmation is enough for the run. A holder that lost the files fetches them from another.
+   * Asks all recorded holders to confirm that they have the module's files, unless such a check is
+   * in progress. One confirmation lets the run finish. A holder that has lost the files fetches
+   * them from another holder.
    */
   ask(module: ModuleRecord): void {
     if (this.#rounds.get(module)?.generation === module.generation) return;

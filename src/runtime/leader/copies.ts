@@ -54,8 +54,8 @@ import { rankedNodes } from '../blobs/ranked-nodes.ts';
 interface Short {
   readonly module: ModuleRecord;
   /**
-   * The generation that produced these files. Responses about them do not apply to a later
-   * generation.
+   * The module generation that produced these files. Responses are ignored once the module has a
+   * later generation.
    */
   readonly generation: number;
   /** When the last holder became unavailable, in monotonic ms. */
@@ -73,8 +73,8 @@ interface Short {
   /** Nodes that get no further request before this time (monotonic ms). */
   readonly restUntil: Map<NodeId, number>;
   /**
-   * Nodes that reported having the files but are not recorded in the log yet, with the time until
-   * which they count (monotonic ms).
+   * Nodes that reported having the files but are not recorded in the log yet. Each counts as a
+   * holder until the given time (monotonic ms).
    */
   readonly came: Map<NodeId, number>;
 }
@@ -152,8 +152,8 @@ export class Copies {
   }
 
   /**
-   * Handles a change to a module, which may have ended with files or a log, or started to run
-   * again.
+   * Handles a change to a module's phase. The module may have finished with artifacts or a log to
+   * replicate, or may be running again.
    */
   made(run: RunNumber, module: number): void {
     const state = this.#init.state();
@@ -162,15 +162,15 @@ export class Copies {
     this.#consider(record);
     this.#confirm(record);
     this.#loose.ended(record);
-    // The module is running again and needs its inputs again. Their holders may have left while the
-    // files were not needed.
+    // A module that runs again needs its input files again. Recheck them, because their holders may
+    // have left in the meantime.
     if (record.generation > 1 && !isFinal(record.phase))
       for (const source of sourcesOf(record)) this.#consider(source);
   }
 
   /**
-   * Examines applied results, whether or not they were accepted. They may report missing inputs, or
-   * carry logs of stopped executions that need a copy.
+   * Examines results after they were applied, including rejected ones. A result may report missing
+   * input files, or carry a stopped execution's log that needs a second copy.
    */
   resultsApplied(items: readonly ResultItem[]): void {
     const state = this.#init.state();
@@ -183,8 +183,8 @@ export class Copies {
   }
 
   /**
-   * Re-examines modules after a holder was removed in the log. Until then, their files appeared to
-   * be fully replicated.
+   * Re-examines modules after the removal of a holder was committed. Before the commit, their files
+   * still appeared to be fully replicated.
    */
   holdersChanged(items: readonly HolderItem[]): void {
     for (const { run, module, on } of this.#stopped ? [] : items) {
@@ -210,8 +210,8 @@ export class Copies {
   }
 
   /**
-   * Handles a node joining. When it is the second node, all files are examined, because until then
-   * they could only have one copy.
+   * Handles a node joining. If it is the cluster's second node, all files are examined, because
+   * none could be replicated before.
    */
   nodeCame(node: NodeId): void {
     this.#leaving.delete(node);
@@ -231,8 +231,8 @@ export class Copies {
   }
 
   /**
-   * Handles a failure to fetch this module's inputs by asking all their recorded holders to verify
-   * them.
+   * Handles a worker's failure to fetch a module's input files. Every recorded holder of those
+   * files is asked to verify its copy.
    */
   missed(run: RunNumber, module: number): void {
     const taker = moduleAt(this.#init.state(), run, module);
@@ -277,8 +277,8 @@ export class Copies {
   }
 
   /**
-   * Returns the nodes other than `node` that could store a copy, in the given order but with full
-   * nodes last.
+   * Returns the nodes other than `node` that could store a copy. They are sorted by `order`, except
+   * that nodes with full disks come last.
    */
   couldKeep(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
     const now = this.#init.context.now();
@@ -370,7 +370,8 @@ export class Copies {
   /** Examines the next batch of under-replicated modules. Returns whether any work remains. */
   #tick(): boolean {
     const now = this.#init.context.now();
-    // A node that has stopped requesting to leave has either been released or is staying.
+    // A node that no longer sends leave requests has either left or decided to stay, so stop
+    // treating it as leaving.
     for (const [node, { askedAt }] of this.#leaving) {
       if (now - askedAt >= LEAVE_REQUEST_TTL_MS) this.nodeCame(node);
     }
@@ -407,7 +408,8 @@ export class Copies {
       doubted.delete(doubt);
       if (present.includes(doubt)) this.#ask(short, doubt, true);
     }
-    // Ask again, because no node responded or the responses did not reach the log.
+    // Repeat the confirmation request, because no holder responded or the confirmation was not
+    // committed.
     if (isUnconfirmed(module) && now - short.confirmedAt >= COPY_BACKOFF_MS) this.#confirm(module);
     for (const [node, until] of short.came) if (until <= now) short.came.delete(node);
     if (
@@ -448,7 +450,8 @@ export class Copies {
     );
     const ranked = rankedNodes(nodes, module.run.number, module.index);
     const any = ranked.find((node) => (this.#fullUntil.get(node) ?? 0) <= now);
-    // If no holder is available, even a full node is worth asking, because it may find a source.
+    // If no holder is online, ask even a node with a full disk, because its search may find the
+    // files elsewhere.
     return (
       any ??
       (presentHolders(this.#init.state(), module).length === 0 ? (ranked[0] ?? stay[0]) : undefined)
@@ -533,9 +536,9 @@ function sourcesOf(taker: ModuleRecord): Set<ModuleRecord> {
 }
 
 /**
- * Returns how long files may be unreachable before they are recreated: as long as it took to
- * produce them. This costs at most twice the optimal time, whether or not their node returns. A
- * reused result took no time in this run, so the module's learned duration is used.
+ * Returns how long to wait for unreachable files before recreating them. The wait equals the time
+ * it took to produce them, so the total delay is at most twice the optimum, whether or not their
+ * node returns. For a reused result, the module's duration in earlier runs is used.
  */
 function graceMs(state: CellState, { run, outcome, template }: ModuleRecord): number {
   const tookMs =

@@ -1,7 +1,8 @@
 /**
- * Ends the wait for diverged cells, which may be running the same modules as this one
- * (`core/cell/rules/diverged-cells.ts`). Once such a cell can no longer have a leader, its
- * executions continue for at most one session TTL, counted from when this leader noticed.
+ * Decides when to stop waiting for a diverged cell, which may be running the same modules as this
+ * cell (`core/cell/rules/diverged-cells.ts`). Once a diverged cell can no longer elect a leader,
+ * its executions last at most one more session TTL. That time is counted from when this leader
+ * noticed.
  */
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
 import type { DivergedCell } from '../../core/cell/state/lineage-state.ts';

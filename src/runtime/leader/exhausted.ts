@@ -7,8 +7,8 @@ import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
 import type { ResultItem } from '../../core/cell/spec/types.ts';
 
 /**
- * The number of executions ending in NODE_EXHAUSTED at which the failure is attributed to the
- * module.
+ * After this many executions have ended in NODE_EXHAUSTED, the failure is attributed to the module
+ * instead of the nodes.
  */
 export const EXHAUSTED_MAX = 4;
 

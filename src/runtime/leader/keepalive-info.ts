@@ -26,7 +26,9 @@ export class KeepaliveInfo {
     this.#sessions = sessions;
   }
 
-  /** Invalidates the cached tools, because a new run may require others. */
+  /**
+   * Invalidates the cached list of required tools, because the new run may need additional tools.
+   */
   submitted(): void {
     this.#toolsAt = 0;
   }

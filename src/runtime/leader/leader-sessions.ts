@@ -1,7 +1,7 @@
 /**
- * The leader's soft state for sessions: when each was last seen, what it offers and whether it is
- * connected. It is not in the log, so a new leader treats every session as just seen and gives it a
- * full TTL. See docs/internals/leases.md.
+ * The leader's in-memory state for each session: when the node was last seen, its capacity, and
+ * whether it is connected. This state is not in the log, so a new leader treats every session as
+ * just seen and gives it a full TTL. See docs/internals/leases.md.
  */
 import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
@@ -22,7 +22,10 @@ export interface SoftSession {
   /** The download rate reported by the node; 0 until measured. */
   receiveBytesPerSecond: number;
   addresses: readonly string[];
-  /** The transfers of run specifications on this connection, complete or not. */
+  /**
+   * The run specifications that were sent, or are being sent, over the current connection to the
+   * node.
+   */
   readonly specs: Map<RunNumber, Transfer>;
   /** When the last connection to the node closed; undefined while it is connected. */
   downSince: number | undefined;
@@ -36,8 +39,8 @@ export interface SoftSession {
   /** When each claim was last sent to the node, so that it is not resent too soon. */
   readonly assigned: Map<Fence, number>;
   /**
-   * The executions listed in the node's last keepalive, including those being stopped. Used for
-   * explanations.
+   * The executions listed in the node's last keepalive, including those being stopped. They are
+   * used to explain why modules are waiting.
    */
   running: readonly RunningClaim[];
   /**
@@ -61,8 +64,8 @@ export interface SoftSession {
 }
 
 /**
- * The maximum number of nodes whose lost sessions and connections are counted. Stable nodes are
- * preferred as voters.
+ * The maximum size of `flaps`, which counts each node's lost sessions and connections. Nodes with
+ * low counts are preferred as voters.
  */
 const FLAPS_MAX = 10_000;
 const noFences: ReadonlySet<Fence> = new Set();
@@ -129,9 +132,10 @@ export class LeaderSessions {
   }
 
   /**
-   * Whether an inherited session may be dead. Once one has ended without contacting this leader,
-   * the others may be dead too, as after a power failure. A module passed from one to the next
-   * would use up its allowed losses without ever running.
+   * Whether a session inherited from the previous leader may be dead. If one inherited session has
+   * ended without contacting this leader, the rest may be dead too, as after a power failure. A
+   * module assigned to one dead session after another would reach its limit of node losses without
+   * ever running.
    */
   isDoubtful(session: SoftSession): boolean {
     return session.unconfirmed && this.#hasSeenRestart;

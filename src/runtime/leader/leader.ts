@@ -180,7 +180,10 @@ export class Leader {
     return this.#state.level;
   }
 
-  /** Whether any node with a session is below the cell's protocol level, and so stores no log. */
+  /**
+   * Whether any node with a session runs a version below the cell's protocol level. Such a node
+   * cannot store the log.
+   */
   get hasOlderWorker(): boolean {
     const { self, ports } = this.#context;
     for (const { nodeId: node } of this.#state.sessions.values()) {
@@ -293,7 +296,7 @@ export class Leader {
         const items = message.items.map((item) => attributeExhaustion(this.#state, item));
         this.#results.add(items, (verdicts) => {
           this.#copies.resultsApplied(message.items);
-          // The log of a stopped execution is recorded without an event, so notify the repair
+          // Recording the module log of a stopped execution emits no event, so notify `Repair`
           // directly.
           for (const { run, module, outcome } of message.items)
             if (outcome.log !== undefined) this.#repair.changed(run, module);
@@ -331,8 +334,8 @@ export class Leader {
   }
 
   #keepalive(from: NodeId, message: Extract<WorkMessage, { type: 'keepalive' }>): void {
-    // Do not reply without the planner lease, because a reply would extend the worker's lease. See
-    // docs/internals/leases.md.
+    // Reply only while this leader's own lease is valid, because a reply extends the worker's
+    // lease. See docs/internals/leases.md.
     if (!this.#replica.mayPlan()) return;
     const session = this.sessions.get(message.session);
     // This session's expiry is being committed. A reply would let the worker continue exclusive
@@ -407,7 +410,8 @@ export class Leader {
     if (session === undefined) return;
     const record = this.#state.sessions.get(session.id);
     const claims = message.claims.filter((claim) => record?.claims.has(claim.fence));
-    // The worker is waiting for the specification of claims that it no longer holds, so stop them.
+    // The worker requests the run specification for claims that have already ended. Tell it to stop
+    // those claims.
     if (message.needSpec && claims.length < message.claims.length) {
       this.#tellStop(
         session.id,
@@ -448,8 +452,8 @@ export class Leader {
 
   #tick(): void {
     const now = this.#context.now();
-    // Workers' messages were not read while this process was paused, so that time must not count as
-    // their silence.
+    // Workers' messages were not read while this process was paused, so that time must not count
+    // towards their session timeouts.
     const late = now - this.#tickedAt - this.#context.timing.keepaliveMs;
     if (late > 0) this.sessions.extendAll(late);
     this.#tickedAt = now;

@@ -10,8 +10,8 @@ const LOAD_STEP = 0.5;
  * Returns the live sessions that accept work. Among nodes with equal free capacity and similar
  * load, the leader is preferred: its claims and results need no network messages, so modules on the
  * critical path finish sooner.
- * @param heardAfter A node that has been silent since this time keeps its claims but gets no new
- * ones.
+ * @param heardAfter Nodes whose last message is older than this time are excluded. They keep their
+ * existing claims.
  */
 export function plannable(
   all: LeaderSessions,
@@ -36,8 +36,8 @@ export function plannable(
 }
 
 /**
- * Rounds a transfer rate to steps of an eighth to a quarter of its value, so that nodes on the same
- * network compare as equal despite measurement noise.
+ * Rounds a transfer rate coarsely, keeping three significant bits. Nodes on the same network then
+ * compare as equal despite measurement noise.
  */
 export function coarse(bytesPerSecond: number): number {
   if (bytesPerSecond <= 0) return 0;

@@ -40,8 +40,8 @@ export class Planning {
   #isDue = false;
   #slicing = false;
   /**
-   * The log time at which a module next becomes ready without an event, for example when a retry is
-   * due.
+   * The next time, on the log's clock, at which a module becomes ready without an event, for
+   * example because a retry is due.
    */
   #wakeAt = Infinity;
   #stopped = false;
@@ -69,8 +69,8 @@ export class Planning {
   }
 
   /**
-   * Plans with results that are proposed but not yet committed, so that the claims they unblock
-   * follow them directly in the log.
+   * Plans ahead using results that are proposed but not yet committed. Claims for the dependent
+   * modules can then be appended directly after those results.
    */
   resultsProposed(items: readonly ResultItem[]): void {
     this.#planner.resultsProposed(this.#state, items);
@@ -206,8 +206,9 @@ export class Planning {
   }
 
   /**
-   * Sends claims before they are granted, with the fences that they will get. Only a mutation test
-   * enables this. It cannot be injected from outside, because `#assign` checks the state.
+   * Deliberately sends claims before they are granted, with their predicted fences. Only a mutation
+   * test enables this fault. The test cannot inject it from outside, because `#assign` checks the
+   * state.
    */
   #assignUnclaimed(claims: readonly ClaimItem[]): void {
     for (const [position, { session: id, run, module: index }] of claims.entries()) {

@@ -27,7 +27,10 @@ export interface Reconciled {
   readonly stop: readonly Fence[];
 }
 
-/** @param before Claims sent after this time (monotonic ms) may still be in transit. */
+/**
+ * Compares a worker's keepalive with its claims in the log.
+ * @param before Claims sent after this time (monotonic ms) may still be in transit.
+ */
 export function reconcile(
   state: CellState,
   session: SoftSession,
@@ -42,17 +45,19 @@ export function reconcile(
     if (record.claims.has(fence)) continue;
     const current = state.runs.get(run)?.modules[module];
     if (current === undefined || current.finishedAt !== 0) stop.push(fence);
-    // An execution that lost its claim may still deliver a valid result, so it continues. An
-    // exclusive module must never run twice at once, so it is stopped, unless it has already ended
-    // and has not been reassigned.
+    // An execution that lost its claim normally continues, because it may still deliver a valid
+    // result. An exclusive module must never run twice concurrently, so its execution is stopped.
+    // The exception is an execution that only awaits replication and whose module has not been
+    // reassigned.
     else if (
       isExclusive(specOf(current)) &&
       (current.fence !== fence || !awaitingCopies.includes(fence))
     )
       stop.push(fence);
   }
-  // Repeat the stop, because the worker may have missed it. The worker also acknowledges executions
-  // that it does not have, which frees their limits.
+  // Resend the stop request, because the worker may have missed it. The worker acknowledges the
+  // request even for an unknown execution, which releases the limits and mutexes that the execution
+  // held.
   for (const ending of state.ending.values())
     if (ending.session === session.id && !reported.has(ending.fence)) stop.push(ending.fence);
   for (const [fence, sentAt] of session.assigned)

@@ -1,6 +1,7 @@
 /**
- * Delays scheduling after the only voter of a cell restarts, until it can see whether the standby
- * took over. Work that its old log shows as pending may be finished or running on the other node.
+ * Delays scheduling after a cell's only voter restarts, until the voter can tell whether the
+ * standby took over. Modules that look pending in the voter's old log may already be running or
+ * finished on the standby.
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
@@ -17,8 +18,8 @@ export class RestartDelay {
     this.#replica = replica;
     const { seekMs, seekStepMs, stalledMs } = context.timing;
     const awayMs = context.ports.clock.wall() - replica.state.now;
-    // If the node was down for long enough to be replaced, wait longer, because the network may
-    // come up after this process.
+    // If this node was down long enough for the standby to take over, wait longer. After a reboot,
+    // the network may come up later than this process.
     this.#patienceMs = awayMs > stalledMs ? stalledMs : seekMs + seekStepMs;
   }
 
@@ -34,7 +35,7 @@ export class RestartDelay {
     const others = config.standbys.length;
     if (config.voters.length > 1 || others === 0) return true;
     if (this.#context.now() - this.#context.startedAt >= this.#patienceMs) return true;
-    // A standby that acknowledges this log cannot have taken over with another one.
+    // If a standby acknowledges this leader's log, it has not taken over.
     return raft.progress().some(({ lastAckedSentAt }) => lastAckedSentAt > -Infinity);
   }
 }

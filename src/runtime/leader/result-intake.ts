@@ -1,6 +1,6 @@
 /**
- * Batches results on the leader. All results that arrive in one turn share a log entry, and each
- * sender receives its own verdicts.
+ * Batches module results on the leader. All results that arrive in one event loop turn share a log
+ * entry. Each worker is told whether its own results were accepted.
  */
 import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
@@ -20,8 +20,8 @@ type VerdictsDone = (verdicts: readonly ResultVerdict[]) => void;
 
 export interface ResultHooks {
   /**
-   * Called when results have been proposed. The claims that they unblock can be proposed right
-   * after them, in the same turn.
+   * Called when results have been proposed. Claims for the dependent modules can then be proposed
+   * in the same event loop turn.
    */
   proposed(items: readonly ResultItem[]): void;
   /** Called when the results have been applied, or never will be. */
@@ -110,8 +110,8 @@ function inBatches(queue: readonly Queued[]): Queued[][] {
 const ITEM_BYTES = 128;
 
 /**
- * An upper bound on the encoded size of the reference to one output's files: a digest, the longest
- * name and sizes.
+ * An upper bound on the encoded size of one file reference: a digest, a name of maximum length, and
+ * the size fields.
  */
 const FILES_BYTES = 800;
 

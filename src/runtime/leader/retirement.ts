@@ -16,7 +16,10 @@ export class Retirement {
     this.#replica = replica;
   }
 
-  /** @param now Monotonic ms. */
+  /**
+   * Proposes the removal of runs that are due.
+   * @param now The monotonic time in milliseconds.
+   */
   tick(now: number): void {
     if (now < this.#retireAt) return;
     this.#retireAt = now + RETIRE_EVERY_MS;

@@ -1,6 +1,5 @@
 /**
- * Completes ready modules from cached results. They do not run, so they do not wait for a free
- * slot.
+ * Completes ready modules from cached results. Such modules do not run, so they need no free slot.
  */
 import { reusable } from '../../core/cell/rules/cache.ts';
 import {

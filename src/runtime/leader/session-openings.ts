@@ -1,6 +1,6 @@
 /**
  * Opens sessions for the nodes that request one. A node repeats its request until it gets a reply,
- * but only one log entry is appended.
+ * and all repeats share one log entry.
  */
 import { nodeOfMember, type MemberId, type NodeId, type SessionId } from '../../core/lib/ids.ts';
 import { nodeCapabilities } from '../../records/capabilities.ts';
@@ -65,10 +65,11 @@ export class SessionOpenings {
       !isSame(record.capabilities.tools, capabilities.tools)
     )
       return false;
-    // This reply extends the worker's lease like a keepalive reply, so the same conditions apply.
+    // A reply extends the worker's lease. Send none if the leader's own lease has expired or the
+    // session is being expired.
     if (!replica.mayPlan() || this.#init.givenUp(present)) return true;
-    // The worker may have dropped claims that arrived before it knew its session. The next
-    // keepalive reveals them, and they are resent.
+    // The worker may have dropped claims that arrived before it knew its session ID. Forget that
+    // they were sent, so that they are resent after the next keepalive.
     present.assigned.clear();
     this.#init.heard(present, addresses);
     this.#answer(from, id, present.id, '');
@@ -115,8 +116,8 @@ export class SessionOpenings {
   }
 
   /**
-   * Logs an error if the node was confirmed to be off, because its exclusive modules may have been
-   * run elsewhere since.
+   * Logs an error if the node opening a session was confirmed to be powered off. Its exclusive
+   * modules may since have run on another node as well.
    */
   #alarm(from: NodeId, name: string): void {
     const { replica, context } = this.#init;

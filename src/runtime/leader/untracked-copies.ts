@@ -1,12 +1,12 @@
 /**
  * Replicates files whose holders the Raft log does not track: files and large bundles submitted
  * with a run, module logs and checkpoints. Each is stored on two nodes, so that it survives the
- * node that accepted or produced it. Nothing waits for these copies.
+ * loss of the node that accepted or produced it. Nothing waits for these copies.
  *
- * The two nodes depend only on the run or module and the available nodes, so a new leader chooses
- * the same ones. All files are rescanned when a node is lost, when a second node joins and after an
- * election. This includes the logs of recently finished runs, which are as easily lost as any. The
- * scan is done in small steps, so that it does not delay heartbeats.
+ * The choice of nodes depends only on the run or module and on the available nodes, so a new leader
+ * chooses the same ones. All files, including the logs of recently finished runs, are rescanned
+ * when a node is lost, when a second node joins and after an election. The scan is done in small
+ * steps, so that it does not delay heartbeats.
  */
 import {
   blobsOf,
@@ -52,7 +52,9 @@ interface Wanted {
   /** The module's index; -1 for files submitted with the run. */
   readonly module: number;
   readonly refs: readonly BlobRef[];
-  /** The node that already has the files, and so is one of the two; '' if unknown. */
+  /**
+   * The node that already has the files, which counts as one of the two replicas; '' if unknown.
+   */
   readonly first: NodeId | '';
   readonly tries: number;
 }
@@ -67,8 +69,8 @@ export class UntrackedCopies {
   #later: { readonly at: number; readonly wanted: Wanted }[] = [];
   #walk: Iterator<Wanted | undefined> | undefined;
   /**
-   * Nodes lost since the current scan started. The next scan covers the files that they stored, or
-   * everything if this is `all`.
+   * The nodes lost since the current scan started. The next scan covers the files that those nodes
+   * stored. `all` requests a scan of all files.
    */
   #again: Set<NodeId> | 'all' = new Set();
   #stopped = false;
@@ -89,8 +91,8 @@ export class UntrackedCopies {
   }
 
   /**
-   * Handles a new run. The accepting node has its files, but the log does not record which node
-   * that was, so two nodes are asked.
+   * Replicates the files submitted with a new run. The log does not record which node received
+   * them, so two nodes are asked to store them.
    */
   came(run: RunNumber): void {
     const { runs, finished } = this.#init.state();
@@ -98,7 +100,10 @@ export class UntrackedCopies {
     if (record !== undefined && !finished.has(run)) this.#add(broughtWith(record));
   }
 
-  /** Handles the end of an execution, which may have produced a long log. */
+  /**
+   * Replicates the module log of an execution that has ended, if the log is large enough to be
+   * stored as a blob.
+   */
   ended(module: ModuleRecord): void {
     this.#add(logsOf(module));
   }
@@ -245,8 +250,8 @@ export class UntrackedCopies {
 function* everything(state: CellState): Generator<Wanted | undefined> {
   for (const run of state.runs.values()) {
     const isOver = state.finished.has(run.number);
-    // Once background repair is active, it handles finished runs, and does so without evicting
-    // anything.
+    // Skip finished runs if background repair is active. `Repair` copies their files, and does so
+    // without evicting other files.
     if (isOver && (state.level >= INVENTORY_LEVEL || run.finishedAt < state.now - LOGS_SETTLE_MS)) {
       yield undefined;
       continue;
@@ -279,7 +284,10 @@ function broughtWith({ number, spec }: RunRecord): Wanted {
   };
 }
 
-/** Returns a module's long logs, and its artifacts if it failed. Most modules have neither. */
+/**
+ * Returns the module logs that are stored as blobs, plus the module's artifacts if it failed. Most
+ * modules have neither.
+ */
 function logsOf(module: ModuleRecord): Wanted {
   return {
     what: 'logs',

@@ -9,8 +9,8 @@ import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import { WANTED_TOOLS_MAX } from '../../protocol/limits.ts';
 
 /**
- * Caches the tools required by a run's immutable module list. The value is true if any module needs
- * the tool's version.
+ * Caches the required tools for each run's immutable module list. Each tool name maps to whether
+ * any module needs to know the tool's version.
  */
 const toolsByModules = new WeakMap<readonly ModuleSpec[], ReadonlyMap<string, boolean>>();
 
@@ -32,7 +32,7 @@ function toolsOf(modules: readonly ModuleSpec[]): ReadonlyMap<string, boolean> {
   const tools = new Map<string, boolean>();
   for (const module of modules)
     for (const [name, range] of requiresOf(module).flatMap(({ tools: all }) => Object.entries(all)))
-      // Skein's built-in capabilities do not change while a node runs.
+      // Skip Skein's built-in tools, because they cannot change while a node runs.
       if (!isOwnTool(name))
         // A cached result is valid only for the same tool version, so cached modules need the
         // version too.

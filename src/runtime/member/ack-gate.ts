@@ -1,8 +1,8 @@
 /**
- * Delays acknowledgements in a cell with one voter and a standby, so that an acknowledged write is
- * on two disks. It waits for the standby's sync for at most one election timeout. A slower standby
- * counts as lagging and is not waited for until it catches up. With three or more voters there is
- * no delay. See docs/internals/raft.md.
+ * Delays acknowledgements in a cell with one voter and a standby, until the write is on both disks.
+ * The gate waits at most one election timeout for the standby. A slower standby counts as lagging
+ * and is ignored until it catches up. With three or more voters there is no delay. See
+ * docs/internals/raft.md.
  */
 import type { LogIndex, MemberId } from '../../core/lib/ids.ts';
 import type { Raft } from '../../core/raft/raft.ts';
@@ -66,8 +66,8 @@ export class AckGate {
     }
     const first = this.#queue[0];
     if (first === undefined) return;
-    // Compare with the same sum that the timer uses. A difference could round down, and the timer
-    // would then fire in a tight loop.
+    // Compare against `dueAt`, exactly as the timer does. Computing the elapsed time instead could
+    // round down, and the timer would then fire in a tight loop.
     if (now >= this.dueAt) this.#dropLate(first.index);
     const upTo = this.#awaited() ?? Infinity;
     let count = 0;
@@ -81,7 +81,8 @@ export class AckGate {
   }
 
   /**
-   * Returns the highest index synced by an in-sync standby; undefined if there is none to wait for.
+   * Returns the highest log index that an up-to-date standby has on disk; undefined if there is no
+   * standby to wait for.
    */
   #awaited(): LogIndex | undefined {
     const { config } = this.#raft;

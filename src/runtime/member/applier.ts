@@ -22,8 +22,8 @@ import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 
 /**
- * The base cost of an entry in `Slice` steps. Every BYTES_PER_STEP bytes cost one more, and a turn
- * ends after 20,000 steps.
+ * Applying an entry costs 50 steps of the `Slice` work budget, plus one per BYTES_PER_STEP bytes.
+ * One event loop turn has a budget of 20,000 steps.
  */
 const ENTRY_STEPS = 50;
 const BYTES_PER_STEP = 8;
@@ -38,7 +38,9 @@ export interface ApplierHooks {
    * @param applied Undefined for an entry without a command.
    */
   applied(entry: Entry, command: Command | undefined, applied: Applied | undefined): void;
-  /** Called after entries were applied in a later turn of their own. */
+  /**
+   * Called after a batch of entries that was deferred to a later event loop turn has been applied.
+   */
   continued(): void;
 }
 
@@ -60,10 +62,10 @@ export class Applier {
   #state: CellState;
   #index: LogIndex;
   #upTo: LogIndex;
-  /** The unfinished work: either applying the entry after `#index`, or a `BetweenEntriesTask` task. */
+  /** The unfinished work: either applying the entry after `#index`, or a `BetweenEntriesTask`. */
   #work: Generator<undefined, void> | undefined;
   readonly #waiting: BetweenEntriesTask[] = [];
-  /** The `BetweenEntriesTask` task that `#work` is running, if any. */
+  /** The `BetweenEntriesTask` that `#work` is running, if any. */
   #current: BetweenEntriesTask | undefined;
   #running = false;
   #planned = false;
@@ -88,7 +90,10 @@ export class Applier {
     return this.#index;
   }
 
-  /** Applies all entries up to `index`, continuing in later turns if there is too much for one. */
+  /**
+   * Applies all entries up to `index`. Work that exceeds the budget of one event loop turn
+   * continues in later turns.
+   */
   commit(index: LogIndex): void {
     this.#upTo = Math.max(this.#upTo, index);
     if (!this.#planned) this.#run();
@@ -105,7 +110,7 @@ export class Applier {
 
   /**
    * Replaces the state with a snapshot. A partly applied entry is discarded, and a running
-   * `BetweenEntriesTask` task restarts.
+   * `BetweenEntriesTask` restarts.
    */
   replace(state: CellState, index: LogIndex): void {
     assert(index > this.#index, 'a snapshot must be newer than the applied state');
@@ -122,7 +127,10 @@ export class Applier {
     this.#work = undefined;
   }
 
-  /** Runs pending work. Applying an entry may commit more; the outer call then picks that up. */
+  /**
+   * Runs the pending work. Applying an entry may commit more entries and call this method again.
+   * The nested call returns immediately, and the outer loop applies them.
+   */
   #run(): void {
     if (this.#running || this.#stopped) return;
     this.#running = true;
@@ -153,7 +161,8 @@ export class Applier {
   #advance(): void {
     if (this.#work !== undefined) {
       const work = this.#work;
-      // The last step of the work may have replaced the state, and `#work` with it.
+      // Clear `#work` only if it is unchanged, because its last step may have installed a snapshot
+      // and reset it.
       if (work.next().done === true && this.#work === work) this.#work = this.#current = undefined;
       return;
     }

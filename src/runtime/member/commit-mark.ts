@@ -1,7 +1,8 @@
 /**
- * Remembers on disk how far the log is committed, which Raft itself forgets at a restart. A node that
- * takes over after a restart keeps the ids of the runs up to that point. Beyond it, the old cell may
- * have given the same id to another run (`renameUncertain` in `core/cell/state/lineage.ts`).
+ * Persists the commit index (the commit mark), which Raft itself forgets on restart. A node that
+ * takes over after a restart keeps the IDs of the runs up to that index. Later runs get new IDs,
+ * because the old cell may have given theirs to other runs (`renameUncertain` in
+ * `core/cell/state/lineage.ts`).
  */
 import type { CellId, LogIndex, Term } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -10,14 +11,17 @@ import type { NodeContext } from '../context.ts';
 import { readSmall, writeSmall } from '../storage/small-file.ts';
 
 const COMMITTED_FILE = 'committed';
-/** The mark is written this long after a run was committed, so that its sync does not delay the run. */
+/**
+ * The delay between committing a run and writing the commit mark, so that the extra disk sync does
+ * not slow down the run.
+ */
 const DELAY_MS = 50;
 
 export class CommitMark {
   readonly #context: NodeContext;
   readonly #cell: CellId;
   readonly #raft: Raft;
-  /** The mark found on disk at startup, or 0 if it belongs to another log. */
+  /** The commit index read from disk at startup; 0 if the file belongs to another log. */
   readonly #found: LogIndex;
   #timer: { cancel(): void } | undefined;
   #isOutdated = false;
@@ -44,8 +48,8 @@ export class CommitMark {
   }
 
   /**
-   * Schedules a write of the mark. Call this after a new run or a membership change has been
-   * applied.
+   * Schedules writing the commit index to disk. Call this after a new run or a membership change
+   * has been applied.
    */
   advance(): void {
     this.#isOutdated = true;
@@ -64,7 +68,7 @@ export class CommitMark {
     this.#isWriting = true;
     const { index } = this;
     const mark = [this.#cell, index, this.#raft.termAt(index) ?? 0];
-    // A failed write only leaves an older mark behind.
+    // Ignore errors, because a failed write only leaves an older commit index on disk.
     writeSmall(this.#context.ports.disk, COMMITTED_FILE, mark, true, () => {
       this.#isWriting = false;
       if (this.#isOutdated) this.advance();

@@ -1,7 +1,7 @@
 /**
- * Makes a leader step down when its disk hangs, because its heartbeats would continue while the
- * whole cluster waits. It may stand for election again once the disk recovers. See
- * docs/internals/leases.md.
+ * Makes a leader step down when its disk hangs. Otherwise its heartbeats would prevent an election
+ * while the whole cluster waits for the disk. The node may stand for election again once the disk
+ * recovers. See docs/internals/leases.md.
  */
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';
@@ -21,8 +21,8 @@ export class DiskWatch {
 
   /** Checks the disk. Call this periodically. */
   look(replica: Replica): void {
-    // After a process pause, a write that was synced long ago can look late. Count it only if it is
-    // still late at the next check.
+    // Report a stall only if two consecutive checks find one. After a process pause, a write can
+    // look overdue although it was synced long ago.
     const late = replica.diskStalled();
     const stalled = late && this.#late;
     this.#late = late;

@@ -15,7 +15,7 @@ export class Links {
   /** The last boot ID of each peer, used to detect restarts. */
   readonly #boots = new Map<NodeId, string>();
   readonly #redialing = new Set<NodeId>();
-  /** Members whose last state reported to the core was not `up`. */
+  /** The members of each peer that were last reported to the Raft core as `down` or `gone`. */
   readonly #missing = new Map<NodeId, readonly MemberId[]>();
 
   constructor(context: NodeContext, replica: () => Replica | undefined) {
@@ -26,7 +26,8 @@ export class Links {
   up(peer: NodeId, bootId: string): void {
     const before = this.#boots.get(peer);
     this.#boots.set(peer, bootId);
-    // A restarted process has lost any leadership, even if its connection was never seen to close.
+    // A new boot ID means that the peer restarted and so is no longer a leader. Report the old
+    // process as gone, even if no disconnect was seen.
     if (before !== undefined && before !== bootId) this.#tell(peer, 'gone');
     this.#tell(peer, 'up');
   }
@@ -55,8 +56,8 @@ export class Links {
   }
 
   /**
-   * Reports a peer's link state. A member reported as unreachable is also reported as back even if
-   * it has left the configuration, because it may be added again.
+   * Reports a peer's link state to the Raft core. This includes members that were reported
+   * unreachable and have since left the configuration, because they may be added again.
    */
   #tell(peer: NodeId, state: LinkState): void {
     const replica = this.#replica();

@@ -1,8 +1,8 @@
 /**
- * Maintains log time, the clock used for timestamps in the log. Each member advances the last
- * applied timestamp with its monotonic clock, so a new leader continues it regardless of its own
- * wall clock. The wall clock is consulted only when no leader has supplied the time: after startup,
- * and after the clock was set. See docs/internals/leases.md.
+ * Maintains log time, the clock used for timestamps in the log. Each member computes it as the last
+ * applied timestamp plus the monotonic time elapsed since. A new leader therefore continues log
+ * time regardless of its own wall clock. The wall clock is used only after startup or a clock
+ * change, until a leader has supplied the time. See docs/internals/leases.md.
  */
 import type { Clock } from '../../ports/clock.ts';
 import { CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';
@@ -14,12 +14,13 @@ export class LogClock {
   /** Whether no leader has supplied the time since startup or since the wall clock was set. */
   #asksWall = true;
   /**
-   * Whether log time is ahead of the trusted wall clock. It then stands still while the cell is
-   * idle, to let the wall clock catch up.
+   * Whether log time is ahead of the wall clock. If so, log time is held still while the cell is
+   * idle, so that the wall clock can catch up.
    */
   #isAhead = false;
   /**
-   * The correction added to the local wall clock: how far the majority of clocks is ahead of it.
+   * How far the majority of the cluster's clocks is ahead of the local wall clock. This offset is
+   * added to every wall clock reading.
    */
   #aheadMs = 0;
 
@@ -74,9 +75,9 @@ export class LogClock {
   /**
    * Returns the timestamp for the next command. It is never before `lastStamp`, except for commands
    * appended at the same moment.
-   * @param lastStamp The newest applied timestamp. A new leader may only now be applying entries
-   * from a leader whose clock was far ahead; falling behind those would delay every timer in the
-   * state by the difference.
+   * @param lastStamp The newest applied timestamp. It can be far in the future if the previous
+   * leader's clock was wrong. Returning an earlier time would delay every timer in the state by the
+   * difference.
    * @param idle Whether the state has no timers or measurements in progress, so log time may jump
    * or stand still.
    */

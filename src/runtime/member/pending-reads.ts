@@ -27,7 +27,10 @@ export class PendingReads {
     return this.#id;
   }
 
-  /** @param applied The index of the last applied entry. */
+  /**
+   * Records that a quorum has confirmed a read's index.
+   * @param applied The index of the last applied entry.
+   */
   confirmed(id: number, index: LogIndex, applied: LogIndex): void {
     const read = this.#reads.get(id);
     if (read === undefined) return;

@@ -24,7 +24,7 @@ export interface Proposal {
 }
 
 export class Proposals {
-  /** Commands of this turn, not yet appended. */
+  /** The commands proposed in the current event loop turn and not yet appended. */
   #queue: Proposal[] = [];
   #appending: Proposal[] = [];
   /** Commands that are appended and not yet applied, by index. */
@@ -39,19 +39,22 @@ export class Proposals {
     return this.#queue.length;
   }
 
-  /** Queues a command. Returns whether it is the first in this turn. */
+  /** Queues a command. Returns whether it is the first in the current event loop turn. */
   add(command: Command, data: Uint8Array, done: ProposalDone | undefined): boolean {
     return this.#queue.push({ command, data, done, term: 0 }) === 1;
   }
 
-  /** Takes this turn's commands for appending. Call `appended` or `refused` afterwards. */
+  /**
+   * Removes and returns the queued commands, for appending to the log. Call `appended` or `refused`
+   * afterwards.
+   */
   take(): readonly Uint8Array[] {
     this.#appending = this.#queue;
     this.#queue = [];
     return this.#appending.map(({ data }) => data);
   }
 
-  /** Records that the taken commands were appended, starting at index `first`. */
+  /** Records that the commands returned by `take` were appended, starting at index `first`. */
   appended(first: LogIndex, term: Term): void {
     for (const [offset, proposal] of this.#appending.entries()) {
       proposal.term = term;
@@ -60,7 +63,7 @@ export class Proposals {
     this.#appending = [];
   }
 
-  /** Fails the commands that were taken but not appended. */
+  /** Fails the commands that `take` returned and that were not appended. */
   refused(): void {
     fail(this.#appending.splice(0));
   }

@@ -1,12 +1,12 @@
 /**
- * Batches the Raft messages of one turn and sends them when it ends. A message costs both ends more
- * than its entries do, so two kinds of append are delayed briefly and merged with later ones
- * (`coalesce`):
+ * Collects the Raft messages of one event loop turn and sends them when the turn ends. The overhead
+ * of a message exceeds the cost of its entries, so two kinds of append are delayed briefly and
+ * merged with later ones (`coalesce`):
  *
  * - A commit notification, if more entries are expected soon.
- * - Entries for a member that the last commit did not need and that was sent entries just now.
- *   Rapid commits then keep one quorum busy, while the others get larger batches. If a member of
- *   that quorum slows down, another member responds first and is no longer delayed.
+ * - Entries for a member that was outside the quorum of the last commit and has just been sent
+ *   entries. Rapid commits then keep one quorum busy, while the other members get larger batches.
+ *   If a member of that quorum slows down, another member responds first and is no longer delayed.
  *
  * Raft tolerates delayed messages, so this affects only performance.
  */
@@ -21,13 +21,14 @@ import { encodeRaft, withoutNodes } from '../../protocol/raft-codec.ts';
 import type { NodeContext } from '../context.ts';
 
 /**
- * The maximum delay of an append. It is also limited to WAIT_SHARE_MAX of the heartbeat interval.
+ * The maximum delay of an append. The delay is also capped at the fraction WAIT_SHARE_MAX of the
+ * heartbeat interval.
  */
 const WAIT_MS_MAX = 20;
 const WAIT_SHARE_MAX = 0.2;
 /**
- * The maximum delay for announcing a new run's commit, because a client that submitted it through a
- * follower may query it there next.
+ * The maximum delay before followers are told that a new run is committed. It is short because a
+ * client that submitted the run through a follower may query that follower next.
  */
 const NEW_RUN_WAIT_MS = 1;
 /** Queued entries of this total size are sent without delay. */
@@ -52,19 +53,19 @@ export class RaftBatcher {
   readonly #waitMs: number;
   readonly #queues = new Map<MemberId, Queue>();
   /**
-   * Members that the last commit did not need, with the last time that each was sent entries since
-   * then.
+   * The members that were outside the quorum of the last commit, each with the time when it was
+   * last sent entries.
    */
   #spare = new Map<MemberId, number>();
   #planned = false;
   /**
-   * How long the notification of this turn's commits may be delayed; undefined if nothing was
-   * committed.
+   * How long the commit notification for this event loop turn may be delayed; undefined if nothing
+   * was committed.
    */
   #newsWaitMs: number | undefined;
   /**
-   * When the timer fires. It is never cancelled, because a timer per commit would cost more than an
-   * occasional idle wake-up.
+   * When the flush timer fires. The timer is never cancelled, because resetting it for every commit
+   * would cost more than an occasional needless wake-up.
    */
   #timerAt = Infinity;
 
@@ -89,8 +90,8 @@ export class RaftBatcher {
   }
 
   /**
-   * Called for each entry committed in this turn. The most urgent entry determines the delay for
-   * all.
+   * Called for each committed entry. The most urgent entry of an event loop turn determines how
+   * long the commit notification is delayed.
    */
   committed(index: LogIndex, events: readonly CellEvent[]): void {
     this.#newsWaitMs = Math.min(this.#newsWaitMs ?? this.#waitMs, newsWaitMs(events));
@@ -98,12 +99,13 @@ export class RaftBatcher {
     if (index !== sender.commitIndex) return;
     const before = this.#spare;
     this.#spare = new Map();
-    // A single voter commits alone, but its acknowledgements wait for the standby (`AckGate`), so
-    // delay nothing.
+    // Delay nothing in a one-voter cell. The voter commits alone, but its acknowledgements to
+    // clients wait for the standby (`AckGate`).
     const { voters } = sender.config;
     if (voters.length === 1) return;
-    // Never delay the next voter. It stands for election first if the leader fails, and wins only
-    // if its log is up to date. See docs/internals/raft.md.
+    // Never delay entries for the voter after the leader in the voter list. That voter stands for
+    // election first if the leader fails, and wins only if its log is up to date. See
+    // docs/internals/raft.md.
     const successor = voters[(voters.indexOf(this.#self) + 1) % voters.length];
     for (const { member, matchIndex } of sender.progress())
       if (matchIndex < index && member !== successor)
@@ -125,7 +127,8 @@ export class RaftBatcher {
   #dueAt(to: MemberId, queue: Queue, newsDueAt: number | undefined): number {
     if (queue.bytes >= WAITING_BYTES_MAX || queue.messages.some(({ type }) => type !== 'append'))
       return -Infinity;
-    // Do not delay an empty append while a read may be waiting for its responses.
+    // Do not delay an empty append while reads are pending, because they need the response to
+    // confirm leadership.
     const isOnlyNews =
       newsDueAt !== undefined && queue.bytes === 0 && this.#sender().load.reads === 0;
     const since = isOnlyNews ? queue.since : (this.#spare.get(to) ?? -Infinity);
@@ -157,10 +160,10 @@ export class RaftBatcher {
 }
 
 /**
- * Returns how long followers can wait to learn that these events were committed. New runs, claims
- * and intermediate results are soon followed by more entries, and workers and clients learn of them
- * from the leader. Other events, such as a run finishing, are urgent because a client may be
- * waiting on a follower.
+ * Returns how long the leader may wait before telling followers that these events are committed.
+ * New runs, claims and intermediate results can wait: more entries follow soon, and workers and
+ * clients learn of them from the leader. Other events, such as a run finishing, are urgent because
+ * a client may be watching through a follower.
  */
 function newsWaitMs(events: readonly CellEvent[]): number {
   let waitMs = events.length === 0 ? 0 : Infinity;

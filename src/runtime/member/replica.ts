@@ -83,7 +83,10 @@ export class Replica {
   readonly #pace: SnapshotPace;
   #stopped = false;
   #installing = false;
-  /** A durable snapshot from the leader, set only during the step that offers it to the core. */
+  /**
+   * A snapshot received from the leader and already on disk. It is set only while the Raft core
+   * handles the `snapshotArrived` input.
+   */
   #arrived:
     | {
         readonly meta: SnapshotMeta;
@@ -156,9 +159,9 @@ export class Replica {
   }
 
   /**
-   * Whether the state includes everything that was in the log at startup; until then it may be very
-   * stale. Applying an entry of a newer term also counts, because any old entries that it replaced
-   * were never committed.
+   * Whether the state includes everything that was in the log at startup. Until then, the state may
+   * be very stale. This also becomes true once an entry of a newer term is applied, because any old
+   * entries that were overwritten had never been committed.
    */
   get caughtUp(): boolean {
     this.#caughtUp ||=
@@ -184,8 +187,8 @@ export class Replica {
   }
 
   /**
-   * The cell's protocol level, including unapplied entries. After a restart without a quorum, no
-   * entries are applied.
+   * The cell's protocol level, taking unapplied entries into account. They matter because a node
+   * that restarts without a quorum applies no entries.
    */
   get levelInLog(): number {
     for (let index = this.raft.lastIndex; index > this.appliedIndex; index -= 1) {
@@ -199,7 +202,7 @@ export class Replica {
 
   /**
    * Starts the replica. The recovered log may exist only in the page cache, so it is synced before
-   * this member vouches for it.
+   * this member handles any Raft message.
    */
   start(): void {
     this.#log.persist({ entries: [] }, () => {
@@ -253,15 +256,16 @@ export class Replica {
   }
 
   /**
-   * Whether the member was permanently removed. Only the committed configuration counts: an evicted
-   * node wipes its disk, so an eviction that is rolled back would cost the cell a voter.
+   * Whether the member was permanently removed according to the committed configuration. An
+   * uncommitted removal is ignored: the evicted node would wipe its disk, so a rollback would cost
+   * the cell a voter.
    * @param member '' for a node that is not a member.
    */
   evicted(member: MemberId | ''): boolean {
     return member !== '' && isRemoved(this.raft.committedConfig, member);
   }
 
-  /** Stores a whole snapshot from the leader, then offers it to the core. */
+  /** Writes a complete snapshot from the leader to disk, then passes it to the Raft core. */
   installSnapshot(
     from: MemberId,
     term: Term,
@@ -289,8 +293,8 @@ export class Replica {
   }
 
   /**
-   * Returns the timestamp for the next command, in Unix milliseconds. It never goes backwards, and
-   * one badly wrong clock does not freeze it.
+   * Returns the timestamp for the next command, in Unix milliseconds. Timestamps never go
+   * backwards, and keep advancing even after one node's clock was badly wrong.
    */
   stamp(): number {
     const { now, runs, finished, unfinished } = this.state;
@@ -298,8 +302,8 @@ export class Replica {
   }
 
   /**
-   * The current log time in Unix milliseconds. Ages of timestamps in the state are measured against
-   * this instead of the local wall clock.
+   * The current time on the log's clock, in Unix milliseconds. Use this instead of the local wall
+   * clock to compute the age of a timestamp in the state.
    */
   get logNow(): number {
     return Math.max(this.state.now, this.#logClock.now());
@@ -332,8 +336,8 @@ export class Replica {
   }
 
   /**
-   * Appends a command, batched with all others from this turn. If this node is not the leader,
-   * `done` receives undefined.
+   * Appends a command, batched with the others from the same event loop turn. If this node is not
+   * the leader, `done` receives undefined.
    */
   propose(given: Command, done?: ProposalDone): void {
     if (!this.leads || this.#stopped || this.#proposals.full) {
@@ -343,7 +347,7 @@ export class Replica {
     const command = commandAtLevel(given, this.state.level);
     const data = encodeCommand(command);
     if (data.length > ENTRY_DATA_BYTES_MAX) {
-      // Reject the command here, or the core would reject the whole batch because of it.
+      // Reject an oversized command here. Otherwise the Raft core would reject its whole batch.
       const message = `a ${command.type} command of ${data.length} bytes exceeds the log entry limit of ${ENTRY_DATA_BYTES_MAX} bytes`;
       this.#context.note('error', 'command-too-large', message, { command: command.type });
       if (done !== undefined)
@@ -375,7 +379,10 @@ export class Replica {
     this.#step({ type: 'readIndex', now: this.#context.now(), id });
   }
 
-  /** Reads the state over several turns, during which no entry is applied. */
+  /**
+   * Runs a task that reads the state over several event loop turns. No entry is applied until it
+   * finishes.
+   */
   betweenEntries(work: BetweenEntriesTask): void {
     this.#applier.between(work);
   }
@@ -484,7 +491,7 @@ export class Replica {
     });
   }
 
-  /** Replaces the state with the leader's snapshot, to which the log is being reset. */
+  /** Replaces the state with the snapshot received from the leader. */
   #adopt(meta: SnapshotMeta): void {
     const arrived = this.#arrived;
     assert(
@@ -498,8 +505,9 @@ export class Replica {
   }
 
   /**
-   * Decodes an entry. A node that was offline while the others were upgraded may be too old for the
-   * log; it then exits, and its next start reports the same error.
+   * Decodes an entry's command. If the entry requires a newer version, the process exits with
+   * LOG_NEWER, and fails with the same error on restart. This can happen to a node that was offline
+   * while the others were upgraded.
    */
   #commandOf(entry: Entry): Command {
     const command = this.#proposals.commandAt(entry.index, entry.term) ?? decodeCommand(entry.data);
@@ -521,7 +529,7 @@ export class Replica {
     const probe = this.#context.init.probe;
     const events = applied?.events ?? [];
     probe?.applied?.(this.#context.self, this.cell, entry, command, applied?.reply, events);
-    // A cell's only voter never takes over from another node, so it needs no commit mark.
+    // A cell's only voter never performs a takeover, so it need not persist its commit index.
     const mayTakeOver = this.config.voters.some((voter) => voter !== this.self);
     if (mayTakeOver && (entry.kind === 'config' || createsRun(command))) this.commitMark.advance();
     this.#hooks.applied(index, events);

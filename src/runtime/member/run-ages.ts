@@ -1,10 +1,11 @@
 /**
- * Measures the age of finished runs in time that this node has actually seen pass. Log time can
- * jump, because of a leader whose clock is days ahead, a corrected clock or a cluster that was
- * powered off, and none of that should age a run. So each member periodically records a mark that
- * pairs log time with its own uptime: a run that finished after a mark is no older than the uptime
- * since. Marks survive restarts, and a member without any treats all runs as new. See
- * docs/internals/leases.md.
+ * Measures the age of finished runs using this node's uptime. Log time alone is unreliable: it
+ * jumps if a leader's clock is days ahead, a clock is corrected or the cluster was powered off.
+ * Such jumps must not age a run.
+ *
+ * Each member therefore periodically records a mark, which pairs log time with its own uptime. A
+ * run that finished after a mark is no older than the uptime since that mark. Marks survive
+ * restarts, and a member without any treats all runs as new. See docs/internals/leases.md.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { FINISHED_AGE_MAX_MS } from '../../core/cell/spec/limits.ts';
@@ -13,12 +14,19 @@ import type { NodeContext } from '../context.ts';
 import { readAges, writeAges, type AgeMark } from '../storage/ages-file.ts';
 
 /**
- * The interval between marks. It bounds how much a restart or a time jump can distort a run's age.
+ * The interval between marks (`AgeMark`). It bounds how much a restart or a time jump can distort a
+ * run's age.
  */
 const MARK_EVERY_MS = 30 * 60_000;
-/** The interval until the first mark. A new log has no time until its first entries arrive. */
+/**
+ * The retry interval for recording the first `AgeMark`. It is short because a new log has no
+ * timestamp until its first entries arrive.
+ */
 const FIRST_MARK_MS = 1000;
-/** Smaller jumps are ignored, because a restart or a slightly slow clock explains them. */
+/**
+ * Jumps of log time below this size are ignored, because a restart or a slightly slow clock
+ * explains them.
+ */
 const LEAP_MS_MIN = 60 * 60_000;
 
 export class RunAges {
@@ -26,7 +34,8 @@ export class RunAges {
   readonly #cell: CellId;
   readonly #logNow: () => number;
   /**
-   * The marks in order of uptime. At most the first is older than the retention period for runs.
+   * The recorded pairs of log time and uptime, oldest first. Only the first can be older than the
+   * retention period for runs.
    */
   #marks: AgeMark[];
   readonly #ranBefore: number;
@@ -58,8 +67,8 @@ export class RunAges {
   }
 
   /**
-   * Returns a run's age in milliseconds. Beyond the retention period, the result is only guaranteed
-   * to be at least that period.
+   * Returns a finished run's age in milliseconds. For a run older than the retention period, the
+   * result may be too low, but is at least that period.
    * @param stamp The log time at which the run finished.
    */
   of(stamp: number): number {
@@ -69,8 +78,8 @@ export class RunAges {
   }
 
   /**
-   * How much further log time has recently advanced than this node's uptime. It corrects ages
-   * computed from plain timestamps, such as a blob's last use.
+   * How far log time has recently jumped ahead, compared with this node's uptime. Callers use it to
+   * correct ages computed from timestamps, such as the time since a blob's last use.
    */
   get leaptMs(): number {
     if (this.#isBlank) return 0;

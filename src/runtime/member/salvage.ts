@@ -1,7 +1,7 @@
 /**
- * Recovers as much as possible from a log, corrupt or not: every intact frame, including those
- * after a corrupt one, on top of what remains of the snapshots. The reducer accepts any command in
- * any state, so entries after a gap still take effect.
+ * Recovers as much state as possible from a possibly corrupt log. It starts from the readable parts
+ * of the snapshots and replays every intact frame, including those after a corrupt one. The reducer
+ * accepts any command in any state, so entries after a gap still take effect.
  */
 import { apply, skip } from '../../core/cell/cell.ts';
 import { fromPieces, toSections } from '../../core/cell/snapshot/snapshot.ts';
@@ -46,7 +46,7 @@ export interface Salvaged {
   readonly lastIndex: LogIndex;
   readonly term: Term;
   readonly losses: readonly Loss[];
-  /** The number of missing entries between the first and the last. */
+  /** The number of log entries that could not be recovered, up to the last readable entry. */
   readonly missing: number;
 }
 
@@ -182,8 +182,8 @@ function plainOf(section: Uint8Array | undefined): EncodedValue | undefined {
 }
 
 /**
- * Builds a substitute for a lost snapshot header: the cell without sessions, request keys or
- * learned durations.
+ * Builds a substitute for a lost snapshot header. The substitute has no sessions, request keys or
+ * recorded module durations.
  */
 function headerAt(index: LogIndex, cell: CellId | ''): EncodedValue | undefined {
   if (cell === '') return undefined;

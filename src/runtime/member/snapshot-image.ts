@@ -59,7 +59,10 @@ interface Encoded {
   readonly bytes: Uint8Array;
 }
 
-/** The cost of a run in `Slice` steps, excluding its encoding. */
+/**
+ * Each run costs this many steps of the `Slice` work budget, in addition to the cost of encoding
+ * it.
+ */
 const SECTION_STEPS = 5;
 
 export class SnapshotImage {

@@ -1,8 +1,9 @@
 /**
- * Decides when the next snapshot is due. A snapshot costs time proportional to the state, so it
- * waits until the log applied since the last one is as large as that snapshot. For a state that
- * does not grow, snapshots then write no more than the log does, and startup reads about as much
- * log as state at most. They are taken more often only if the log would otherwise fill memory.
+ * Decides when the next snapshot is due. A snapshot's cost is proportional to the size of the
+ * state, so the next one waits until the log has grown by the size of the last one. If the state
+ * does not grow, snapshots then write no more bytes than the log does, and startup replays at most
+ * about one snapshot's worth of log. Snapshots are taken sooner only if the log would otherwise
+ * fill memory.
  */
 import type { Entry } from '../../core/raft/types.ts';
 import type { StorageTuning } from '../init.ts';

@@ -16,9 +16,9 @@ import type { Routine } from '../routine.ts';
 import type { CapturedSnapshot } from './snapshot-image.ts';
 
 /**
- * An unacknowledged slice is resent after this long, or after three times the last slice's round
- * trip. On a slow link it may still be in transit, and duplicates would queue up and slow down each
- * later slice further.
+ * The minimum delay before an unacknowledged slice is resent. On a slow link, the delay grows to
+ * three times the previous slice's round trip. Resending sooner would queue duplicates, which slow
+ * down every later slice.
  */
 const RESEND_MS = 1000;
 const RESEND_MAX_MS = 5000;

@@ -16,12 +16,12 @@ import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
 import { restoreImage, SnapshotImage } from './snapshot-image.ts';
 
-/** The cost of an entry, in `Slice` steps. */
+/** Replaying an entry costs this many steps of the `Slice` work budget. */
 const ENTRY_STEPS = 50;
 
 /**
- * Replays the entire log, including entries not known to be committed. The nodes that could confirm
- * them are gone, and some of them may have been acknowledged to clients.
+ * Replays the entire log, including entries not known to be committed. Some of those entries may
+ * have been acknowledged to clients, and the nodes that could tell are gone.
  */
 function* wholeState(
   context: NodeContext,
@@ -43,8 +43,8 @@ function* wholeState(
 }
 
 /**
- * Writes the new cell's log. It takes effect once its snapshot mark is durable; the caller updates
- * the disk's identity afterwards.
+ * Writes the new cell's log as a snapshot. The takeover is durable once the log has been reset to
+ * that snapshot. The caller updates the identity file afterwards.
  */
 export function* makeSuccessor(
   context: NodeContext,

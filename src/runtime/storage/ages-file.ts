@@ -1,7 +1,7 @@
 /**
- * A small file next to the log that pairs this node's uptime with log time (`run-ages.ts`). It only
- * affects how soon old runs are removed, so it is not synced, and a failed write is made up for by
- * the next one.
+ * A small file next to the log that pairs this node's uptime with log time (`run-ages.ts`). The
+ * file only affects how soon old runs are removed, so it is not synced and write errors are
+ * ignored.
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
@@ -10,7 +10,10 @@ import { readSmall, writeSmall } from './small-file.ts';
 
 const AGES_FILE = 'ages';
 
-/** Records that log time was `stamp` when this node's total uptime with the log was `ranMs`. */
+/**
+ * A pair of simultaneous readings: `stamp` is the log time, and `ranMs` is this node's total uptime
+ * with this log.
+ */
 export interface AgeMark {
   readonly stamp: number;
   readonly ranMs: number;

@@ -36,8 +36,8 @@ export class DiskGuard {
   }
 
   /**
-   * The number of operations that `stop` abandoned because they were, or would be, waiting for disk
-   * space.
+   * The number of operations that will never complete because the disk was full and `stop`
+   * cancelled their retry.
    */
   get abandoned(): number {
     return this.#abandoned;
@@ -61,7 +61,9 @@ export class DiskGuard {
     yield* wait((next) => begin(this.after(operation, next)));
   }
 
-  /** Like `done`, but returns false instead of failing if the disk is full. */
+  /**
+   * Waits for a disk operation, and returns false if the disk is full. Any other error is fatal.
+   */
   *fits(operation: string, begin: (done: DiskDone) => void): Flow<boolean> {
     return yield* wait<boolean>((next) =>
       begin(
@@ -74,7 +76,10 @@ export class DiskGuard {
     );
   }
 
-  /** Calls back when a write should be retried. It never calls back after `stop`. */
+  /**
+   * Calls `again` after a delay, to retry a write that found the disk full. It is never called
+   * after `stop`.
+   */
   whenSpace(again: () => void): void {
     if (this.#stopped) {
       this.#abandoned += 1;

@@ -28,7 +28,7 @@ import { invalid } from '../../protocol/reader.ts';
 import { crc32c } from './crc.ts';
 
 export const FRAME_HEADER_BYTES = 32;
-/** A frame accepts no more entries once it holds this many bytes of them. */
+/** A frame accepts no more entries once its entries total this many bytes. */
 export const FRAME_ENTRIES_BYTES = 4 * 1024 * 1024;
 /**
  * The maximum payload size. It allows for FRAME_ENTRIES_BYTES, one maximum-size entry with its
@@ -52,10 +52,15 @@ export interface LogPosition {
 }
 
 export interface FramePayload {
-  /** The end of the log before this frame. Set only in the first frame of a segment. */
+  /**
+   * The position of the last log entry before this frame. Set only in the first frame of a segment.
+   */
   readonly start?: LogPosition;
   readonly hard?: HardState;
-  /** Resets the log to this snapshot. */
+  /**
+   * A snapshot mark: replay discards all earlier entries and continues from the snapshot at this
+   * position.
+   */
   readonly mark?: LogPosition;
   readonly truncateAfter?: LogIndex;
   readonly entries: readonly Entry[];

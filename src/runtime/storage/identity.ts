@@ -58,9 +58,10 @@ export function writeIdentity(
 }
 
 /**
- * Removes the log and the identity. The identity is invalidated first, because a disk that kept it
- * without its log could vote twice in one term. It is renamed to `dropped` and deleted last,
- * because a log with neither file lost its identity by accident and must be kept.
+ * Removes the log and the identity file. The identity is first renamed to `dropped`, because a
+ * member that kept its identity but lost its log could vote twice in one term. `dropped` is deleted
+ * last: it tells recovery that the removal was deliberate. A log with neither file is assumed to
+ * have lost its identity by accident, and is kept.
  */
 export function wipeStorage(disk: Disk, guard: DiskGuard, done: () => void): void {
   const { temporary, snapshots, segments } = listStorage(disk);
@@ -73,7 +74,8 @@ export function wipeStorage(disk: Disk, guard: DiskGuard, done: () => void): voi
     disk.rename(IDENTITY_FILE, DROPPED_FILE, guard.after('rename identity', settle));
   else if (present.includes(DROPPED_FILE)) remove();
   else if (rest.length === 0) done();
-  // If the disk is full, proceed without the marker, since the removal frees space.
+  // If the disk is too full for the `dropped` marker, proceed without it, since the removal frees
+  // space.
   else
     disk.writeAt(DROPPED_FILE, 0, Uint8Array.of(0), guard.after('write dropped', settle, remove));
 }

@@ -1,6 +1,6 @@
 /**
- * Classifies a node's storage at startup. A log with accepted runs is never discarded: however
- * damaged, it is kept until its cell is known to have everything in it (`CellHost.heldByCell`).
+ * Classifies a node's storage at startup. A log that contains runs is kept, however damaged, until
+ * other nodes are known to have all its entries (`CellHost.heldByCell`).
  */
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
@@ -15,8 +15,8 @@ import { recoverLog, type Damage, type Recovered } from './recover.ts';
 
 export type Inspected =
   /**
-   * There is no log, or one that never accepted a run. `reason` explains why such a log is not
-   * used.
+   * There is no log, or only an unusable log that never contained a run. In the latter case,
+   * `reason` says what is wrong with it.
    */
   | { readonly type: 'blank'; readonly reason: string }
   | {
@@ -30,8 +30,8 @@ export type Inspected =
       readonly identityLost: boolean;
     }
   /**
-   * The disk must not vote. `cellId` is '' if the log's cell is unknown. `empty` means that there
-   * is no data to lose.
+   * The log is damaged, so this node must not vote. `cellId` is '' if the log's cell is unknown.
+   * `empty` means that there is no data to lose.
    */
   | {
       readonly type: 'damaged';
@@ -108,7 +108,8 @@ function withoutIdentity(
   if (!holdsRuns(recovered)) return { type: 'blank', reason: damage.reason };
   const cellId = cellOf(recovered);
   const voter = soleVoter(recovered);
-  // This node is the only voter, so no acknowledged entry or vote can be missing from this log.
+  // Recreate the identity from the log. That is safe because this node is the only voter, so no
+  // acknowledged entry or vote can be missing from the log.
   if (isLost && voter !== undefined && isMemberOf(voter, node) && cellId !== '') {
     const storageId = voter.slice(node.length + 1);
     const known = { nodeId: node, storageId, cellId };
@@ -172,7 +173,8 @@ export function establishesCell({ kind, data }: Entry): boolean {
   const type = commandType(data);
   if (type !== 'nodeDrain' && type !== 'queuePause')
     return type === 'submit' || type === 'submitPart' || type === 'put';
-  // An entry without a write ID is from a protocol level that has no tables.
+  // Drains and queue pauses create a table row only if the entry has a write ID. Entries without
+  // one predate replicated tables.
   const command = decodeCommand(data);
   return 'write' in command && 'on' in command && command.on;
 }

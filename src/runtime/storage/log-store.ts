@@ -4,9 +4,9 @@
  * instead of a longer queue. This class owns the log files and snapshots, and depends on Raft only
  * for the format of entries.
  *
- * If a frame does not fit on the disk, its partial write is truncated and it starts a new segment.
- * If that does not fit either, the reserve file becomes the segment. Once the reserve is used up,
- * the frame waits, along with every acknowledgement that depends on it.
+ * If the disk is full, the partly written frame is truncated and retried in a new segment. If that
+ * fails too, the reserve file is used as the new segment. Once the reserve is used up, the frame
+ * waits for disk space, along with every acknowledgement that depends on it.
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
@@ -32,7 +32,8 @@ import { removeFiles, SnapshotStore } from './snapshot-store.ts';
 /** A segment accepts no more frames once it reaches this size. */
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
 /**
- * The limit for entries queued behind an unresponsive disk. Exceeding it counts as a disk failure.
+ * The maximum size of the entries queued for an unresponsive disk. Exceeding it counts as a disk
+ * failure.
  */
 export const LOG_WAITING_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -41,7 +42,9 @@ export interface LogStoreInit {
   readonly clock: Clock;
   /** The result of `recoverLog` for this disk. It must not be damaged. */
   readonly recovered: Recovered;
-  /** Called once, with DISK_FAILED. Nothing is acknowledged afterwards. */
+  /**
+   * Called once with a DISK_FAILED error if the disk fails. No write is acknowledged afterwards.
+   */
   readonly fatal: (error: SkeinError) => void;
   /** Reserved space to use when the disk is full. */
   readonly reserve?: LogReserve;
@@ -107,15 +110,15 @@ export class LogStore {
     this.#lastIndex = writer.last.index;
     if (writer.reset !== undefined)
       this.#enqueue({ hard: recovered.hard, snapshot: writer.reset, entries: [] }, () => undefined);
-    // Write a first frame even for an empty log, so that a snapshot without a log always means lost
-    // files.
+    // Write a first frame even for an empty log. Recovery can then treat a snapshot without any log
+    // segment as a sign of lost files.
     else if (writer.segments.length === 0)
       this.#enqueue({ hard: recovered.hard, entries: [] }, () => undefined);
   }
 
   /**
-   * Truncates a torn tail and syncs the recovered log. After a process crash it may exist only in
-   * the page cache, and the node is about to rely on it. `persist` calls this automatically.
+   * Truncates a partly written last frame and syncs the recovered log. After a process crash, the
+   * log may exist only in the page cache. `persist` calls this method automatically.
    */
   start(): void {
     if (this.#started) return;
@@ -144,8 +147,8 @@ export class LogStore {
   }
 
   /**
-   * Stores a snapshot from a leader. It takes effect with the following `persist` call that names
-   * it.
+   * Stores a snapshot received from a leader. The log is not reset to it until `persist` is called
+   * with that snapshot.
    */
   installSnapshot(meta: SnapshotMeta, sections: readonly Uint8Array[], done: () => void): void {
     this.persist({ entries: [] }, () => this.#snapshots.save(meta, sections, true, done));
@@ -238,9 +241,10 @@ export class LogStore {
   }
 
   /**
-   * Replaces the last segment with a fresh copy. If the previous process died of a failed sync, its
-   * frame may be in the page cache and marked clean: readable, but never written by a later sync.
-   * Rewriting it in place could tear data that was synced long ago.
+   * Replaces the last segment with a fresh copy. If the previous process exited after a failed
+   * sync, the kernel may have marked the unwritten pages clean. They can still be read, but no
+   * later sync would write them. Rewriting the file in place could corrupt data that was synced
+   * long ago.
    */
   *#renew(file: string): Flow {
     const copy = file + TEMPORARY_SUFFIX;
@@ -295,8 +299,8 @@ export class LogStore {
   }
 
   /**
-   * Writes the frame to a new segment. A snapshot mark always starts one, so that all earlier
-   * segments can be removed.
+   * Writes the frame to a new segment. A frame that resets the log to a snapshot always starts a
+   * new segment, so that all earlier segments can be removed.
    */
   *#begin(sequence: number, frame: PendingFrame): Flow {
     const encoded = this.#encode(frame, true);

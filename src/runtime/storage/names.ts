@@ -14,14 +14,17 @@ export const IDENTITY_FILE = 'identity';
 export const RESERVE_FILE = 'reserve';
 export const TEMPORARY_SUFFIX = '.tmp';
 /**
- * Replaces the identity file while a log that other nodes have is being deleted. Any files left
- * next to it are deleted too.
+ * This marker replaces the identity file while a replicated log is being deleted. If it exists at
+ * startup, the remaining log files are deleted too.
  */
 export const DROPPED_FILE = 'dropped';
-/** The record of the log that a joining node keeps, and the prefix of that log's files (`previous-log.ts`). */
+/**
+ * `PREVIOUS_FILE` describes the old log that a node keeps while it joins another cell. That log's
+ * files are renamed with `PREVIOUS_PREFIX`. See `previous-log.ts`.
+ */
 export const PREVIOUS_FILE = 'previous';
 export const PREVIOUS_PREFIX = 'previous-';
-/** The name of the `previous` record until all files have been renamed. */
+/** The temporary name of `PREVIOUS_FILE` while the old log's files are being renamed. */
 export const LEAVING_FILE = 'leaving';
 
 const SEGMENT = /^log-([0-9a-f]{16})$/;

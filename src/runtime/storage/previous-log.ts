@@ -1,10 +1,10 @@
 /**
- * The log that a node keeps while it joins a cell as a new member. Its files are renamed with the
- * prefix `previous-`, which needs no disk space. The `previous` record names the cell that the node
- * is joining. See docs/internals/raft.md.
+ * The old log that a node keeps while it joins a cell as a new member. The log's files are renamed
+ * with the prefix `previous-`, which needs no disk space. A metadata file, `previous`, names the
+ * cell that the node is joining. See docs/internals/raft.md.
  *
- * The record is first written as `leaving`. From then on the old log is never opened as the current
- * one, and a restart finishes the renaming.
+ * The metadata file is first written under the name `leaving`. Once it exists, the old log is never
+ * opened as the current one, and a restart finishes the renaming.
  */
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import type { Disk } from '../../ports/disk.ts';
@@ -34,7 +34,7 @@ export interface PreviousLog {
   readonly targetNodes: readonly NodeId[];
 }
 
-/** Reads the record of the previous log, or returns undefined if no log is kept. */
+/** Reads the metadata of the previous log, or returns undefined if no log is kept. */
 export function readPrevious(disk: DiskReader): PreviousLog | undefined {
   const fields = readSmall(disk, isLeaving(disk) ? LEAVING_FILE : PREVIOUS_FILE);
   if (!Array.isArray(fields)) return undefined;
@@ -55,7 +55,10 @@ export function previousFiles(disk: DiskReader): DiskReader {
   };
 }
 
-/** Makes the current log the previous one, replacing any older one. The disk has no identity afterwards. */
+/**
+ * Sets the current log aside as the previous log, replacing any existing previous log. The disk has
+ * no identity file afterwards.
+ */
 export function* setAside(disk: Disk, guard: DiskGuard, previous: PreviousLog): Flow {
   yield* removePrevious(disk, guard);
   yield* write(disk, guard, LEAVING_FILE, previous);
@@ -63,8 +66,8 @@ export function* setAside(disk: Disk, guard: DiskGuard, previous: PreviousLog): 
 }
 
 /**
- * Renames the log's files. The identity is invalidated first, because a disk that kept it without
- * its log could vote twice in one term.
+ * Renames the log's files with the `previous-` prefix. The identity file is invalidated first,
+ * because a member that kept its identity but lost its log could vote twice in one term.
  */
 export function* finishSettingAside(disk: Disk, guard: DiskGuard): Flow {
   if (disk.list().includes(IDENTITY_FILE))
@@ -84,8 +87,8 @@ export function* updatePrevious(disk: Disk, guard: DiskGuard, previous: Previous
 }
 
 /**
- * Removes the previous log, or the remains of an interrupted removal. The record is deleted first,
- * so a partly removed log is never used.
+ * Removes the previous log, or the remains of an interrupted removal. The metadata file is deleted
+ * first, so a partly removed log is never used.
  */
 export function* removePrevious(disk: Disk, guard: DiskGuard): Flow {
   if (disk.list().includes(PREVIOUS_FILE))

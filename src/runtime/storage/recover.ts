@@ -55,11 +55,17 @@ export interface WriterState {
    */
   readonly frameSequence: number;
   readonly link: number;
-  /** The last entry in the frames, ignoring a snapshot whose mark has not been written. */
+  /**
+   * The last entry in the log's frames. It ignores a stored snapshot to which the log has not been
+   * reset yet.
+   */
   readonly last: LogPosition;
   /** The stored snapshots that were not found to be corrupt, newest first. */
   readonly snapshots: readonly LogPosition[];
-  /** A snapshot that is in effect but whose mark is not in the log yet. */
+  /**
+   * Set if a snapshot supersedes the log, but the frame that resets the log to it has not been
+   * written yet.
+   */
   readonly reset: SnapshotMeta | undefined;
   readonly repairs: readonly Repair[];
 }
@@ -78,7 +84,7 @@ export interface Recovered {
    * readable before the corruption.
    */
   readonly damage?: Damage;
-  /** Corrupt snapshots that were replaced by an older snapshot plus the log. */
+  /** The names of corrupt snapshot files. Recovery uses an older snapshot plus the log instead. */
   readonly skipped: readonly string[];
   readonly writer: WriterState;
 }
@@ -190,8 +196,9 @@ function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: 
     torn: true,
     foreign: undefined,
   };
-  // A segment is started only after all earlier data is synced, and segments are removed only after
-  // a later one is synced.
+  // The data was synced if a later segment exists, or if all earlier segments are gone. A segment
+  // is started only after all earlier data is synced, and is removed only after a later one is
+  // synced.
   const wasSynced =
     !isLast || (scan.frames.length === 0 && log.segments.length === 0 && segment.sequence > 1);
   if (!torn || wasSynced) {
@@ -229,7 +236,10 @@ function readSnapshot(disk: DiskReader, file: string): Snapshot | undefined {
   }
 }
 
-/** Returns the damage if data is missing between the snapshot and the log. */
+/**
+ * Checks for missing data between the snapshot and the log, and describes the damage if there is
+ * any.
+ */
 function gap(
   files: readonly SnapshotFile[],
   snapshot: Snapshot | undefined,
@@ -241,8 +251,8 @@ function gap(
   if (newest !== undefined && log.segments.length === 0) {
     return { file: newest.file, offset: 0, reason: 'there is a snapshot, but its log is missing' };
   }
-  // This snapshot was stored intact and may have been in effect, but is now corrupt. The older log
-  // cannot replace it.
+  // A corrupt snapshot that is ahead of the log means data loss. It was complete when stored and
+  // may have been in use, and the older log cannot replace it.
   const lost = files.find((file) => skipped.includes(file.file) && isAhead(file, log.replay));
   if (lost !== undefined)
     return {
@@ -278,8 +288,8 @@ function entriesAfter(log: LogReplay, snapshot: Snapshot | undefined): readonly 
 }
 
 /**
- * Raises the term to the snapshot's. The node had seen that term but crashed before persisting it,
- * so it cast no vote in it.
+ * Raises the stored term to the snapshot's term. The node crashed before persisting that term, so
+ * it cannot have voted in it.
  */
 function raised(hard: HardState, { term }: SnapshotMeta): HardState {
   return hard.term >= term ? hard : { term, votedFor: '' };

@@ -4,7 +4,10 @@ import type { Entry, HardState } from '../../core/raft/types.ts';
 import { invalid } from '../../protocol/reader.ts';
 import type { FramePayload, LogPosition } from './frame.ts';
 
-/** A frame's position: the first frame read (`run`), the first of a later segment, or any other. */
+/**
+ * Where a frame is in the log. `run`: the first frame of the first segment read. `segment`: the
+ * first frame of a later segment. `inner`: any other frame.
+ */
 export type FramePlace = 'run' | 'segment' | 'inner';
 
 export class LogReplay {
@@ -12,7 +15,10 @@ export class LogReplay {
   /** The position just before the first entry. Term 0 means unknown. */
   base: LogPosition = { index: 0, term: 0 };
   entries: Entry[] = [];
-  /** The index of the last snapshot mark. The log may not be truncated below it. */
+  /**
+   * The index of the last snapshot to which the log was reset. The log may not be truncated below
+   * it.
+   */
   #mark = 0;
 
   get last(): LogPosition {
@@ -61,8 +67,8 @@ export class LogReplay {
   }
 
   /**
-   * Truncates the log. `after` can be below `base` only if older segments were removed, and the
-   * snapshot covers those.
+   * Truncates the log. `after` can be below `base` only if older segments were removed, in which
+   * case the snapshot covers their entries.
    */
   #truncate(after: LogIndex): void {
     if (after < this.#mark) throw invalid('the log was truncated below its snapshot');

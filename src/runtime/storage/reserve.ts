@@ -1,8 +1,8 @@
 /**
- * Reserves disk space for the log while there is plenty, as a file of random bytes that no file
- * system can compress or make sparse. When the disk is full, the file is renamed to the next
- * segment and overwritten with frames. Its blocks are never freed in between, so the process
- * filling the disk cannot take them.
+ * Reserves disk space for the log while there is plenty. The reserve is a file of random bytes, so
+ * that no file system can compress it or make it sparse. When the disk is full, the file is renamed
+ * to become the next log segment and is overwritten with frames. Its blocks are never freed, so the
+ * process that is filling the disk cannot take them.
  */
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk, DiskSpace } from '../../ports/disk.ts';

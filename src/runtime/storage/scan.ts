@@ -20,8 +20,8 @@ export interface ScanFault {
   readonly offset: number;
   readonly reason: string;
   /**
-   * Whether no intact frame follows, so this may be the one unsynced write. If a later frame
-   * exists, this one had been synced.
+   * Whether this may be a write that a crash interrupted (a torn write). That is possible only if
+   * no intact frame follows, because a frame is synced before the next is written.
    */
   readonly torn: boolean;
   /**
@@ -38,13 +38,19 @@ export interface SegmentScan {
   readonly fault?: ScanFault;
 }
 
-/** The sequence number and link that the next frame must have. */
+/**
+ * The sequence number that the next frame must have, and its expected `link` (the previous frame's
+ * CRC).
+ */
 export interface Expected {
   readonly sequence: number;
   readonly link: number;
 }
 
-/** @param expected Undefined if the previous segment was removed. */
+/**
+ * Reads a segment's frames up to the first fault.
+ * @param expected What the first frame must match; undefined if the previous segment was removed.
+ */
 export function scanSegment(bytes: Uint8Array, expected: Expected | undefined): SegmentScan {
   const frames: ScannedFrame[] = [];
   let next = expected;

@@ -20,7 +20,7 @@ import { crc32c } from './crc.ts';
 /** The bytes assembled and written at a time, which is about 1 ms of work. */
 export const SNAPSHOT_SLICE_BYTES = 512 * 1024;
 
-/** "SKS1". */
+/** The magic number of a snapshot file: "SKS1" in little-endian ASCII. */
 const MAGIC = 0x31534b53;
 
 export interface Snapshot {
@@ -36,7 +36,8 @@ export function* snapshotSlices(
   snapshot: Snapshot,
   sliceBytes = SNAPSHOT_SLICE_BYTES,
 ): Generator<Uint8Array> {
-  // Most snapshots are small, and allocating a full slice would cost more than everything else.
+  // Allocate no more than the file size. Most snapshots are small, and allocating a full slice
+  // would dominate their cost.
   const buffer = new Uint8Array(Math.min(sliceBytes, fileBytes(snapshot)));
   let used = 0;
   let total = 0;

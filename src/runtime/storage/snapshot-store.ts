@@ -52,9 +52,10 @@ export class SnapshotStore {
   }
 
   /**
-   * Queues a snapshot. One that is not newer than the stored ones is stale and completes
-   * immediately, unless it is `needed`: the newer one may have come from an earlier leader and
-   * never taken effect. Call this only from a callback, because `done` may run synchronously.
+   * Queues a snapshot for writing. A snapshot that is not newer than the stored ones is skipped,
+   * unless `needed` is set. That exception exists because a newer stored snapshot may have come
+   * from an earlier leader and never taken effect. Call this only from a callback, because `done`
+   * may run synchronously.
    */
   save(
     meta: SnapshotMeta,

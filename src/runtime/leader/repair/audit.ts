@@ -35,7 +35,10 @@ export interface AuditInit {
   readonly incomplete: () => void;
 }
 
-/** A run, and the index of one of its modules or SUBMITTED. */
+/**
+ * The owner of some blobs: a run and a module index. The index is SUBMITTED for the files submitted
+ * with the run.
+ */
 export type Owner = readonly [run: RunRecord, module: number];
 
 interface Item {
@@ -43,7 +46,8 @@ interface Item {
   readonly module: number;
   readonly blobs: readonly RetainedBlob[];
   /**
-   * The module's artifacts at the time of the query. The responses do not apply to a later result.
+   * The module's artifacts at the time of the query. If the module has a newer result by the time
+   * the responses arrive, its holders are not updated.
    */
   readonly files: Outcome['files'];
   readonly asked: Set<NodeId>;
@@ -56,14 +60,17 @@ export class Audit {
   readonly #silentUntil = new Map<NodeId, number>();
   /** The number of full audits started so far. */
   #number = 0;
-  /** The value of `#number` when a retained blob was last found on no node. */
+  /** The number of the last full audit during which a retained blob was missing from all nodes. */
   #missingIn = -1;
 
   constructor(init: AuditInit) {
     this.#init = init;
   }
 
-  /** Whether a retained blob was found on no node since the last audit of all runs began. */
+  /**
+   * Whether any retained blob has turned out to be missing from all nodes since the last full audit
+   * began.
+   */
   get hasMissing(): boolean {
     return this.#missingIn === this.#number;
   }
@@ -72,7 +79,7 @@ export class Audit {
     this.#silentUntil.delete(node);
   }
 
-  /** Checks the blobs of all runs, and forgets those that no run refers to any more. */
+  /** Audits the blobs of all runs, and stops tracking blobs that no run refers to any more. */
   *everything(): Flow {
     const { state, shortfall } = this.#init;
     this.#number++;
@@ -108,8 +115,8 @@ export class Audit {
   }
 
   /**
-   * Audits one batch. The likely holders are queried first, so that most nodes of a large cluster
-   * need not be.
+   * Audits one batch. The likely holders are queried first. All other nodes are queried only for
+   * blobs that still lack a copy.
    */
   *#check(batch: readonly Item[]): Flow {
     if (batch.length === 0) return;
@@ -187,9 +194,9 @@ export class Audit {
   }
 
   /**
-   * Returns the corrections to a module's holders in the log, which reruns, the result cache and
-   * `module list` rely on. While a run is unfinished, removing holders and confirming reused
-   * results is left to `Copies`.
+   * Returns corrections to the holders that the log records for a module. Reruns, the result cache
+   * and `skein module list` rely on that record. For an unfinished run, `Copies` is responsible for
+   * removing holders and confirming reused results.
    */
   #holderChanges({ run, module: index, files, answers }: Item): HolderItem[] {
     const module = run.modules[index];

@@ -1,4 +1,7 @@
-/** One attempt to give every blob with a single copy a second one, one batch at a time. */
+/**
+ * One pass over the blobs that have a single copy. It tries to make a second copy of each, one
+ * batch at a time.
+ */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
 import { keyOf, type InventoryBlob, type NodeInventory } from '../../blobs/inventory-requests.ts';

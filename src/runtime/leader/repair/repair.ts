@@ -47,11 +47,17 @@ export class Repair {
   /** Modules that changed since they were audited, by run; `all` for a new run. */
   #changed = new Map<RunNumber, Set<number> | 'all'>();
   #changeCount = 0;
-  /** When each kind of work is due, in monotonic ms; Infinity when it is not. */
+  /**
+   * When the next audit of changes, full audit and copy round are due, in monotonic ms. Infinity
+   * means not scheduled.
+   */
   #changesAt = Infinity;
   #auditAt = 0;
   #roundAt = Infinity;
-  /** An audit that is not urgent waits until this time, which bounds the share of time that audits take. */
+  /**
+   * Non-urgent audits do not start before this time. The pause limits the share of time spent on
+   * auditing.
+   */
   #restUntil = 0;
   /** Nothing is copied before this time, because a node that was just lost may be restarting. */
   #graceUntil = 0;
@@ -59,15 +65,18 @@ export class Repair {
   #isAuditing = false;
   #isCopying = false;
   /**
-   * Counts the events that invalidate the totals. `#upsetsAudited` is how many of them an audit has
-   * covered.
+   * Counts events that invalidate the replication totals, such as a node joining or leaving.
+   * `#upsetsAudited` is the count at the start of the last completed full audit.
    */
   #upsets = 1;
   #upsetsAudited = 0;
   #lastRound: RoundResult | undefined;
   /** How many blobs each node has reported as lost since it started. */
   readonly #lostBlobs = new Map<NodeId, number>();
-  /** Nodes that have a session but no connection. Their copies are still counted, and may be gone. */
+  /**
+   * Nodes that have a session but no connection. Their copies still count as replicas, although
+   * they may be gone.
+   */
   readonly #disconnected = new Set<NodeId>();
   /** Whether a run has ended since the last audit of all runs began. */
   #hasRunEnded = false;
@@ -95,7 +104,8 @@ export class Repair {
   get replication(): Replication | undefined {
     if (!this.#isActive) return undefined;
     const { single, offline } = this.#shortfall;
-    // An empty directory is a list with no files, but must still show up in the count.
+    // Count at least one file if any blob is affected, because the blob of an empty directory
+    // contains no files.
     const filesOf = ({ blobs, files }: typeof single): number => Math.max(files, Math.sign(blobs));
     const bytesOf = ({ bytes }: typeof single): number =>
       Math.min(Math.max(0, bytes), Number.MAX_SAFE_INTEGER);
@@ -119,7 +129,8 @@ export class Repair {
       case 'sessionOpened':
       case 'sessionClosed': {
         const now = this.#init.context.now();
-        // The grace is not extended, so that a node that keeps failing cannot hold up all repairs.
+        // Do not extend a grace period that is running or has just ended. Otherwise a node that
+        // keeps failing would block all repairs.
         if (event.type === 'sessionClosed' && now >= this.#graceUntil + REPAIR_GRACE_MS)
           this.#graceUntil = now + REPAIR_GRACE_MS;
         this.#audit.forget(event.node);
@@ -139,7 +150,8 @@ export class Repair {
       case 'runRetired':
         for (const blob of this.#shortfall.ofRun(event.run)) {
           this.#shortfall.delete(blob);
-          // Runs retire oldest first, but a user may remove the newest one that refers to a blob.
+          // An older run may still refer to this blob, so audit again. That is possible only after
+          // a user removed the run, since automatic retirement goes oldest first.
           if (event.asked && blob.shared) this.#auditLater();
         }
         return;
@@ -182,8 +194,9 @@ export class Repair {
   /** Starts the work that is due. */
   tick(now: number): void {
     if (!this.#isActive) return;
-    // A run may have stored the content of a missing blob without retaining it, for example as an
-    // intermediate checkpoint. The run that does retain it then has a single copy again.
+    // A missing blob can reappear when another run happens to store the same content, for example
+    // as an intermediate checkpoint. Audit again after a run ends, so that such a blob gets its
+    // second copy.
     if (this.#hasRunEnded && this.#audit.hasMissing) this.#auditLater(AUDIT_MISSING_MS);
     if (!this.#isAuditing && now >= Math.min(this.#auditAt, this.#changesAt)) {
       this.#isAuditing = true;
@@ -229,8 +242,8 @@ export class Repair {
   }
 
   /**
-   * Drops the blobs that a finished run no longer refers to. It may have replaced results and logs
-   * that were counted while it ran.
+   * Stops tracking the blobs that a finished run no longer refers to. Results and logs that were
+   * counted during the run may have been replaced since.
    */
   #dropUnreferenced(number: RunNumber): void {
     const record = this.#init.state().runs.get(number);

@@ -15,7 +15,7 @@ export interface ShortBlob extends BlobRef {
   readonly module: number;
   /** Whether other modules also refer to the blob. */
   readonly shared: boolean;
-  /** The number of the last audit that found the blob. */
+  /** The number of the last full audit that found the blob under-replicated. */
   readonly audit: number;
   /** Nodes that failed to copy the blob. They are tried again once all others have failed too. */
   failed?: readonly NodeId[];
