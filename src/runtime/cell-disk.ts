@@ -115,7 +115,7 @@ export class CellDisk {
         this.#context.note(
           'info',
           'log-renewed',
-          `Starting a new Raft log, because the identity of the existing one is unusable (${found.reason}). The old log contained no runs`,
+          `Starting a new Raft log, because the old log's identity file is unusable (${found.reason}). The old log contained no runs`,
         );
       return undefined;
     }

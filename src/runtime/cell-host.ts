@@ -406,7 +406,7 @@ export class CellHost {
     this.#continueAs(
       cellId,
       before,
-      `the merge target became unreachable before this node received its log; this node is taking over from its previous log and ${takeoverText(yields)}`,
+      `the merge target became unreachable before this node received the merged log; this node is taking over with the log from before the merge and ${takeoverText(yields)}`,
     );
   }
 

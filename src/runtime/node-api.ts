@@ -288,7 +288,7 @@ export class RuntimeNodeApi implements NodeApi {
     if (table === 'drains' && !this.nodes().some(({ nodeId }) => nodeId === key))
       throw new SkeinError(
         'NODE_NOT_FOUND',
-        `a key in drains must be the full id of a node, and no node has the id ${JSON.stringify(key.slice(0, 100))}`,
+        `a key in the drains table must be the full id of a node, and no node has the id ${JSON.stringify(key.slice(0, 100))}`,
       );
     return this.#writeRow(
       { type: 'put', table, key, row: options.row ?? '', value: encoded },

@@ -99,7 +99,7 @@ export class MergeAttempts {
     if (this.#context.now() - this.#advancedAt >= QUIET_MS)
       merge.blocked(
         'waiting',
-        'the merge target has not confirmed what was sent; check `skein status` there',
+        'the merge target has not acknowledged the data sent to it; run `skein status` on one of its nodes',
       );
   }
 
