@@ -1,4 +1,7 @@
-/** The login form, shown to everyone except the node's own user on the node's host. */
+/**
+ * The login form. Only the user who runs the node, in a browser on the same host, does not need to
+ * log in.
+ */
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import { apiPost } from './api/api.ts';

@@ -10,8 +10,8 @@ import { path } from './route.ts';
 import { Run } from './run/run.tsx';
 import { Header } from './ui/header.tsx';
 import { PartitionWarning } from './api/writes.tsx';
-// Lazily loaded chunks share these files. Importing them here loads them up front, instead of after
-// the chunk that needs them.
+// Several lazily loaded chunks depend on these files. Importing them here puts them into the
+// initial download, which saves a second request after each chunk.
 import './ui/canvas.ts';
 import './nodes/node-heading.tsx';
 

@@ -20,6 +20,7 @@ interface TrustedTypes {
 let policy: Pick<ReturnType<TrustedTypes['createPolicy']>, 'createScriptURL'> | undefined;
 
 /**
+ * Starts the simulator in a web worker.
  * @param program The URL of the worker script. Pass it when the script is not served by the node.
  */
 export function startSimulator(program = SIMULATOR_PROGRAM): Simulator {

@@ -71,13 +71,13 @@ export const paths = {
 } as const satisfies { readonly [name in keyof ApiResponses]: (...names: string[]) => string };
 
 /**
- * Timeout for status requests. It is short because reporting an unresponsive node early is better
- * than showing stale data as current.
+ * The timeout for status requests. It is short, so that the web UI reports an unresponsive node
+ * quickly instead of showing stale data.
  */
 const SILENT_MS = 1500;
 /**
- * Timeout for other requests. Some are forwarded to the leader and may have to wait for an
- * election.
+ * The timeout for all requests except status requests. Some are forwarded to the leader and may
+ * have to wait for an election.
  */
 const ANSWER_MS = 20_000;
 
@@ -85,7 +85,10 @@ const ANSWER_MS = 20_000;
 export class ApiError extends Error {
   readonly status: number;
   readonly hint: string;
-  /** Errors at specific locations in the request, if the node could locate them. */
+  /**
+   * Validation errors, each with its location in the request. The list is empty if the node
+   * reported none.
+   */
   readonly problems: readonly unknown[];
 
   constructor({ status, detail, hint = '', problems = [] }: RefusalInit) {
@@ -99,7 +102,7 @@ export class ApiError extends Error {
 type RefusalInit = Pick<ProblemJson, 'status' | 'detail' | 'hint' | 'problems'>;
 
 /**
- * Converts an error response to a `ApiError`.
+ * Converts an error response to an `ApiError`.
  * @param problem The parsed body, or undefined or null if the body was not a problem document from
  * the node.
  */
@@ -112,8 +115,8 @@ export function apiErrorOf(
 }
 
 /**
- * How far the node's clock is ahead of the browser's, in ms. Ages are computed with the node's
- * clock.
+ * How far the node's clock is ahead of the browser's, in ms. Relative times such as "5 s ago" use
+ * the node's clock.
  */
 let ahead = 0;
 
@@ -123,7 +126,7 @@ export function nodeNow(): number {
 
 /**
  * Sends a request to the node's API.
- * @throws Refusal on an error response, or TypeError if the node does not respond.
+ * @throws ApiError on an error response, or TypeError if the node does not respond.
  */
 export async function apiFetch(path: string, init: RequestInit = {}): Promise<Response> {
   const response = await fetch(`/api/v1/${path}`, init);

@@ -23,7 +23,10 @@ export const nodes = signal<NodeListJson['nodes']>([]);
 export const runs = signal<readonly RunSummaryJson[] | undefined>(undefined);
 /** Whether the node requires the user to log in with its token. */
 export const isLockedOut = signal(false);
-/** When the node last responded, in ms since the epoch, or 0 while it is responding. */
+/**
+ * When an unresponsive node last responded, in ms since the epoch. It is 0 while the node is
+ * responding.
+ */
 export const unresponsiveSince = signal(0);
 /** The current time, updated once a second. Relative times such as "5 s ago" depend on it. */
 export const now = signal(nodeNow());
@@ -84,7 +87,8 @@ export function watchCluster(): void {
     isRefreshing = false;
   };
   const tick = (): void => {
-    // There is no need to poll while locked out, because logging in reloads the page.
+    // Do nothing while the user is not logged in. Logging in reloads the page, which restarts the
+    // updates.
     if (isLockedOut.value) return;
     if (document.hidden) {
       endEvents?.();

@@ -21,8 +21,8 @@ interface StreamInit {
    */
   readonly begun?: () => void;
   /**
-   * Called before a polled stream reconnects. It was disconnected on purpose, so the silence until
-   * now does not indicate a failure.
+   * Called before a stream in polling mode reconnects. The browser closed the previous connection
+   * on purpose, so the gap does not mean that the node is down.
    */
   readonly asked?: () => void;
   /** Called when any data arrives, including heartbeats, which shows that the node is alive. */
@@ -33,13 +33,19 @@ interface StreamInit {
 
 const RETRY_MS = 500;
 const RETRY_MS_MAX = 5000;
-/** A polled stream counts as caught up, and disconnects, after this long without data. */
+/**
+ * In polling mode, a stream disconnects after this long without data, because it has then received
+ * all pending events.
+ */
 const QUIET_MS = 100;
-/** A polled stream releases its connection after this long even if data is still arriving. */
+/**
+ * In polling mode, a stream disconnects after this long even if data is still arriving, so that
+ * other tabs can use the connection.
+ */
 const TURN_MS = 1000;
 /**
- * Delay before a polled stream reconnects. It is short enough that the node is not reported as
- * unresponsive.
+ * In polling mode, a stream waits this long before it reconnects. The delay is short enough that
+ * the node is not reported as unresponsive.
  */
 const AGAIN_MS = 500;
 
@@ -102,8 +108,9 @@ function sleep(ms: number): Promise<void> {
 }
 
 /**
- * One request of a stream. If the stream has a connection slot, the request stays open. Otherwise
- * it ends once it has caught up, to free the connection for other tabs.
+ * One HTTP request of an event stream. Browsers limit the connections per host, so only some
+ * streams may stay connected (see tab-slots.ts). The others poll: each request ends once it has
+ * received the pending events.
  */
 class Turn {
   readonly #place: HeldStream;

@@ -14,7 +14,8 @@ const free = signal(places.free(performance.now()));
 const tabs = new BroadcastChannel('skein-streams');
 
 function tell(): void {
-  // A hidden tab requests no connection slots, because its updates are not urgent.
+  // A hidden tab keeps none of its event streams permanently connected, because its updates are not
+  // urgent.
   places.wanted = document.hidden ? 0 : streams.peek().length;
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- BroadcastChannel takes no target origin
   tabs.postMessage(places.announcement);

@@ -8,7 +8,8 @@ export interface Submission {
   readonly file?: string;
   readonly params?: Readonly<Record<string, unknown>>;
   /**
-   * The ID of an earlier run whose accompanying files (those next to its pipeline file) are reused.
+   * The ID of an earlier run. The new run reuses the files that were submitted along with that
+   * run's pipeline file.
    */
   readonly from?: string;
 }
@@ -19,8 +20,8 @@ export class Submitter {
   #sent = '';
 
   /**
-   * Submits the run and navigates to it.
-   * @throws Refusal or TypeError, after which it is safe to call this again.
+   * Submits the run and navigates to it. After an error, it is safe to call this again.
+   * @throws ApiError on an error response, or TypeError if the node does not respond.
    */
   async submit(submission: Submission): Promise<void> {
     const content = JSON.stringify(submission);

@@ -24,7 +24,7 @@ export interface UploadOptions {
 
 /**
  * Uploads a file and returns its CID.
- * @throws Refusal on an error response, or TypeError if the upload makes no progress for
+ * @throws ApiError on an error response, or TypeError if the upload makes no progress for
  * `PATIENCE_MS`.
  */
 export async function upload(file: Blob, { sent, signal }: UploadOptions): Promise<Stored> {

@@ -20,7 +20,7 @@ export function useQuery<Name extends keyof ApiResponses>(
         (found) => {
           if (isWanted) answer.value = found;
         },
-        // Ignore the error, because the header already reports an unresponsive node.
+        // Ignore the error, because the page header already reports an unresponsive node.
         () => undefined,
       );
     look();

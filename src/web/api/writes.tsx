@@ -1,18 +1,24 @@
-/** Sends writes so that repeating one is harmless, and shows the warning of a write during a partition. */
+/**
+ * Sends state-changing requests with an idempotency key, so that repeating one is harmless. It also
+ * shows the warning that the node returns for such a request during a network partition.
+ */
 import { signal } from '@preact/signals';
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
 import type { WarningJson } from '../../io/http/views/common.ts';
 import { nodeNow, ApiError, apiPost } from './api.ts';
 
-/** A click after this long is a new request, because somebody may have undone the first one. */
+/**
+ * A repeated click reuses the idempotency key for this long. A later click is a new request,
+ * because another user may have undone the first one.
+ */
 const REPEAT_MS = 120_000;
 
 const warning = signal('');
 
 /**
- * The latest write to each target while its outcome is unknown. Clicking again repeats it under the
- * same key. Another write to that target replaces it, so that a later pause is not taken for an
- * earlier one.
+ * The latest request for each target (such as `runs/RUN`) whose outcome is still unknown. Clicking
+ * again resends it with the same idempotency key. A different request for that target replaces the
+ * entry, so that in pause, resume, pause the second pause gets a new key.
  */
 const unconfirmed = new Map<
   string,
@@ -20,9 +26,10 @@ const unconfirmed = new Map<
 >();
 
 /**
+ * Sends a POST request with an idempotency key, and returns the parsed response.
  * @param path `TARGET:VERB`, such as `runs/RUN:cancel`.
- * @param intent distinguishes requests that look the same, such as a first and a second cancel.
- * @throws Refusal, TypeError
+ * @param intent Distinguishes requests that look the same, such as a first and a second cancel.
+ * @throws ApiError on an error response, or TypeError if the node does not respond.
  */
 export async function write(path: string, body?: unknown, intent = ''): Promise<unknown> {
   const target = path.slice(0, path.lastIndexOf(':'));

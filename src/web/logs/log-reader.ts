@@ -41,8 +41,8 @@ export class LogReader {
   #window = new LogWindow();
   #stop: () => void = () => undefined;
   /**
-   * Whether the user is at the end of the log. While they read further up, no lines are dropped
-   * from the top, and streaming stops when the window is full.
+   * Whether the user has scrolled to the end of the log. If not, no lines are dropped from the top,
+   * and streaming stops once the limit on loaded lines is reached.
    */
   isAtEnd = true;
   #turn = 0;
@@ -121,16 +121,17 @@ export class LogReader {
   }
 
   /**
-   * Whether the start of the log was reached: the node returned no lines, or fewer than requested
-   * and starting at byte 0.
+   * Whether the start of the log has been loaded. That is the case if the node returned no lines,
+   * or if it returned fewer than requested and the first is at byte 0.
    */
   #isWhole(found: number, wanted: number): boolean {
     return found === 0 || (found < wanted && this.#window.start.endsWith('.0'));
   }
 
   /**
-   * Streams the log into the window.
-   * @param linesMax Streaming stops after this many existing lines, until more are requested.
+   * Streams log lines from the node and appends them to the loaded lines.
+   * @param linesMax Streaming stops after this many lines of existing output, until more are
+   * requested.
    */
   #follow(query: string, linesMax: number): void {
     this.#stop();

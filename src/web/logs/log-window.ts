@@ -13,8 +13,8 @@ export interface LogLine {
 }
 
 /**
- * Consecutive lines of one execution that are rendered together. Blocks are immutable, so the same
- * object means the same content.
+ * Consecutive lines of one execution that are rendered together. Blocks are immutable, so a changed
+ * block is always a new object.
  */
 export interface LogBlock {
   readonly fence: number;
@@ -27,12 +27,18 @@ export interface Execution {
   readonly node: string;
   /** The error code of the execution, or '' if there is none or it is unknown. */
   readonly code: string;
-  /** Set if the rest of the execution's output is unavailable, to the reason why. */
+  /**
+   * The reason the rest of the execution's output is unavailable. It is absent if no output is
+   * missing.
+   */
   readonly lost?: 'node' | 'dropped' | 'silent';
 }
 
 const BLOCK_LINES = 200;
-/** Limits on the size of the window. They are well above what a user reads at once. */
+/**
+ * Limits on how much of the log the browser keeps in memory. They are far above what fits on a
+ * screen.
+ */
 const LINES_MAX = 4000;
 const CHARACTERS_MAX = 4_000_000;
 /**
@@ -49,7 +55,10 @@ export class LogWindow {
   #characters = 0;
   /** Whether the last line is still unterminated. */
   #isOpen = false;
-  /** The position of the next expected byte, as an event ID, or '' before the first event. */
+  /**
+   * The position of the next expected byte, in the form `fence.offset`, or '' before the first
+   * event.
+   */
   #next = '';
 
   get blocks(): readonly LogBlock[] {
@@ -200,8 +209,8 @@ interface Part extends LogLine {
 function partsOf(event: Extract<LogEventJson, { type: 'output' }>): Part[] {
   const { offset, next, text, base64 = '' } = event;
   const parts = text === undefined ? textsOf(bytesOf(base64)) : textsOf(text);
-  // If the text length differs from the byte range, the text is a truncation marker. All its lines
-  // get the offset of the cut.
+  // If the text's length does not match the event's byte range, the text is a marker for omitted
+  // output. Every line of the marker gets the offset at which the omission starts.
   const length = parts.reduce((sum, part) => sum + part.bytes, 0);
   let at = offset;
   return parts.map((part) => {
@@ -247,8 +256,8 @@ const ends = {
 } as const;
 
 /**
- * Returns the note shown between two executions, before the first one or after the last one, or ''
- * if none is needed.
+ * Returns the note to show between the logs of two executions, such as "Attempt 1 failed; restarted
+ * on anser", or '' for none. `before` is undefined at the start of the log, and `after` at its end.
  */
 export function noteBetween(before: Execution | undefined, after: Execution | undefined): string {
   const end =

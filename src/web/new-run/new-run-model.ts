@@ -141,12 +141,13 @@ async function askNow(mine: number): Promise<void> {
       check.value = answer;
       isOutdated.value = false;
     });
-    // The response lists the declared parameters, and some may have prefilled values that were not
-    // sent. If so, validate again.
+    // Prefilled parameter values are sent only once a response has listed the declared parameters.
+    // If this response changed the set of values to send, validate again.
     if (JSON.stringify(givenParams()) !== JSON.stringify(params)) askFor(TYPING_MS);
   } catch (error) {
     if (mine !== turn) return;
-    // Retry temporary failures silently, because the header already reports an unresponsive node.
+    // Retry temporary failures silently, because the page header already reports an unresponsive
+    // node.
     if (error instanceof ApiError && error.status !== 429 && error.status < 500)
       formError.value = error.message;
     else askFor(RETRY_MS);
@@ -214,7 +215,8 @@ function given(
     return typeof value === 'object' ? value.value : undefined;
   if (typeof value === 'object' || (type === 'boolean') !== (typeof value === 'boolean'))
     return undefined;
-  // An empty field means an empty string only for a string parameter that has a default.
+  // An empty field counts as "not set". The exception is a string parameter with a default, where
+  // it means the empty string.
   return value === '' && (type !== 'string' || usual === null) ? undefined : value;
 }
 

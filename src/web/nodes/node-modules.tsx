@@ -11,7 +11,10 @@ import { ago, amount, grouped } from '../ui/format.ts';
 const MODULES_SHOWN = 8;
 const SQUARES_SHOWN = 96;
 
-/** @param chosen The short ID of the run whose modules are highlighted, or '' for none. */
+/**
+ * Shows the modules that are running on a node.
+ * @param chosen The short ID of the run whose modules are highlighted, or '' for none.
+ */
 export function NodeModules({
   node: { nodeId, capabilities, slotsUsed },
   everyMs,
@@ -24,7 +27,8 @@ export function NodeModules({
   const work = useQuery('work', [nodeId], everyMs);
   if (work === undefined) return null;
   const isLit = ({ shortId }: { shortId: string }): boolean => shortId === chosen;
-  // The sort is stable, so the longest-running modules stay first within each group.
+  // Put the highlighted modules first. The sort is stable, so the modules otherwise stay ordered
+  // from longest-running to newest.
   const modules = work.modules.toSorted((a, b) => Number(isLit(b)) - Number(isLit(a)));
   const lit = modules.filter(isLit).length;
   const free = Math.max(0, Math.floor(capabilities.slots - slotsUsed));

@@ -61,7 +61,10 @@ interface Placed {
   readonly slot: number;
 }
 
-/** Assigns each of a node's bars to the first slot that is free at its start time. */
+/**
+ * Assigns each of a node's executions to a row of its timeline, using the first row that is free
+ * when the execution starts.
+ */
 function placed(bars: ActivityJson['bars'], node: string): Placed[] {
   const free: number[] = [];
   return bars
@@ -146,8 +149,8 @@ function Lane({ node, activity }: { node: ClusterNode; activity: ActivityJson })
 }
 
 /**
- * Returns the accessible label of a lane, such as `anser in the last ten minutes: 12 long-running
- * modules, 2 of them failed, leader for 4 min`.
+ * Returns the screen reader label of a node's timeline, such as `anser in the last ten minutes: 12
+ * long-running modules, 2 of them failed, leader for 4 min`.
  */
 function said(node: string, { bars, busy, led }: ActivityJson): string {
   const own = bars.filter((bar) => bar.node === node);

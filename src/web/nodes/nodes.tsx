@@ -14,8 +14,8 @@ import { duration } from '../ui/format.ts';
 import { write } from '../api/writes.tsx';
 
 /**
- * Polling interval for each node. It grows with the cluster size, to stay at ten requests per
- * second.
+ * Each node is polled every `LOOK_MS`. In a large cluster the interval is `LOOK_MS_EACH` times the
+ * node count, which caps the total at ten requests per second.
  */
 const LOOK_MS = 2000;
 const LOOK_MS_EACH = 100;
@@ -187,8 +187,8 @@ function Details({ node, everyMs }: { node: ClusterNode; everyMs: number }) {
 }
 
 /**
- * Shows the impact of losing a node. It is loaded only when expanded, because the node has to scan
- * every module to compute it.
+ * Shows the impact of losing a node. The data is fetched only when the user expands the section,
+ * because computing it scans every module.
  */
 function Loss({ nodeId, name }: { nodeId: string; name: string }) {
   const loss = useSignal<NodeLossJson | string | undefined>(undefined);

@@ -9,7 +9,8 @@ import { amount, lengthOf } from '../ui/format.ts';
 /** Number of finished runs shown. More would push the nodes off the screen. */
 const ENDED_SHOWN = 5;
 /**
- * Maximum number of runs with an estimated time left. Each estimate costs a request to the leader.
+ * The estimated time left is shown for at most this many runs, because each estimate costs a
+ * request to the leader.
  */
 const TIMED_MAX = 3;
 

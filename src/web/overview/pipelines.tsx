@@ -29,7 +29,7 @@ export function Pipelines({ chosen }: { chosen: string }) {
       const limit = isWhole ? MANY : FEW;
       found.value = await apiFetch(`runs?group=name&limit=${limit}`).then(
         (response) => response.json() as Promise<RunListJson>,
-        // Keep the old data on failure. The header already reports an unresponsive node.
+        // Keep the old data on failure. The page header already reports an unresponsive node.
         () => found.peek(),
       );
     };

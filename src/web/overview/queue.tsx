@@ -14,8 +14,8 @@ const LOOK_MS = 2000;
 const RUNS_SHOWN = 5;
 
 export function Queue() {
-  // Toggling this value changes the polling interval by 1 ms, which forces an immediate refetch
-  // after a pause or resume.
+  // After a pause or resume, `turn` flips between 0 and 1. It is added to the polling interval, and
+  // a changed interval makes `useQuery` refetch immediately.
   const turn = useSignal(0);
   const queue = useQuery('queue', [], LOOK_MS + turn.value);
   const waits = useQuery('waits', [], LOOK_MS + turn.value);
@@ -122,7 +122,8 @@ function Waits({ waits, ready }: { waits: QueueExplanationJson; ready: number })
       ) : null}
       <ul class="waits">
         {groups.map(({ summary, count, runs: named, runsCount }, index) => (
-          // The summary cannot be the key, because it contains a duration that keeps changing.
+          // Use the index as the Preact key. The summary text is not stable, because it contains a
+          // growing duration.
           <li key={index}>
             <strong>{amount(count, 'module')}:</strong> <InlineCodeText text={summary} />
             <ul class="of">

@@ -22,7 +22,7 @@ export interface RunFilter {
   /** The exact name of the pipeline. */
   readonly name: string;
   readonly phase: string;
-  /** A key of `periods`. */
+  /** The time range to show, as a key of `periods`, such as `1h`. */
   readonly since: string;
 }
 
@@ -74,8 +74,8 @@ export function watchRuns(filter: RunFilter): RunPages {
           rows: after === '' ? withRest(runs, rows) : [...rows, ...runs],
         };
       } catch {
-        // Reload from the top, because the run used as the cursor may have been deleted. The header
-        // reports an unresponsive node.
+        // Reload the list from the top, because the run used as the paging cursor may have been
+        // deleted. No error is shown here; the page header reports an unresponsive node.
         isOutdated = true;
       }
       if (!isOutdated && isMoreWanted) continue;

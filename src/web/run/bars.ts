@@ -8,9 +8,12 @@ const AXIS_PX = 22;
 const LANE_PX_MIN = 3;
 const LANE_PX_MAX = 20;
 const LANES_HEIGHT_WANTED = 420;
-/** Vertical gap between the lanes of different nodes or steps. */
+/**
+ * The vertical gap in pixels between groups of timeline rows. Each group belongs to one node or one
+ * step.
+ */
 const GAP_PX = 6;
-/** The pointer selects a bar when it is within this distance of it. */
+/** The pointer selects a bar from up to this many pixels away. */
 const REACH_PX = 4;
 
 export class Bars {
@@ -20,7 +23,7 @@ export class Bars {
   readonly times: Times;
   readonly axis: TimeAxis;
   readonly #tops: readonly number[];
-  /** The lane of each execution, or -1 if it is in no lane. */
+  /** The index of each execution's lane (timeline row), or -1 if the execution is not shown. */
   readonly #laneOf: Int32Array;
   readonly #indexOf: Int32Array;
 

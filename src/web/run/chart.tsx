@@ -9,8 +9,8 @@ import { stateOf, type RunModel } from './run-model.ts';
 import type { Arrow, Box } from './squares.ts';
 
 /**
- * The layout of a chart at one width. Drawn items are identified by number; a module's number is
- * its position.
+ * The layout of a chart at one width. Each drawn shape is identified by a number. For a module,
+ * that number is its index in the run.
  */
 export interface ChartLayout {
   readonly height: number;
@@ -44,9 +44,12 @@ export function Chart<Kind extends ChartLayout>({
   chosen: string;
   make: (width: number) => Kind;
   paint: (places: Kind, canvas: Canvas) => void;
-  /** Maps a drawn item to its module. By default the two numbers are the same. */
+  /** Maps the number of a drawn shape to the index of its module. By default they are equal. */
   moduleOf?: (painted: number) => number;
-  /** Returns the details shown after an item's name. The default is its node and duration. */
+  /**
+   * Returns the text shown after the module's name for a drawn shape. The default is the module's
+   * node and duration.
+   */
   say?: (painted: number) => string;
   /** Called when the user drags across a horizontal range. If omitted, dragging is disabled. */
   choosePart?: (places: Kind, from: number, to: number) => void;

@@ -9,13 +9,13 @@ import { grouped } from '../ui/format.ts';
  */
 const SHARE_MIN = 0.1;
 /**
- * A module counts as running alone if the average concurrency is below this. The margin allows for
- * small overlaps at its start and end.
+ * A module counts as running alone if, on average, fewer than this many modules (itself included)
+ * ran during its execution. The margin above 1 allows for brief overlaps.
  */
 const ALONE_MAX = 1.3;
 /**
- * A wait is split into this many intervals. If another module of the run started in every interval,
- * the wait is attributed to a lack of slots.
+ * To find out why a module waited, its waiting time is split into this many intervals. If other
+ * modules of the run started in every interval, the cause is taken to be a lack of slots.
  */
 const TURNS = 8;
 
@@ -41,8 +41,9 @@ export function criticalPath(model: RunModel, { from, to, order }: Times): numbe
       lastItem.set(of, execution);
   }
   /**
-   * Returns the earlier execution or dependency that ended last, or -1. It looks through
-   * dependencies that were not executed.
+   * Returns the execution that this one waited for, or -1. That is the module's previous execution
+   * if it has one, or else the dependency that ended last. A dependency that never ran is replaced
+   * by its own dependencies.
    */
   const before = (execution: number): number => {
     const module = moduleOf(model, execution);
@@ -73,7 +74,10 @@ export function criticalPath(model: RunModel, { from, to, order }: Times): numbe
 }
 
 export interface Advice {
-  /** The text before the name, such as `71 % of the time was spent in `. */
+  /**
+   * The start of the advice sentence, such as `71 % of the time was spent in `. It is followed by
+   * `name` and `rest`.
+   */
   readonly text: string;
   /** The name of a module or a group of modules, or '' for none. */
   readonly name: string;
@@ -192,8 +196,8 @@ class Load {
   }
 
   /**
-   * Returns the total length of the waits during which other modules kept starting, which indicates
-   * a lack of slots.
+   * Returns how much of the given waiting time was caused by a lack of slots. A wait counts if
+   * other modules kept starting throughout it.
    */
   queuedMs(waits: readonly (readonly [from: number, to: number])[]): number {
     return waits.reduce((sum, [from, to]) => {
@@ -235,7 +239,7 @@ class Summed {
       this.#sums[index + 1] = this.#sums[index]! + (at - this.#first);
   }
 
-  /** Returns the number of times earlier than `at`. */
+  /** Returns how many of the timestamps are earlier than `at`. */
   count(at: number): number {
     let [low, high] = [0, this.#sorted.length];
     while (low < high) {

@@ -2,9 +2,9 @@
 import { stateOf, type RunModel, type State } from './run-model.ts';
 
 /**
- * Timestamps indexed by execution number, in ms since the epoch. A module's latest or accepted
- * execution has the module's position as its number. Earlier executions are numbered after all the
- * modules.
+ * The timestamps of a run's executions, in ms since the epoch. Each array is indexed by execution
+ * number. In a run with n modules, number i < n is the latest or accepted execution of module i,
+ * and numbers from n on are the entries of `RunModel.past`.
  */
 export interface Times {
   /** When the module became ready, or 0 if it was not executed. */
@@ -21,7 +21,10 @@ export interface Times {
   readonly end: number;
 }
 
-/** @param now The end time to use for executions that are still running. */
+/**
+ * Collects the timestamps of all executions of a run.
+ * @param now The end time to use for executions that are still running.
+ */
 export function timesOf(model: RunModel, now: number): Times {
   const { submittedAt, startedAt, durations, phases, readyAt, filesMs, beganMs, past } = model;
   const size = phases.length + past.module.length;
@@ -36,8 +39,8 @@ export function timesOf(model: RunModel, now: number): Times {
   let count = 0;
   const starts = new Float64Array(size);
   const add = (execution: number): void => {
-    // Pack the start time and execution number into one number. A numeric sort takes a tenth of the
-    // time of a sort with a comparator.
+    // Pack the start time and the execution number into one number for sorting. Sorting plain
+    // numbers is ten times faster than sorting with a comparator.
     starts[count++] = Math.max(0, Math.round(from[execution]! - submittedAt)) * size + execution;
     end = Math.max(end, to[execution]!);
   };

@@ -1,4 +1,7 @@
-/** Assigns a run's executions to timeline lanes, grouped by node or by step. */
+/**
+ * Assigns a run's executions to lanes, the rows of the timeline. Lanes are grouped by node or by
+ * step (a group of similar modules; see steps.ts).
+ */
 import { moduleOf, nodeOf, type Times } from './executions.ts';
 import type { RunModel } from './run-model.ts';
 import { stepsOf } from './steps.ts';
@@ -29,8 +32,8 @@ export function lanesOf(model: RunModel, times: Times, slots: ReadonlyMap<string
 }
 
 /**
- * In a step with at most this many modules, queue time also occupies the lane, so each module's
- * wait is visible.
+ * In a group of at most this many similar modules, a timeline row is also reserved while a module
+ * is queued, so that each module's waiting time is visible.
  */
 const WAITS_SHOWN_MAX = 12;
 

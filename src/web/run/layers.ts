@@ -1,7 +1,7 @@
 /**
- * Sugiyama-style layered graph layout, which places each card after its dependencies. An edge that
- * spans several layers reserves space in each of them, so that it passes between the cards instead
- * of behind them.
+ * Sugiyama-style layered graph layout. Each vertex is drawn as a box, called a card, in a layer
+ * after those of its dependencies. An edge that spans several layers reserves space in each of
+ * them, so that it passes between the cards instead of behind them.
  */
 
 export interface Layout {
@@ -21,7 +21,10 @@ interface Placed {
 export interface Line {
   readonly from: number;
   readonly to: number;
-  /** The edge's position in each layer, from the layer of `from` to the layer of `to`. */
+  /**
+   * Where the edge crosses each layer, in card widths. There is one entry per layer, from the
+   * source card's layer to the target card's.
+   */
   readonly through: readonly number[];
 }
 
@@ -113,8 +116,8 @@ function shortest(
 }
 
 /**
- * Moves each item to the average position of its neighbours, sweeping forwards and backwards
- * through the layers.
+ * Reduces edge crossings by moving each card or edge to the average position of its neighbours. It
+ * sweeps forwards and backwards through the layers.
  */
 function arrange(layers: readonly Spot[][]): void {
   for (const layer of layers) spread(layer);

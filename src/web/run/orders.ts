@@ -2,7 +2,8 @@
 import { stateOf, states, type RunModel } from './run-model.ts';
 
 /**
- * Labels by the value of the `order` query parameter. The empty value keeps the pipeline's order.
+ * The label of each sort order, keyed by the value of the `order` query parameter. The empty value
+ * keeps the pipeline's order.
  */
 export const orders = {
   '': 'Pipeline order',
@@ -11,7 +12,10 @@ export const orders = {
   start: 'Latest first',
 } as const;
 
-/** @param now The end time to use for modules that are still running. */
+/**
+ * Returns the module indexes in `positions`, sorted by one of `orders`.
+ * @param now The end time to use for modules that are still running.
+ */
 export function ordered(
   model: RunModel,
   positions: readonly number[],

@@ -10,8 +10,8 @@ type Terms = NonNullable<RunTableJson['terms']>[number];
 export type Failure = RunTableJson['failures'][number];
 
 /**
- * The module states shown to users, in display order. Phases that mean the same to a user share one
- * state.
+ * The module states shown to users, in display order. Some states cover several phases; for
+ * example, `succeeded` and `cached` are both shown as `done`.
  */
 export const states = [
   'failed',
@@ -69,8 +69,8 @@ const noPast: Past = {
 const FAILURES_REPORTED_MAX = 50;
 
 /**
- * Shorter item names are not masked when failures are grouped, because they also occur inside other
- * words.
+ * When failures are grouped, a `foreach` item's name is removed from the error text only if it has
+ * at least this many characters. Shorter names also occur inside other words.
  */
 const ITEM_LENGTH_MIN = 3;
 
@@ -157,6 +157,7 @@ export class RunModel {
   sequence: number;
 
   /**
+   * Builds the model from the run table that the API returns.
    * @param before An earlier model of the same run. A run's graph changes only by gaining items, so
    * data derived from names and dependencies is reused if the module count is unchanged.
    */
@@ -234,7 +235,8 @@ export class RunModel {
     if (position === undefined) return true;
     const phase = event.phase as Phase;
     const at = Date.parse(event.at ?? '') || 0;
-    // The module is being retried, so its finished execution has moved to `past`.
+    // A running module that becomes ready again is being retried. The table must be fetched again,
+    // because the finished execution now belongs in `past`.
     const isAgain = stateOf(this.phases[position]!) === 'running' && phase === 'ready';
     if (!this.#hidden.has(position)) {
       this.counts[stateOf(this.phases[position]!)] -= 1;
@@ -256,14 +258,14 @@ export class RunModel {
         0,
         at - this.startedAt[position]! - event.durationMs,
       );
-    // A cancelled module may mean that the run was cancelled and is now cleaning up, which only the
-    // table reports.
+    // Also fetch the table again after a module is cancelled. The whole run may have been cancelled
+    // and be cleaning up, and events do not report that.
     return isAgain || phase === 'cancelled' || (phase === 'failed' && !this.#hasAllFailures);
   }
 
   /**
-   * Records which running modules have begun and which are still fetching files, as reported by the
-   * leader.
+   * Applies the leader's progress report, which shows for each running module whether it has
+   * started or is still fetching files.
    */
   begun({ modules }: RunProgressJson): void {
     for (const { module, beganAt } of modules) {

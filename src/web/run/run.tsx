@@ -80,7 +80,10 @@ export function Run({ id }: { id: string }) {
   );
 }
 
-/** Returns the modules of the step that contains the module named `key`. */
+/**
+ * Returns the indexes of all modules in the same step (group of similar modules) as the module
+ * named `key`.
+ */
 function membersOf(model: RunModel, key: string): readonly number[] {
   const { list, stepOf } = stepsOf(model);
   const module = model.positionOf(key);
@@ -269,11 +272,14 @@ function Head({
 
 const refused = signal('');
 /**
- * The ID of the run that was cancelled from this page and is still cleaning up. It is set before
- * the run table reports this.
+ * The ID of the run that was cancelled from this page and is still cleaning up. It lets the button
+ * show "Cancel cleanup" before the run's data is fetched again.
  */
 const cancelled = signal('');
-/** The ID of the run that has an action in flight. */
+/**
+ * The ID of the run for which a request, such as cancel or pause, is awaiting its response. It is
+ * '' if there is none.
+ */
 let asked = '';
 
 function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
@@ -342,8 +348,8 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
 }
 
 /**
- * Explains why ready modules are not running. It is shown without a click because this is the most
- * common question.
+ * Explains why ready modules are not running. The explanation is always visible, because this is
+ * the most common question about a run.
  */
 function WaitingReasons({ run, model }: { run: string; model: RunModel }) {
   const explained = useQuery('kept', [run], WHY_EVERY_MS);

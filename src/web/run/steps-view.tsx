@@ -1,4 +1,7 @@
-/** The Dependencies tab of a run, which draws the dependency graph with one card per step. */
+/**
+ * The Dependencies tab of a run. It draws the dependency graph with one card per step, which is a
+ * group of similar modules.
+ */
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { layOut, type Layout, type Line } from './layers.ts';
@@ -47,7 +50,8 @@ export function StepsView({
   const steps = stepsOf(model);
   const own = stepAt(model, steps, step === '' ? chosen : step);
   const isFolded = steps.list.length <= CARDS_MAX;
-  // The initial focus is chosen once, so that the graph does not shift as the run progresses.
+  // Choose the step to centre the graph on only once, so that the graph does not shift as the run
+  // progresses.
   const first = useMemo(() => firstOfInterest(model, steps), [steps]);
   const centre = isFolded ? -1 : (own ?? first);
   const { shown, layout } = useMemo(() => {

@@ -39,7 +39,10 @@ export function stepsOf(run: Shape): Steps {
 
 function fold({ names, needs, itemOf }: Shape): Steps {
   const stepOf = new Int32Array(names.length).fill(-1);
-  /** Step positions, indexed by the steps they depend on and then by name stem. */
+  /**
+   * A two-level index of the steps found so far. The outer key lists a step's dependencies, and the
+   * inner key is its module name without numbers.
+   */
   const positions = new Map<string, Map<string, number>>();
   const needsOf: (readonly number[])[] = [];
   for (const module of inOrder(needs, itemOf)) {
@@ -82,8 +85,8 @@ function stepsNeeded(needs: readonly number[], stepOf: Int32Array): readonly num
 export function inOrder(needs: Shape['needs'], itemOf: Shape['itemOf']): Int32Array {
   const { length } = needs;
   const missing = new Int32Array(length);
-  // The dependents of all modules are stored in one flat array, `neededBy`. Each module's range
-  // ends where the next module's begins.
+  // The dependents of all modules are stored in one flat array. Once it is filled, those of module
+  // m are at `neededBy[ends[m]]` up to, but excluding, `neededBy[ends[m + 1]]`.
   const ends = new Int32Array(length + 1);
   for (let module = 0; module < length; module++) {
     const list = needs[module]!;

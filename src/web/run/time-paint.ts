@@ -12,8 +12,8 @@ const TICK_PX = 90;
 /** Opacity of executions that do not match the filters. */
 const FADED = 0.2;
 /**
- * Segment heights as fractions of the lane height. The heights differ so that segments can be
- * distinguished without colour.
+ * The heights of a bar's "queued" and "fetching files" segments, as fractions of the row height.
+ * They differ so that the segments can be told apart without colour.
  */
 const WAITED_HEIGHT = 0.15;
 const FETCHED_HEIGHT = 0.5;
@@ -38,7 +38,8 @@ export function paintFrame(bars: Bars, { draw, width, colour }: Canvas): void {
     if (time > axis.to) break;
     const x = axis.xOf(time);
     const text = at === 0 ? '0' : duration(at);
-    // Skip ticks that would overlap, which happens inside a collapsed period.
+    // Skip a tick that would overlap the previous label. That happens where an idle period is
+    // collapsed.
     if (x < free) continue;
     draw.fillStyle = colour('line');
     draw.fillRect(x, 0, 1, bottom + 4);
@@ -129,7 +130,7 @@ export function paintBars(
   draw.globalAlpha = 1;
 }
 
-/** Paints an earlier execution as a hollow bar. */
+/** Paints a superseded execution, such as a failed attempt, as a hollow bar. */
 function paintEarlier(draw: Pen, x: number, y: number, width: number, height: number): void {
   if (width < 4 || height < 5) return draw.fillRect(x, y, width, height - 1);
   draw.fillRect(x, y, width - 1, 2);

@@ -20,7 +20,10 @@ import { amount, duration } from '../ui/format.ts';
 const NAMES_PX = 110;
 const LETTER_PX = 8;
 const NAMES_SHARE = 0.25;
-/** More lanes would be unreadable and would exceed the browser's maximum canvas height. */
+/**
+ * The maximum number of timeline rows. More would be unreadable and would exceed the browser's
+ * maximum canvas height.
+ */
 const LANES_MAX = 600;
 const ZOOM = 2;
 /** Polling interval for whether running modules are still fetching files. */
@@ -121,8 +124,8 @@ function spanOf({ from, to }: Times, execution: number): Span {
 }
 
 /**
- * Returns the lanes with an execution in the visible range, or all lanes when the whole run is
- * shown, up to `LANES_MAX`.
+ * Returns the timeline rows to draw, at most `LANES_MAX`. When the user has zoomed in, rows without
+ * an execution in the visible range are left out.
  */
 function inView(lanes: readonly Lane[], times: Times, shown: Span): readonly Lane[] {
   const isWhole = shown.from <= times.begin && shown.to >= times.end;
@@ -272,8 +275,8 @@ function slotsNow(isLive: boolean): Map<string, number> {
 }
 
 /**
- * Polls the leader for the fetch times of running modules. The replicated log records a fetch time
- * only after the module ends.
+ * Polls the leader for how long running modules have spent fetching files. The replicated log
+ * records that time only after a module ends.
  */
 function useBegun(run: string, model: RunModel, isLive: boolean): void {
   useEffect(() => {

@@ -24,13 +24,13 @@ const LONGEST_MS = 20_000;
 /** The simulator's built-in example that is submitted when the cluster has no unfinished runs. */
 const SOME_WORK = 'thumbnails';
 /**
- * Delay before the chosen node fails. It is long enough to see the node's modules and short enough
- * that they are still running.
+ * The simulated time until the selected node fails. The delay lets the user see the node's modules
+ * first, and is short enough that they are still running.
  */
 const KILLED_AFTER_MS = 1000;
 /**
- * Running modules get at least this much time left, so that they are still running when the node
- * fails.
+ * A module that is running when the simulation starts keeps running for at least this long, so that
+ * the simulated node failure interrupts it.
  */
 const LEFT_MS_MIN = 2 * KILLED_AFTER_MS;
 
@@ -46,6 +46,7 @@ export interface ClusterCopy {
 type Node = NodeListJson['nodes'][number];
 
 /**
+ * Builds a simulator scenario from the real cluster's nodes and runs.
  * @param victim The ID of the node that fails, or '' for none.
  * @param nowMs The current time on the cluster's clock.
  */
@@ -122,7 +123,8 @@ function worksOf(
     const steps = stepsLeft(table, nodes, nowMs);
     if (steps.length > room)
       remarks.push(`Simulating ${room} of ${amount(steps.length, 'module')} in ${table.run.name}.`);
-    // Truncating the list is safe because modules depend only on earlier entries.
+    // The modules are in topological order, so truncating the list never removes a dependency of a
+    // remaining module.
     if (room > 0 && steps.length > 0)
       works[`${table.run.name} #${table.run.shortId}`] = steps.slice(0, room);
     room -= Math.min(room, steps.length);
@@ -162,8 +164,8 @@ function stepsLeft(table: RunTableJson, nodes: readonly Node[], nowMs: number): 
     isOver || stateOf(model.phases[position]!) !== 'running'
       ? 0
       : Math.max(0, nowMs - model.startedAt[position]!);
-  // If no module of a step has finished, estimate its duration from how long its modules have been
-  // running.
+  // Each group of similar modules gets the median duration of its finished members. If none has
+  // finished, use twice the longest time that a member has run so far, but at least `UNKNOWN_MS`.
   const typicalMs = list.map(
     (step) =>
       sumOf(step, model).typicalMs ||

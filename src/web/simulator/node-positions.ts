@@ -33,8 +33,8 @@ export interface Stroke {
 }
 
 /**
- * Splits the nodes by the infinite line through the stroke. Returns undefined if all nodes are on
- * one side.
+ * Divides the nodes into those on either side of the line that the user drew, extending the line in
+ * both directions. Returns undefined if all nodes are on one side.
  */
 export function sidesOf(
   places: readonly Point[],

@@ -9,12 +9,15 @@ import type { Step, SimPipelines } from '../../../sim/browser/pipelines.ts';
  * within it.
  */
 const UNPACKED_BYTES_MAX = 2_000_000;
-/** Longer URLs get truncated by the apps that people share them with. */
+/**
+ * The maximum length of the encoded workload, in characters. Longer URLs get truncated by the apps
+ * in which people share them.
+ */
 const PACKED_LENGTH_MAX = 12_000;
 const DURATION_MS_MAX = 3_600_000;
 const MACHINES_MAX = 25;
 
-/** A step encoded as a tuple, which is half the size of an object. */
+/** A simulated module encoded as a tuple, which takes half as much JSON as an object. */
 type Row = readonly [
   name: string,
   needs: readonly number[],

@@ -12,8 +12,8 @@ import { Recording } from './recording.ts';
 /** Playback speeds, as multiples of real time. */
 export const speeds = [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20] as const;
 /**
- * Maximum real time counted for one tick, so that the simulation does not jump after the browser
- * was paused.
+ * One tick advances playback by at most this much real time, so that the simulation does not jump
+ * ahead after the browser was paused.
  */
 const STEP_REAL_MS_MAX = 100;
 const HAPPENED_MAX = 2000;
@@ -129,8 +129,9 @@ export class Player {
 
   #played(view: SessionView): void {
     this.#film.add(view);
-    // Keep the fraction of a millisecond in `#atMs` for the next tick, unless the simulator stopped
-    // at a different time.
+    // `#atMs` has a fractional part, while simulated time is in whole milliseconds. Keep the
+    // fraction for the next tick, unless the simulator stopped at a different millisecond than
+    // requested.
     if (Math.floor(this.#atMs) !== view.nowMs) this.#atMs = view.nowMs;
     this.view.value = view;
     if (view.happened.length > 0)

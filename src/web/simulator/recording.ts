@@ -43,7 +43,10 @@ export class Recording {
     return this.#pictures[Math.max(0, low - 1)];
   }
 
-  /** Discards the views after `atMs`, where the simulation takes a different course. */
+  /**
+   * Discards the recorded views after `atMs`. It is called when the user rewinds to that time and
+   * applies a new action.
+   */
   cut(atMs: number): void {
     this.#pictures = this.#pictures.filter(({ nowMs }) => nowMs <= atMs);
     this.#last = this.#pictures.at(-1);

@@ -30,7 +30,8 @@ export function SimulatorView({
 }: {
   start: () => Simulator;
   /**
-   * If true, the scenario in the URL is not opened, because the `door` component opens one itself.
+   * If true, the scenario in the URL is not opened at startup. The controls rendered by the `door`
+   * prop open a scenario instead.
    */
   isLeftToDoor?: boolean;
   /** Renders extra controls, such as the menu that copies the real cluster. */

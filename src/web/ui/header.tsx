@@ -7,7 +7,8 @@ import { Link } from './components.tsx';
 import { amount, duration } from './format.ts';
 
 /**
- * A missing quorum is reported as an election for this long, and as a loss of quorum afterwards.
+ * For this long after the quorum is lost, the header reports an election in progress. After that it
+ * reports the loss of quorum.
  */
 const ELECTION_MS = 3000;
 

@@ -29,7 +29,8 @@ export class RedrawScheduler {
     this.#state = 'drawing';
     const began = performance.now();
     this.#draw();
-    // Components render before the next task starts, so this timer measures the whole redraw.
+    // Preact renders before the next event loop task, so the time until this timer fires covers the
+    // whole redraw.
     this.#timer = setTimeout(() => {
       const rest = REST_SHARE * (performance.now() - began);
       this.#timer = setTimeout(() => this.#rested(), rest);

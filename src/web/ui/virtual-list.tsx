@@ -1,4 +1,7 @@
-/** A virtualised table that renders only the visible rows, so it can hold a hundred thousand. */
+/**
+ * A virtualised table. It renders only the visible rows, so it stays fast with a hundred thousand
+ * rows.
+ */
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
