@@ -229,7 +229,7 @@ export class OutputLog {
         BATCH_BYTES,
         this.#sizes,
       );
-      if (part.bytes.byteLength === 0) throw new Error('a part of the log is gone');
+      if (part.bytes.byteLength === 0) throw new Error('a segment file of the log is missing');
       await writeWhole(this.#handle, part.bytes, end);
       at += part.bytes.byteLength;
       end += part.bytes.byteLength;
@@ -336,7 +336,7 @@ async function writeWhole(handle: FileHandle, bytes: Uint8Array, position: numbe
       bytes.byteLength - written,
       position + written,
     );
-    if (bytesWritten === 0) throw new Error('the disk takes no more bytes');
+    if (bytesWritten === 0) throw new Error('a write to the log file stored 0 bytes');
     written += bytesWritten;
   }
 }
