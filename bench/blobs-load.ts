@@ -21,12 +21,15 @@ import { noop, spec } from './specs.ts';
 
 export interface LoadFigures {
   /**
-   * The time from submission to completion of a one-module run on the leader, which also sends the
-   * file.
+   * The time from submission to completion of a one-module run on the leader. In the busy case, the
+   * leader is sending a large file at the same time.
    */
   readonly idleRunMs: Spread;
   readonly busyRunMs: Spread;
-  /** The gap between claims when the leader is killed. The other two nodes transfer the file. */
+  /**
+   * The gap between claims when the leader is killed. In the busy case, the other two nodes are
+   * transferring a large file at the same time.
+   */
   readonly idleFailoverMs: Spread;
   readonly busyFailoverMs: Spread;
 }

@@ -15,14 +15,14 @@ export interface PairFigures {
   /** The transfer rate in MB/s. */
   readonly oneToOne: Spread;
   readonly bareStream: Spread;
-  /** The file's rate as a percentage of the bare stream's, per round. */
+  /** The file transfer rate as a percentage of the rate of a raw encrypted stream, per round. */
   readonly share: Spread;
   /** The CPU time of all threads of the process, per file. */
   readonly senderCpuMs: Spread;
   readonly receiverCpuMs: Spread;
   readonly smallFiles: number;
   readonly smallMs: Spread;
-  /** The time for one file of the same total size. */
+  /** The time to transfer one file that is as large as all the small files together. */
   readonly asOneMs: Spread;
   /** The ratio of `smallMs` to `asOneMs`, per round. */
   readonly times: Spread;

@@ -8,7 +8,7 @@ import { BenchCluster, type BenchNode } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
 
 const MIB = 1024 * 1024;
-/** 100 Mbit/s. */
+/** The bandwidth of the simulated slow link, 100 Mbit/s. */
 const SLOW_BYTES_PER_SECOND = 12_500_000;
 
 export interface BlobFigures {

@@ -37,8 +37,8 @@ export class BenchNode {
     this.init = init;
     this.#child = fork(program, [JSON.stringify(init)], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // Compiling the sources takes most of a node's startup time, and `failover` starts a node in
-      // every round.
+      // Share a compile cache between nodes. Compiling the sources takes most of a node's startup
+      // time, and the failover benchmark restarts a node in every round.
       env: { ...process.env, NODE_COMPILE_CACHE: join(dirname(init.dataDir), 'compiled') },
     });
     this.started = new Promise((resolve, reject) =>

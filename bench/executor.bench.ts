@@ -15,7 +15,7 @@ import { createExecutor, type ProcessExecutor } from '../src/io/executor/node/ex
 import type { Execution } from '../src/ports/executor.ts';
 
 export interface ExecutorFigures {
-  /** The rates with `CONCURRENCY` concurrent executions. */
+  /** The executions per second for each kind of module, with `CONCURRENCY` running concurrently. */
   readonly registeredPerSecond: number;
   readonly pooledPerSecond: number;
   readonly commandsPerSecond: number;

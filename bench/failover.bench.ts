@@ -9,8 +9,8 @@ import { pause, spec } from './specs.ts';
 import { within } from './within.ts';
 
 /**
- * With 20 ms modules on a few slots, claims are only milliseconds apart, so the gap is almost
- * entirely failover time.
+ * The slots per node. With 20 ms modules on a few slots, claims are normally only milliseconds
+ * apart, so a long gap between claims is almost entirely failover time.
  */
 const SLOTS = 4;
 const MODULES = 4000;
@@ -18,7 +18,7 @@ const NEXT_CLAIM_MS = 30_000;
 const ROUND_MS = 120_000;
 
 export interface FailoverFigures {
-  /** The gaps in milliseconds. */
+  /** The failover times in milliseconds, after SIGKILL and after SIGSTOP of the leader. */
   readonly killed: Spread;
   readonly stopped: Spread;
 }
@@ -69,7 +69,7 @@ export async function loseLeader(
   return gap;
 }
 
-/** Returns the longest gap between consecutive claims, which is the failover. */
+/** Returns the longest gap between consecutive claims. That gap is the failover time. */
 function largestGap(claims: readonly number[]): number {
   let gap = 0;
   for (let position = 1; position < claims.length; position += 1)

@@ -16,16 +16,17 @@ export interface Memory {
   /** The resident memory, as `ps` shows it. */
   readonly rssMb: number;
   /**
-   * The anonymous part of `rssMb`. The rest is the `node` binary, which all its processes share.
+   * The private (anonymous) part of `rssMb`. The rest is the `node` binary, which is shared between
+   * processes.
    */
   readonly ownMb: number;
 }
 
 export interface IdleNode {
   readonly role: 'leader' | 'follower';
-  /** The percentage of one core, including the node's child processes. */
+  /** The CPU usage as a percentage of one core, including the node's child processes. */
   readonly cpuPercent: number;
-  /** How often the threads of these processes were scheduled. */
+  /** How many times per second the threads of the node and its child processes were scheduled. */
   readonly wakesPerSecond: number;
   readonly node: Memory;
   /** The total memory of the node's long-lived child processes. */
@@ -43,7 +44,7 @@ interface Traffic {
 export interface IdleFigures {
   readonly restedSeconds: number;
   readonly seconds: number;
-  /** The nodes, leader first. It is empty without `/proc`. */
+  /** The figures for each node, leader first. The list is empty on systems without `/proc`. */
   readonly nodes: readonly IdleNode[];
 }
 
@@ -115,8 +116,8 @@ function pidsOf({ mark }: TestNode): number[] {
 
 function read(node: TestNode): Reading {
   const sockets = socketsOf(node.pid);
-  // `schedstat` counts nanoseconds. `stat` counts ticks of 10 ms, and an idle node uses only about
-  // one per second.
+  // Read CPU time from `schedstat`, which counts nanoseconds. `stat` is too coarse: it counts 10 ms
+  // ticks, and an idle node uses only about one tick per second.
   const threads = pidsOf(node).flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((thread) =>
       readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1').split(' ').map(Number),

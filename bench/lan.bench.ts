@@ -43,8 +43,8 @@ export async function measureLan(sizes: readonly number[]): Promise<LanFigures> 
 async function growTo(cluster: Cluster, nodes: number): Promise<LanStep> {
   const first = cluster.node('n0');
   const bootstrap = [`127.0.0.1:${await cluster.port('n0')}`];
-  // Start the nodes one at a time. Each start uses a CPU for seconds, and on a real LAN each node
-  // has its own.
+  // Start the nodes one at a time. Each start occupies a CPU for seconds, and here all nodes share
+  // this host's CPUs, unlike on a real LAN.
   for (let at = cluster.alive.length; at < nodes; at += 1) {
     const node = await cluster.launch(`n${at}`, { bootstrap });
     await until(`node ${at + 1} joins`, () => node.event('session-opened'));

@@ -20,7 +20,8 @@ export interface Executed {
   readonly executedOverHlfet: number;
   readonly executedOverLb: number;
   /**
-   * The time in excess of the HLFET schedule, divided by the length of the graph's longest chain.
+   * The scheduling overhead per dependency level: the time beyond the reference schedule (HLFET),
+   * divided by the number of modules in the longest chain.
    */
   readonly overMsPerLevel: number;
 }
@@ -29,8 +30,8 @@ export interface ExecuteOptions {
   /** The number of slots on each node. */
   readonly nodes: readonly number[];
   /**
-   * Graphs that would take longer than this are skipped. A few mix a median of milliseconds with
-   * tasks of minutes.
+   * Workflows that would take longer than this are skipped. Scaling makes a few of them very long,
+   * because their median task takes milliseconds while other tasks take minutes.
    */
   readonly longestMs: number;
   readonly rounds: number;

@@ -18,8 +18,8 @@ import { FIXTURES, NODES, spreadSlots, workloads, type Workload } from './makesp
 const SLOTS = [4, 16];
 
 /**
- * The result for one graph and slot count. Times are at the recorded speed, and a ratio of 1
- * matches the reference.
+ * The result for one workflow and slot count. Times use the workflow's recorded, unscaled
+ * durations. `lb` is the lower bound, and `hlfet` is the reference greedy schedule.
  */
 export interface MakespanRow {
   readonly graph: string;
@@ -40,14 +40,17 @@ export interface MakespanFigures {
   readonly worstOverHlfet: number;
   readonly meanOverLb: number;
   readonly worstOverLb: number;
-  /** The same graphs, planned with their file transfers. */
+  /** The results of planning the workflows with their file transfers included. */
   readonly files: readonly FilesRow[];
   /** The graphs that were also run on a real cluster. */
   readonly executed: readonly Executed[];
   readonly executedMeanOverHlfet: number;
   readonly executedWorstOverHlfet: number;
   readonly overMsPerLevel: Spread;
-  /** The executed makespan relative to HLFET, with all slots on one node. */
+  /**
+   * The measured makespan divided by that of the reference schedule (HLFET), with all slots on one
+   * node.
+   */
   readonly alone: Spread;
   readonly aloneOverMsPerLevel: Spread;
 }
@@ -77,7 +80,8 @@ export function planAll(graphs: readonly Workload[]): MakespanRow[] {
 }
 
 /**
- * @param full Whether to execute every graph that takes less than 20 s, instead of less than 1 s.
+ * Plans all recorded workflows, and runs the short ones on a real cluster.
+ * @param full Whether to run workflows of up to 20 s. Otherwise the limit is 1 s.
  */
 export async function measureMakespan(full: boolean): Promise<MakespanFigures> {
   const graphs = workloads();

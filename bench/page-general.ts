@@ -24,7 +24,10 @@ const WATCHED_MS = 3000;
 const LINE = 'a line of a long log that says something each time, and a bit more';
 const FOLDER = new URL('../dist/web/', import.meta.url).pathname;
 const MIB = 2 ** 20;
-/** The line to search for. It is near the start, because the middle of a long log is dropped. */
+/**
+ * The number of the log line to search for. It is near the start, because the node drops the middle
+ * of a long log.
+ */
 const LOOKED_FOR = 1000;
 
 export async function measureGeneral(
@@ -137,7 +140,10 @@ async function heapOf(page: Page): Promise<Record<string, number>> {
   return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
 }
 
-/** Kills the leader of three nodes, and measures how soon a follower's web UI shows it. */
+/**
+ * Kills the leader of a three-node cluster, and measures how soon a follower's web UI shows the
+ * loss and the new leader.
+ */
 export async function measureLeaderLoss({ browser, ms }: Visitor): Promise<void> {
   const cluster = new BenchCluster();
   try {

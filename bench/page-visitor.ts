@@ -47,7 +47,10 @@ export const runBudgets = {
   'table request, event loop stall': 20,
 } as const;
 
-/** From this size on, a run only has to open without blocking the page (`hugeRunBudgets`). */
+/**
+ * Runs with at least this many modules have looser budgets (`hugeRunBudgets`): they only have to
+ * open without blocking the page.
+ */
 export const HUGE_MODULES = 100_000;
 export const hugeRunBudgets = { 'run opened': 3000, 'longest task': 200 } as const;
 
@@ -122,7 +125,10 @@ function rank(values: readonly number[], share: number): number {
   return Math.round(sorted[Math.floor(share * sorted.length)] ?? Number.NaN);
 }
 
-/** Whether a measurement is of a frequent event, where users notice the slowest cases. */
+/**
+ * Returns whether a measurement is of a frequent event, such as a frame. Users notice the slowest
+ * of those, so the 95th percentile is reported.
+ */
 const isOften = (what: Measured): boolean => /frame time$|event delay$/.test(what);
 
 export class Samples {

@@ -48,8 +48,8 @@ export interface PageFigures {
 }
 
 /**
- * Returns an expression that evaluates `step` once per frame while it is true, and resolves to the
- * gaps between frames.
+ * Returns a browser expression that evaluates `step` once per animation frame until `step` is
+ * false. The expression resolves to the gaps between the frames.
  */
 const frames = (step: string): string => `new Promise((resolve) => {
   const gaps = [];
@@ -134,7 +134,10 @@ async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<
 /** The number of finished modules that one frame showed. */
 type Shown = readonly [at: number, count: number];
 
-/** Returns, for each frame, the age of the oldest completion that it did not show yet. */
+/**
+ * Returns how far each frame lagged behind the run: the time since the earliest module completion
+ * that the frame did not show yet.
+ */
 function agesOf(shown: readonly Shown[], ends: readonly number[]): number[] {
   return shown.map(([at, count]) => Math.max(0, at - (ends[count] ?? at)));
 }
@@ -162,8 +165,8 @@ async function endsOf(url: string, run: string): Promise<number[]> {
 }
 
 /**
- * Returns a run with layers of equal width, in which each module depends on one of the previous
- * layer.
+ * Returns a run whose modules form layers of equal width. Each module depends on one module in the
+ * previous layer.
  */
 function runOf(modules: number, action: ModuleAction): RunSpec {
   const width = Math.ceil(modules / STEPS.length);

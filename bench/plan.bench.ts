@@ -22,11 +22,14 @@ const CLAIMS = 2048;
 interface Pieces {
   readonly count: number;
   /**
-   * The longest slice of each round, including garbage collection and interference from other
-   * processes.
+   * The longest uninterrupted slice of work in each round. This includes noise from garbage
+   * collection and other processes.
    */
   readonly longestMs: Spread;
-  /** The highest median duration of any slice across rounds, which filters out that noise. */
+  /**
+   * The duration of the longest slice without noise from garbage collection or other processes. It
+   * is the maximum over the slices of each slice's median across rounds.
+   */
   readonly itselfMs: number;
 }
 
@@ -36,7 +39,7 @@ export interface PlanFigures {
   readonly needs: number;
   /** The planner's time from the submission to the first claims, excluding the reducer. */
   readonly planMs: Spread;
-  /** The reducer's time to turn the submission's parts into a run. */
+  /** The reducer's time to assemble a run from the log entries of its submission. */
   readonly submitMs: Spread;
   readonly planner: Pieces;
   readonly reducer: Pieces;

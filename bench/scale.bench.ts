@@ -22,8 +22,8 @@ export interface ScaleFigures {
   readonly leaderRssMiB: number;
   readonly logBytesPerModule: number;
   /**
-   * The longest event loop stalls during the runs, and during the submission of an equally large
-   * run that no node can execute.
+   * The longest event loop stalls. `runHold` covers the runs themselves. `submitHold` covers only a
+   * submission, using an equally large run that no node can execute.
    */
   readonly runHold: Hold;
   readonly submitHold: Hold;

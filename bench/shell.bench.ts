@@ -88,7 +88,8 @@ export async function measureShell(commands: number, rounds: number): Promise<Sh
     void (rates[name] ??= []).push((commands * 1000) / ms);
   const cpuMs: Record<string, number> = {};
   /**
-   * Adds the CPU time since `before`. `depths` maps each reported name to an index of `cpuByDepth`.
+   * Adds the CPU time used since `before` to the totals. `depths` maps each name in the report to
+   * its index in the result of `cpuByDepth`.
    */
   const noteCpu = (before: readonly number[], depths: Readonly<Record<string, number>>): void => {
     const now = cpuByDepth();

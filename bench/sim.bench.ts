@@ -15,7 +15,10 @@ const FAULT_SECONDS = 60;
 
 export interface SimFigures {
   readonly seeds: number;
-  /** Virtual seconds per CPU second for each seed, including formation and recovery. */
+  /**
+   * The simulated seconds per CPU second for each seed, including cluster formation and the
+   * recovery after the faults.
+   */
   readonly virtualPerCpuSecond: Spread;
   readonly eventsPerCpuSecond: number;
   /** The number of seeds that one core completes in an hour. */

@@ -104,8 +104,8 @@ async function measure(
 }
 
 /**
- * Returns undefined without Chromium, or on a system other than Linux, which reports CPU time per
- * thread.
+ * Returns undefined if Chromium is not installed or the system is not Linux. The measurement needs
+ * Linux's per-thread CPU times.
  */
 export async function measureSimulator(
   sizes: readonly SimulatorSize[],

@@ -1,7 +1,10 @@
 /** A TCP proxy that limits the bandwidth between two local processes, in each direction. */
 import { createServer, connect, type AddressInfo, type Socket } from 'node:net';
 
-/** Timers fire about this late, so the proxy may catch up by this much. */
+/**
+ * Timers fire about this late. The proxy compensates by sending up to this many milliseconds of
+ * data in a burst.
+ */
 const LATE_MS = 2;
 /** The number of bytes that the proxy buffers in each direction. */
 const HELD_BYTES = 64 * 1024;

@@ -3,7 +3,7 @@ import type { ModuleAction, ModuleSpec, RunSpec } from '../src/core/cell/spec/ty
 
 /**
  * Returns a run of `count` identical modules. If `width` is positive, they form layers of that
- * width, and each module depends on up to two of the previous layer.
+ * width, and each module depends on up to two modules in the previous layer.
  */
 export function spec(
   count: number,

@@ -16,7 +16,7 @@ import { recoverLog } from '../src/runtime/storage/recover.ts';
 
 const BATCH = 200;
 const RECORD_BYTES = 100;
-/** The number of batches in flight before the first is synced, as on a busy leader. */
+/** The number of batches that may be waiting for a sync at the same time, as on a busy leader. */
 const AHEAD = 8;
 
 const clock: Clock = {

@@ -21,7 +21,10 @@ const WORKERS = 3;
 const CONCURRENCY = 100;
 const program = fileURLToPath(new URL('bullmq-worker.ts', import.meta.url));
 const opts = { removeOnComplete: true };
-/** The parent job is kept, because `waitUntilFinished` looks it up again. */
+/**
+ * The options for the parent job. It is not removed on completion, because `waitUntilFinished`
+ * looks it up again.
+ */
 const kept = { removeOnComplete: false };
 
 export class BullMqCluster {

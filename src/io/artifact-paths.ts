@@ -10,9 +10,9 @@ interface NamedModule {
 }
 
 /**
- * Returns the directory of each module. Items get numbered subdirectories of their parent. Names
- * that would collide (`a/b` and `a_b`) get distinct directories, regardless of which modules are
- * downloaded.
+ * Returns the directory of each module. The items of a `foreach` module get numbered subdirectories
+ * in that module's directory. Names that would collide, such as `a/b` and `a_b`, get distinct
+ * directories. The result does not depend on which modules are downloaded.
  */
 export function moduleDirectories(modules: readonly NamedModule[]): Map<string, string> {
   const folders = new Map<string, string>();

@@ -8,8 +8,8 @@ import type { Clock, Timer } from '../ports/clock.ts';
 /** The longest delay of one Node.js timer. Longer delays are chained. */
 const NODE_TIMER_MS_MAX = 2 ** 31 - 1;
 /**
- * `settle` callbacks that keep scheduling more callbacks yield to the event loop after this many
- * rounds.
+ * `settle` callbacks may schedule further `settle` callbacks. After this many rounds, the rest wait
+ * for the next event loop turn.
  */
 const SETTLE_ROUNDS_MAX = 8;
 
@@ -35,9 +35,10 @@ function sleptMs(): number {
 }
 
 /**
- * Creates the `settle` function. Callbacks scheduled by other `settle` callbacks run in the same
- * event loop turn. Once per turn, so do callbacks scheduled after the batch has run; module
- * functions run at that point, so their results do not wait for the next turn.
+ * Creates the `settle` function, which runs callbacks in a batch at the end of an event loop turn.
+ * A callback that is scheduled during the batch joins it. A callback that is scheduled just after
+ * the batch also runs in the same turn, but only once per turn. Module functions run just after the
+ * batch, so this saves their results a turn of waiting.
  */
 function settler(): Clock['settle'] {
   let waiting: Array<() => void> = [];
@@ -68,8 +69,8 @@ function settler(): Clock['settle'] {
 }
 
 /**
- * Returns the event loop's iteration count. Before Node.js 22.8 it returns NaN, which equals
- * nothing.
+ * Returns the event loop's iteration count. Before Node.js 22.8 the count is unavailable and the
+ * result is NaN, so no two calls appear to be in the same iteration.
  */
 function turnOfLoop(): number {
   const { uvMetricsInfo } = performance.nodeTiming as Partial<typeof performance.nodeTiming>;

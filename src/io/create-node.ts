@@ -12,9 +12,10 @@ import { startNode } from './start.ts';
 
 export interface CreateNodeOptions extends Partial<NodeOptions> {
   /**
-   * Functions by name. A module with `call: NAME` runs one in this process, up to `slots` in
-   * parallel. A function cannot be killed, only signalled through its AbortSignal, so modules that
-   * are effectful or have a limit may not use one.
+   * The functions that modules can call, by name. A module with `call: NAME` runs the function in
+   * this process, with up to `slots` calls in parallel. A function cannot be killed, only signalled
+   * through its AbortSignal. Modules that are effectful or have a limit therefore cannot call these
+   * functions.
    */
   readonly modules?: Readonly<Record<string, ModuleFunction>>;
   /**

@@ -15,8 +15,8 @@ export function readFileMetadata(stats: BigIntStats): FileMarks {
 }
 
 /**
- * Applies metadata to a file. The mode is set last, because it may remove needed permissions.
- * Throws file system errors.
+ * Sets a file's modification time and mode. The mode is set last, because it may remove permissions
+ * that the other step needs. Throws file system errors.
  */
 export async function applyFileMetadata(
   file: string,

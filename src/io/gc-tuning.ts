@@ -14,8 +14,8 @@ const BALLAST_BYTES = 32 * 1024 * 1024;
 const ballast: ArrayBuffer[] = [];
 
 /**
- * Applies the tuning to the whole process, so it must not be called for an embedded node. It does
- * nothing except on the V8 of Node.js 24, because other versions reject the flag.
+ * Tunes the garbage collector for the whole process, so do not call it for a node embedded in
+ * another program. It has an effect only on Node.js 24, because other V8 versions reject the flag.
  */
 export function tuneGcForBuffers(): void {
   if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;

@@ -1,4 +1,7 @@
-/** Reads the Raft log of a stopped node, to check what it recorded independently of its API. */
+/**
+ * Reads the Raft log of a stopped node directly from disk, so that its contents can be checked
+ * without relying on the node's API.
+ */
 import { moduleName } from '../core/cell/state/accessors.ts';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * A shared budget of work per event loop turn, so that fifty clients reading a large run block the
- * loop no longer than one.
+ * A budget of work per event loop turn, shared by all requests. Fifty clients that read a large run
+ * therefore block the event loop no longer than a single client would.
  */
 import { setImmediate } from 'node:timers/promises';
 import { STEPS_PER_SLICE } from '../core/lib/slice.ts';

@@ -54,9 +54,9 @@ export function defaultDataDirNames(root: string): string[] {
 }
 
 /**
- * Returns the path of the socket that locks a data directory and serves the local CLI. It is in the
- * data directory unless that path is too long; then it is in a private directory, named after a
- * hash of the path.
+ * Returns the path of the socket that locks a data directory and serves the local CLI. The socket
+ * is normally inside the data directory. If that path is too long for a socket address, the socket
+ * is in a private directory and is named after a hash of the data directory's path.
  */
 export function socketPathOf(dataDir: string, env: Environment = process.env): string {
   const folder = resolve(dataDir);
@@ -68,8 +68,8 @@ export function socketPathOf(dataDir: string, env: Environment = process.env): s
 }
 
 /**
- * Returns the directory for the sockets of long paths. Its name is predictable, so it is used only
- * if no other user can write to it.
+ * Returns the directory for sockets whose data directory has too long a path. The directory's name
+ * is predictable, so callers must check that no other user can write to it.
  */
 function privateFolder(env: Environment): string {
   const runtime = env['XDG_RUNTIME_DIR'];

@@ -1,7 +1,7 @@
 /**
- * Finds the user at the other end of a local TCP connection. Linux lists all sockets of the network
- * namespace with their owners, and the client's row has our addresses swapped. Other systems are
- * not supported.
+ * Finds the user at the other end of a local TCP connection. On Linux, /proc/net/tcp lists every
+ * socket of the network namespace with its owner. The client's socket is the row whose local and
+ * remote addresses are the reverse of ours. Other systems are not supported.
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -137,8 +137,8 @@ async function search(
 }
 
 /**
- * Returns the uid of a row. An orphaned socket is listed as root's with inode 0, and must not
- * count.
+ * Returns the uid in a row of /proc/net/tcp, or undefined if no process owns the socket. The kernel
+ * lists an orphaned socket with uid 0 and inode 0, which must not be mistaken for root.
  */
 function ownerOf(line: string): number | undefined {
   const [, , , state = '', , , , uid, , inode = '0'] = line.trim().split(/ +/);
@@ -168,8 +168,9 @@ function linesOf(file: string): string[] {
 }
 
 /**
- * Returns the address columns of the client's row in each table. An IPv4 connection can be in
- * either, depending on the client's socket.
+ * Returns the address columns that identify the client's socket in /proc/net/tcp and
+ * /proc/net/tcp6. An IPv4 connection can be in either table, depending on the type of the client's
+ * socket.
  */
 function keysOf(socket: SocketEnds): Question['keys'] | undefined {
   const { remoteAddress, remotePort, localAddress, localPort } = socket;
@@ -230,9 +231,10 @@ function hex(value: number, digits: number): string {
 }
 
 /**
- * Returns the uids that need no token: this process's own, and root. In a user namespace (rootless
- * containers), uid 0 also forwards outside connections and the overflow uid stands for all unmapped
- * users, so neither is trusted. The set is empty if users cannot be identified.
+ * Returns the uids that need no token: this process's own uid, and root. The set is empty if users
+ * cannot be identified. Two uids are never trusted in a user namespace, such as a rootless
+ * container. There, forwarded outside connections appear as uid 0, and all unmapped users appear as
+ * the overflow uid.
  */
 export async function trustedUsers(): Promise<ReadonlySet<number>> {
   if (process.platform !== 'linux' || process.geteuid === undefined) return new Set();

@@ -6,8 +6,8 @@ import type { NodeApi } from '../runtime/api.ts';
 import type { NodeBlobs } from './blobs/node-blobs.ts';
 
 /**
- * `drain` finishes or requeues running modules, leaves the cell and stops. `now` requeues them and
- * stops at once.
+ * How a node stops. With `drain`, it finishes or requeues its running modules and leaves the cell
+ * first. With `now`, it requeues them and stops immediately.
  */
 export type StopMode = 'drain' | 'now';
 
@@ -15,8 +15,8 @@ export interface JoinLine {
   /** The command that adds another node. It omits the key, so it is safe to log. */
   readonly text: string;
   /**
-   * The command prefixed with `SKEIN_KEY=…`. It is set only if this start generated the key;
-   * afterwards, `skein key show` prints it.
+   * The join command prefixed with `SKEIN_KEY=…`. It is set only if the cluster key was generated
+   * during this start. On later starts, use `skein key show` to print the key.
    */
   readonly textWithKey?: string;
 }
@@ -38,7 +38,10 @@ export interface RunningNode {
   readonly addresses: readonly string[];
   /** One join command per address that another host could use, best first. */
   readonly joinLines: readonly JoinLine[];
-  /** For example `http://127.0.0.1:8080`, or '' if HTTP over TCP is disabled. */
+  /**
+   * The URL of the HTTP API, such as `http://127.0.0.1:8080`. It is '' if HTTP over TCP is
+   * disabled.
+   */
   readonly httpUrl: string;
   /** A description of who may use the HTTP API, or '' if HTTP over TCP is disabled. */
   readonly httpAccess: string;

@@ -49,12 +49,15 @@ import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
 
 /**
- * The number of node ID characters in a default name. They come from the end, because all IDs start
- * alike.
+ * A default node name ends with this many characters of the node ID. They are taken from the end of
+ * the ID, because all IDs have the same prefix.
  */
 const NAME_ID_LENGTH = 6;
 const LOAD_EVERY_MS = 2000;
-/** Caps the pool of processes for TypeScript modules, unless the host has more cores. */
+/**
+ * The maximum number of pooled processes for TypeScript modules. A host with more cores gets one
+ * process per core.
+ */
 const POOLED_MAX = 64;
 
 export interface StartExtras {
@@ -88,7 +91,7 @@ interface Basis {
   readonly key: ClusterKey;
   readonly dataDir: DataDir;
   readonly identity: NodeKey;
-  /** Undefined if the node serves no HTTP. */
+  /** The access policy of the HTTP API. It is undefined if the node serves no HTTP. */
   readonly access: HttpAccess | undefined;
   readonly name: string;
   readonly clock: Clock;
@@ -320,8 +323,8 @@ function createRuntime(
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
   const logDir = openLogDirectory(dataDir.path);
-  // After a disk failure the node must not acknowledge anything, so the runtime stops at once and
-  // cleanup follows.
+  // After a disk failure, the node must not acknowledge any more writes. Stop the runtime
+  // immediately, and clean up afterwards.
   const fatal = (error: Error): void => {
     runtime.stop();
     exited({ code: 1, error });
@@ -382,8 +385,9 @@ async function accessOf(
 }
 
 /**
- * Returns the size of the process pool. Every slot may hold a waiting function, but each process
- * costs memory, so the pool is capped.
+ * Returns the size of the process pool for TypeScript modules. Ideally there is one process per
+ * slot, because functions often wait rather than compute. Each process costs memory, though, so the
+ * pool is capped.
  */
 function pooledMax(slots: number): number {
   return Math.max(availableParallelism(), Math.min(slots, POOLED_MAX));
@@ -425,7 +429,10 @@ function stopper(
 
 const closing = new WeakMap<Parts, Promise<void>>();
 
-/** Closes HTTP first, so that no request reaches a stopped node, and releases the lock last. */
+/**
+ * Shuts down all parts of the node. HTTP is closed first, so that no request reaches a stopped
+ * node. The data directory's lock is released last.
+ */
 function closeAll(parts: Parts): Promise<void> {
   let under = closing.get(parts);
   if (under === undefined) {

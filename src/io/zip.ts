@@ -18,7 +18,9 @@ export interface ZipEntry {
 /** Values from these limits upwards need zip64 fields. */
 const MAX_32 = 0xffffffff;
 const MAX_16 = 0xffff;
-/** The CRC follows the data, and names are UTF-8. */
+/**
+ * The zip general-purpose flags: each file's CRC comes after its data, and file names are UTF-8.
+ */
 const FLAGS = 0x0808;
 const VERSION = 20;
 const VERSION_64 = 45;
@@ -29,7 +31,9 @@ const TIME_BYTES = 9;
 /** The type declarations include `zlib.crc32`, but Node.js 22.0 and 22.1 lack it. */
 const crc32 = (zlib as { readonly crc32?: typeof ownCrc32 }).crc32 ?? ownCrc32;
 
-/** A fallback for `zlib.crc32`, which is eight times faster. */
+/**
+ * Computes a CRC-32 on Node.js versions without `zlib.crc32`. This fallback is eight times slower.
+ */
 export function ownCrc32(bytes: Uint8Array, before = 0): number {
   let crc = ~before;
   for (const byte of bytes) {
@@ -150,8 +154,8 @@ function longNumbers(...numbers: readonly number[]): Buffer {
 }
 
 /**
- * Returns the extended timestamp field in seconds since 1970. The DOS field has neither odd seconds
- * nor a time zone.
+ * Returns the zip extra field that holds the modification time in seconds since 1970. It is needed
+ * because the standard DOS time field has a two-second resolution and no time zone.
  */
 function timeOf(changed: Date): Buffer {
   const bytes = Buffer.alloc(TIME_BYTES);

@@ -64,11 +64,12 @@ const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
 export interface HashedFile {
   readonly file: string;
   readonly cid: Cid;
-  /** Undefined for a single-chunk blob. */
+  /** The blob's list of chunk digests. It is undefined for a single-chunk blob. */
   readonly manifest: Uint8Array | undefined;
   /**
-   * Set if the file was sealed before it was hashed. It is not sealed again, so a write in between
-   * stays detectable.
+   * Set if the file was sealed (given the fixed modification time `SEAL`) before it was hashed. The
+   * store does not seal such a file again, because that would hide any write since the hashing
+   * began.
    */
   readonly sealed?: true;
 }
@@ -81,11 +82,11 @@ export class DirectoryBlobStore implements BlobStore {
     this.#parts.use(name, false, done, (fd, end) => fs.fdatasync(fd, end)),
   );
   /**
-   * Removals in progress. A write of the same blob waits for them, so that they do not delete the
-   * new file.
+   * The blob removals in progress. A write of the same blob waits for the removal, which would
+   * otherwise delete the new file.
    */
   readonly #removals = new Map<Cid, Promise<void>>();
-  /** Writes in progress. A removal of the same blob waits for them. */
+  /** The blob writes in progress. A removal of the same blob waits for the write. */
   readonly #arrivals = new Map<Cid, Promise<unknown>>();
   readonly #small: SmallBatches;
   readonly #unsynced = new UnsyncedBlobs(
@@ -94,7 +95,10 @@ export class DirectoryBlobStore implements BlobStore {
     () => syncFileSystem(this.path),
   );
   #temporary = 0;
-  /** Files waiting for the current batch to be moved into the store. */
+  /**
+   * The files for the next batch. They are moved into the store when the current batch has
+   * finished.
+   */
   readonly #waiting: {
     readonly file: HashedFile;
     readonly resolve: () => void;
@@ -102,8 +106,8 @@ export class DirectoryBlobStore implements BlobStore {
   }[] = [];
   #placing = false;
   /**
-   * Called for blobs that were uploaded or produced by a module, but not for those completed by
-   * `finish`.
+   * Called when an uploaded file or a module's output has been stored. It is not called for blobs
+   * fetched from other nodes, which `finish` completes.
    */
   onAdded: (cid: Cid, size: number) => void = () => undefined;
   /**
@@ -112,8 +116,8 @@ export class DirectoryBlobStore implements BlobStore {
    */
   isDoubted: (cid: Cid) => boolean = () => false;
   /**
-   * Frees disk space for `bytes` more bytes, in addition to the `written` bytes already on disk.
-   * Rejects with BLOB_DISK_FULL.
+   * Frees disk space for a file that is being stored. `written` bytes of it are already on disk,
+   * and `bytes` more are about to be written. Rejects with BLOB_DISK_FULL.
    */
   makeRoom: (bytes: number, written: number) => Promise<void> = () => Promise.resolve();
   /**
@@ -123,8 +127,8 @@ export class DirectoryBlobStore implements BlobStore {
   onStray: (file: string) => void = () => undefined;
 
   /**
-   * @param folder Created with mode 0700 if missing. Temporary files that a killed process left in
-   * `new` are deleted.
+   * Opens the store, and deletes any temporary files that a killed process left in `new/`.
+   * @param folder The store's directory. It is created with mode 0700 if it is missing.
    */
   constructor(folder: string) {
     this.path = path.resolve(folder);
@@ -171,8 +175,8 @@ export class DirectoryBlobStore implements BlobStore {
       if (blob === undefined) this.onStray(file);
       else blobs.push({ ...blob, pinned: pins.delete(name) });
     }
-    // Delete the pins of blobs that were deleted externally, so that they do not apply unexpectedly
-    // if the blobs return.
+    // The remaining pins belong to blobs that were deleted externally. Delete them, so that such a
+    // blob is not unexpectedly pinned if it is stored again.
     for (const name of pins) fs.rmSync(path.join(this.path, PINS, name), { force: true });
     return blobs;
   }
@@ -212,13 +216,13 @@ export class DirectoryBlobStore implements BlobStore {
 
   finish(cid: Cid, size: number, manifest: Uint8Array | undefined, done: BlobDone): void {
     const synced: BlobDone = (failure) => {
-      // After a failed sync the page cache may still show data that never reached the disk, so
-      // discard the part.
+      // Discard the partial file after a failed sync, because the page cache may still show data
+      // that never reached the disk.
       if (failure !== undefined) return this.dropPart(cid, () => done(failure));
       this.#parts.forget(cid);
       this.takeIn({ file: path.join(this.path, PARTS, cid), cid, manifest }).then(() => {
-        // A read during the move may have reopened the part. The next part with this CID will be a
-        // different file.
+        // A read during the move may have reopened the partial file. Drop that handle, because the
+        // next partial file with this CID will be a different file.
         this.#parts.forget(cid);
         done();
       }, done);
@@ -241,7 +245,8 @@ export class DirectoryBlobStore implements BlobStore {
       // A removal of this blob may have started during the write, so write it again after the
       // removal.
       if (outcome === undefined || this.#removals.has(cid)) return alone();
-      // A directory was deleted; writing the blob alone recreates it.
+      // One of the store's directories was deleted. Retry outside the batch, because an unbatched
+      // write recreates the directories.
       if (typeof outcome === 'object' && outcome.code === 'ENOENT') return alone();
       this.#whole.forget(wholeFile(cid));
       if (typeof outcome === 'object')
@@ -250,7 +255,10 @@ export class DirectoryBlobStore implements BlobStore {
     });
   }
 
-  /** @returns False if a durable copy was already stored. */
+  /**
+   * Writes one blob without batching. If `later` is set, the sync is deferred.
+   * @returns False if a durable copy was already stored.
+   */
   async #write(cid: Cid, bytes: Uint8Array, later: boolean): Promise<boolean> {
     // A module may have stored the same blob meanwhile. Never replace a durable file with an
     // unsynced one.
@@ -277,8 +285,9 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   /**
-   * Runs `work` after the pending removals of these blobs. A removal that starts meanwhile is meant
-   * for the old file, so it waits and proceeds only if `work` fails.
+   * Runs `work`, which stores the blobs, after their pending removals have finished. A removal that
+   * starts in the meantime targets the old file. It therefore waits for `work`, and deletes the
+   * file only if `work` fails.
    */
   async #arrive<T>(cids: readonly Cid[], work: () => Promise<T>): Promise<T> {
     const arrival = Promise.allSettled(cids.flatMap((cid) => this.#removals.get(cid) ?? [])).then(
@@ -338,8 +347,8 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   touch(cid: Cid, usedAt = Date.now()): void {
-    // Errors are ignored because the blob may be removed concurrently. A file with a broken seal is
-    // not touched, so that it stays broken.
+    // Errors are ignored, because the blob may be removed concurrently. A file whose modification
+    // time shows an unexpected write is left alone, so that the write remains detectable.
     const file = this.fileOf(wholeFile(cid));
     fs.stat(file, (error, stats) => {
       if (error === null && (isSealed(stats) || isUnsynced(stats) || isUnsealed(stats)))
@@ -373,8 +382,9 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   /**
-   * Seals a file. The seal survives a power loss, so the content and the directory entry (which an
-   * earlier process may have created) are synced first.
+   * Seals a file, which marks it as intact by setting its modification time to `SEAL`. That mark
+   * survives a power loss, so the content must be durable first. The directory is synced too,
+   * because an earlier process may have created the file without syncing it.
    */
   async #seal(file: string): Promise<void> {
     const handle = await open(file, syncsLater ? 'r' : 'r+');
@@ -412,8 +422,8 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   digest(bytes: Uint8Array, done: (digest: Uint8Array) => void): void {
-    // Use another thread only when that is worth the round trip. Either way `done` is called
-    // asynchronously.
+    // Small inputs are hashed on this thread, because a round trip to the thread pool would take
+    // longer. In both cases `done` is called asynchronously.
     if (bytes.byteLength > HASHED_HERE_BYTES_MAX) void sha256(bytes).then(done);
     else queueMicrotask(() => done(hash('sha256', bytes, 'buffer')));
   }
@@ -450,7 +460,7 @@ export class DirectoryBlobStore implements BlobStore {
     this.#placing = false;
   }
 
-  /** Like `takeIn`, for several files at once. */
+  /** Moves several synced files into the store, and resolves once the moves are durable. */
   takeAllIn(files: readonly HashedFile[]): Promise<void> {
     return this.#arrive(
       files.map(({ cid }) => cid),
@@ -492,7 +502,7 @@ export class DirectoryBlobStore implements BlobStore {
     );
   }
 
-  /** Like `has`, but true only if the blob needs no further `sync`. */
+  /** Returns whether the blob is stored, is not being removed, and is already synced to disk. */
   isDurable(cid: Cid): boolean {
     return this.#isHere(cid, isSealed);
   }
@@ -547,7 +557,8 @@ function stored(
 /** Whether syncing can be deferred. Windows cannot sync a file that is open read-only. */
 const syncsLater = process.platform !== 'win32';
 /**
- * The largest blob whose sync is deferred. Larger blobs are rare and may be hard-linked as inputs,
- * where sealing them later would look like a write.
+ * The largest blob whose sync is deferred. Larger blobs are rare, and modules may receive them as
+ * hard links. A deferred sync ends by changing the modification time, which would look like a write
+ * by the module.
  */
 const SMALL_BYTES_MAX = 128 * 1024;

@@ -12,13 +12,14 @@ const VERSION = 1;
 /** A cache file is deleted when it has been unused for this long. */
 const KEPT_MS = 30 * 86_400_000;
 /**
- * File timestamps have limited resolution, so a file modified this shortly before it was read could
- * change again without a new timestamp. Some file systems have a resolution of one or two seconds.
+ * A file is not cached if it changed less than this long before it was read. Timestamps have a
+ * limited resolution, so a second change might leave them the same. `COARSE_TICK_MS` is for file
+ * systems with a resolution of one or two seconds.
  */
 const TICK_MS = 100;
 const COARSE_TICK_MS = 2100;
 
-/** Size, mtime, ctime, inode and CID. */
+/** The cache entry for one file: its size, mtime, ctime, inode and CID. */
 type Seen = readonly [number, number, number, number, Cid];
 
 export class FileHashCache {

@@ -32,7 +32,8 @@ export function readAt(
 }
 
 /**
- * Moves `file` to `target`, read-only and sealed.
+ * Moves `file` to `target` and makes it read-only. It also seals the file by setting its
+ * modification time to `SEAL`.
  * @param sealed Whether the file was already sealed before it was hashed.
  */
 export async function moveTo(target: string, file: string, sealed = false): Promise<void> {
@@ -47,7 +48,10 @@ export async function moveTo(target: string, file: string, sealed = false): Prom
   }
 }
 
-/** Syncs a directory. Windows cannot open directories for syncing, but journals its renames. */
+/**
+ * Syncs a directory. This is skipped on Windows, which cannot sync directories but journals
+ * renames.
+ */
 export async function syncDirectory(folder: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await open(folder, 'r');

@@ -38,7 +38,10 @@ export async function importFile(
   }
 }
 
-/** A file being imported. If its source fails early, another source can resume at `received`. */
+/**
+ * A file that is being imported. If its input stream breaks off, a new stream can resume at the
+ * offset `received`.
+ */
 export class IncomingFile {
   readonly #store: DirectoryBlobStore;
   readonly #file: string;
@@ -82,7 +85,7 @@ export class IncomingFile {
 
   async #write(handle: FileHandle, source: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const chunk of chunksOf(source)) {
-      // A resumed source is empty if all data had already arrived.
+      // A resumed upload has no data left if everything had arrived before the interruption.
       if (chunk.byteLength === 0 && this.received > 0) continue;
       if (this.received + chunk.byteLength > BLOB_BYTES_MAX) throw tooLarge();
       await this.#store.makeRoom(chunk.byteLength, this.received);
@@ -98,8 +101,8 @@ export class IncomingFile {
 }
 
 /**
- * Imports files on the store's file system by moving them instead of copying. Duplicates and files
- * that are already stored are deleted.
+ * Imports files by moving them into the store, so they must be on the store's file system. A file
+ * is deleted instead if its content is already stored or duplicates another of `files`.
  * @returns The blob for each file, in order.
  * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; MODULE_OUTPUT with `file`
  * if a file is still being written.
@@ -114,7 +117,8 @@ export async function moveFilesIn(
     // The module may have removed permissions. Hashing needs read access, and on some systems
     // syncing needs write access.
     await stored(chmod(file, 0o600));
-    // Seal the file before hashing it, so that any later write is detected.
+    // Set the fixed modification time `SEAL` before hashing. Any later write changes that time and
+    // is therefore detected.
     await stored(utimes(file, new Date(), SEAL));
     const named = (read[at] = { ...(await readFile(file)), sealed: true });
     if (!isSealed(await stored(stat(file))))
@@ -188,7 +192,7 @@ async function nameOf({ size, digests }: Written): Promise<Pick<HashedFile, 'cid
   return { cid: cidOf('manifest', await sha256(manifest)), manifest };
 }
 
-/** Hashes a file chunk by chunk, up to the length that it has at the start. */
+/** Hashes a file chunk by chunk. Data that is appended after hashing has begun is ignored. */
 async function digestChunks(handle: FileHandle): Promise<Written> {
   const { size: length } = await stored(handle.stat());
   if (length > BLOB_BYTES_MAX) throw tooLarge();

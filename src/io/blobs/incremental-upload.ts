@@ -19,7 +19,9 @@ import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 
 /** The destination of an incremental upload. */
 export interface UploadTarget {
-  /** Returns the CIDs that the destination lacks. Accepts at most `PACK_FILES_MAX`. */
+  /**
+   * Returns the CIDs that the destination lacks. One call accepts at most `PACK_FILES_MAX` CIDs.
+   */
   missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
   /** Stores small files and returns their blobs in order. */
   putSmall(files: readonly Uint8Array[]): Promise<readonly NamedBlob[]>;
@@ -56,7 +58,8 @@ export async function putKnown(
     first += batch.positions.length;
     await sending;
     sending = put.send(batch);
-    // The promise is awaited later. This only prevents an unhandled rejection until then.
+    // `sending` is awaited later. This empty handler only prevents an unhandled rejection in the
+    // meantime.
     sending.catch(() => undefined);
   }
   await sending;
@@ -86,8 +89,8 @@ class KnownPut {
   }
 
   /**
-   * Hashes files starting at index `first`, until the batch would fill a pack if the node had none
-   * of them.
+   * Hashes the next batch of files, starting at index `first`. A batch is small enough to fit in
+   * one pack (one upload request), even if the node lacks every file.
    */
   async read(first: number): Promise<Batch> {
     const batch: Batch = { positions: [], bytes: new Map() };
@@ -151,8 +154,9 @@ class KnownPut {
   }
 
   /**
-   * Sends small files in packs. Most are in `read`; a file with a cached CID is read now, because
-   * the node may have lost its blob.
+   * Sends small files in packs, which hold many files per request.
+   * @param read The contents that were already read for hashing. A file with a cached CID is not
+   * among them, and is read now because the node lacks its blob.
    */
   async #sendSmall(
     positions: readonly number[],

@@ -6,9 +6,9 @@ import type { Cid } from '../../core/lib/ids.ts';
 export const WHOLE = 'whole';
 export const MANIFESTS = 'manifests';
 export const PARTS = 'parts';
-/** Holds an empty marker file for each pinned blob. */
+/** The directory that holds an empty marker file for each pinned blob. */
 export const PINS = 'pins';
-/** Holds temporary files whose CID is not known yet. */
+/** The directory for temporary files whose CID is not known yet. */
 export const NEW = 'new';
 
 /**
@@ -35,8 +35,8 @@ export function pinFile(cid: Cid): string {
 export const SEAL = new Date(946_684_800_000);
 
 /**
- * The modification time of a small file that is complete but not synced yet. It is not sealed,
- * because a power loss may still destroy its content.
+ * The modification time that marks a small file as complete but not synced yet. The file gets the
+ * final time `SEAL` only after the sync, because a power loss could still destroy its content.
  */
 export const UNSYNCED = new Date(SEAL.getTime() - 1000);
 

@@ -1,6 +1,7 @@
 /**
- * Notices blob files that were deleted behind the node's back, so that the node stops offering them. It checks a few files at
- * a time, in rotation, and checks all of them as soon as one is missing.
+ * Detects blob files that were deleted externally, so that the node stops offering them to other
+ * nodes. It checks a few files at a time, in rotation. As soon as one file is missing, it checks
+ * all of them.
  */
 import { access } from 'node:fs/promises';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -31,7 +32,10 @@ export class MissingFiles {
     this.#observer = observer;
   }
 
-  /** Does nothing while an earlier check is in progress. Never rejects. */
+  /**
+   * Checks the next few blobs for missing files. It does nothing while an earlier check is in
+   * progress, and never rejects.
+   */
   async check(): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;

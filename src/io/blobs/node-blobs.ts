@@ -35,7 +35,7 @@ import { importPack, PACK_BYTES_MAX, PACKED_BYTES_MAX, SmallFiles } from './pack
 /** A fetch continues for this long after the last caller has stopped waiting for it. */
 const FETCH_LINGER_MS = 60_000;
 
-/** The longest that a blob listing waits for the cell to report retention statuses. */
+/** How long a blob listing waits for the cell to report why each blob is retained. */
 const STANDINGS_WAIT_MS = 2000;
 
 /** The transfer progress of a blob. */
@@ -244,7 +244,7 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /**
-   * Stores a file list as a blob.
+   * Stores a file list (the paths and CIDs of a directory's files) as a blob.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
   putTree(files: readonly BlobFile[]): Promise<Imported> {
@@ -271,7 +271,8 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /**
-   * Stores the metadata of a file tree; see `BlobPlace`.
+   * Stores the metadata of a file tree, such as permissions and modification times, as a blob. See
+   * `BlobPlace`.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
   async putDetails(tree: FileTree): Promise<TreeDetails | undefined> {
@@ -335,8 +336,9 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /**
-   * Checks that some reachable node has each of these blobs, without transferring them. A response
-   * that streams many files calls this first, because it cannot report an error once it has begun.
+   * Checks that each blob is on some reachable node, without transferring it. Call this before
+   * streaming many files in one HTTP response, because an error cannot be reported once the
+   * response has begun.
    * @throws SkeinError as `fetch` does
    */
   async locate(cids: readonly string[], signal: AbortSignal): Promise<void> {
@@ -344,7 +346,8 @@ export class NodeBlobs implements BlobPlace {
     const unseen = await new Promise<readonly Cid[]>((done) =>
       run(this.#blobs.inventories.unseen(missing), { done }),
     );
-    // Nodes of earlier versions do not support this query, but a fetch finds their copies.
+    // Older Skein versions do not respond to the inventory query. Try to fetch the blobs that it
+    // did not find, in case such a node has them.
     if (unseen.length > 0) await this.#bring(unseen, signal);
   }
 
@@ -385,8 +388,9 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /**
-   * Combines a file list with the metadata in the blob `text`, into the tree as it is written to
-   * disk.
+   * Returns the file tree as it will be written to disk, by combining a file list with its
+   * metadata.
+   * @param text The CID of the metadata blob.
    * @throws SkeinError as `files` does
    */
   async tree(files: readonly BlobFile[], text: string, signal?: AbortSignal): Promise<FileTree> {

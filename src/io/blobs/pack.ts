@@ -81,8 +81,9 @@ export class SmallFiles {
   }
 
   /**
-   * Starts writing a file, after waiting for a free writer.
-   * @param bytes At most one chunk.
+   * Starts writing a file. If `WRITERS_MAX` writes are in progress, it first waits for one to
+   * finish.
+   * @param bytes The content, which must fit in one blob chunk.
    * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
   async add(bytes: Uint8Array): Promise<Imported> {

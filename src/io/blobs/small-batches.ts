@@ -6,7 +6,10 @@ import { Worker } from 'node:worker_threads';
 import { programPath } from '../../programs.ts';
 import type { SmallJob, SmallOutcome, SmallResult } from './small-io.ts';
 
-/** Smaller batches use the libuv thread pool instead of the worker thread. */
+/**
+ * The minimum number of operations for using the worker thread. Smaller batches use the libuv
+ * thread pool.
+ */
 const BATCH_MIN = 8;
 /**
  * The maximum number of files per job, so that one request does not wait for thousands of others.
@@ -86,8 +89,8 @@ export class SmallBatches {
   #start(op: SmallJob['op']): void {
     const waiting = this.#waiting[op].splice(0);
     if (waiting.length === 0) return;
-    // A worker thread that is already busy costs no more than the thread pool, so it also gets
-    // small batches.
+    // Small batches use the thread pool, unless the worker thread is already busy. In that case,
+    // sending it more work costs no more than using the pool.
     if (waiting.length < BATCH_MIN && this.#underWay.length === 0) {
       for (const { done } of waiting) done(undefined, NOTHING);
       return;
@@ -129,7 +132,8 @@ export class SmallBatches {
 
   #begin(): Worker {
     const worker = new Worker(programPath('small-io-thread'));
-    // Ignore late results from a terminated worker, whose callers have already fallen back.
+    // Ignore late results from a terminated worker. Its operations have already been retried on the
+    // thread pool.
     worker.on('message', (result: SmallResult) => worker === this.#worker && this.#came(result));
     // If the worker fails to start or runs out of memory, its callers fall back to the thread pool.
     worker.on('error', () => this.#end(worker));

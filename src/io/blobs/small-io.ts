@@ -9,8 +9,8 @@ import { isSealed, UNSYNCED } from './layout.ts';
 
 export type SmallJob =
   /**
-   * Writes each file in `through` and then moves it to `folder`. An existing sealed file of the
-   * same size is kept.
+   * Writes each file in the temporary directory `through`, and then moves it to `folder`. An
+   * existing file is kept if it has the same size and is sealed (marked as intact and durable).
    */
   | {
       readonly op: 'write';
@@ -29,8 +29,8 @@ export type SmallJob =
     };
 
 /**
- * `present` means that a sealed file already existed. A number is the count of bytes read, or the
- * modification time.
+ * The result for one file. `present` means that a write was skipped because an intact copy already
+ * existed. A number is the byte count of a `read`, or the modification time from a `look`.
  */
 export type SmallOutcome =
   | 'written'
@@ -40,7 +40,10 @@ export type SmallOutcome =
 
 export interface SmallResult {
   readonly outcomes: readonly SmallOutcome[];
-  /** The data that was read. Each file starts at the sum of the requested lengths before it. */
+  /**
+   * The contents of all files that were read, concatenated. Each file occupies its requested
+   * length, even if fewer bytes were read.
+   */
   readonly bytes: Uint8Array;
 }
 
@@ -110,8 +113,8 @@ function writeOne(
 }
 
 /**
- * Creates a temporary file. An existing one is a leftover of a terminated thread, because only one
- * thread runs at a time.
+ * Creates a temporary file, replacing any existing one. Only one worker thread runs at a time, so
+ * an existing file must have been left by a terminated thread.
  */
 function openNew(temporary: string): number {
   try {

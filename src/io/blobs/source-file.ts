@@ -1,4 +1,7 @@
-/** A local file that is uploaded, possibly in several attempts. It must not change between them. */
+/**
+ * A local file to upload. The upload may take several attempts, and the file must not change
+ * between attempts.
+ */
 import { createReadStream } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';

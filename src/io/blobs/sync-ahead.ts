@@ -4,7 +4,7 @@
  */
 import type { BlobDone } from '../../ports/blobs.ts';
 
-/** A new sync starts when this much has been written since the previous one began. */
+/** A new sync starts once this many bytes have been written since the previous sync began. */
 const SYNC_AHEAD_BYTES = 8 * 1024 * 1024;
 
 interface Growing {

@@ -5,7 +5,10 @@
 import { execFile } from 'node:child_process';
 import { release } from 'node:os';
 
-/** The timeout. Modules may have written so much data that syncing individual files is faster. */
+/**
+ * The timeout for `sync -f`. If modules have written a lot of other data, it is faster to give up
+ * and sync the files individually.
+ */
 const SYNC_MS_MAX = 10_000;
 /** Linux reports syncfs(2) errors only since version 5.8. */
 const TELLS_FROM = [5, 8] as const;

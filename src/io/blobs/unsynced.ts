@@ -1,8 +1,9 @@
 /**
- * Tracks small blobs that are complete but not durable yet. Blobs that a caller waits for are
- * synced in batches. The others are synced after the kernel has written them back, which is nearly
- * free and leaves the disk to the Raft log. Until then a power loss may leave such a file without
- * its content, but never with a seal.
+ * Tracks small blobs that are written but not synced yet. If callers are waiting for blobs to
+ * become durable, those blobs are synced in batches. All other blobs are synced after the kernel
+ * has written them back. Such a late sync is nearly free, so it does not compete with the Raft log
+ * for the disk. A power loss may destroy the content of an unsynced file, but the file is not
+ * sealed (marked as intact) until it is synced.
  */
 import { open } from 'node:fs/promises';
 import type { Cid } from '../../core/lib/ids.ts';
@@ -13,13 +14,13 @@ import { isUnsynced, SEAL, wholeFile } from './layout.ts';
 /** Sync requests that arrive within this time are batched. */
 const SETTLE_MS = 20;
 /**
- * The delay before a blob is synced without a request. Linux writes back dirty data after 30
- * seconds.
+ * A blob that no caller is waiting for is synced after this delay. Linux has written it back by
+ * then, because it flushes dirty data after 30 seconds.
  */
 const LAZY_MS = 40_000;
-/** The interval between checks for blobs that have reached LAZY_MS. */
+/** The interval between checks for blobs that have been unsynced for `LAZY_MS`. */
 const LAZY_EVERY_MS = 250;
-/** The maximum number of unrequested blobs that one check syncs. */
+/** Each periodic check syncs at most this many blobs that no caller is waiting for. */
 const LAZY_TOGETHER_MAX = 32;
 /** Above this number of unsynced blobs, syncing starts without waiting for LAZY_MS. */
 const UNSYNCED_MAX = 50_000;
@@ -65,8 +66,8 @@ export class UnsyncedBlobs {
 
   /** Registers a blob that was written and moved into place without a sync. */
   add(cid: Cid): void {
-    // If the blob replaces an unsynced copy, the callers waiting for that copy now wait for this
-    // one.
+    // If the blob replaces an unsynced copy, transfer the waiting callers from the old copy to the
+    // new one.
     const waiting = this.#blobs.get(cid)?.waiting ?? [];
     this.#blobs.delete(cid);
     this.#blobs.set(cid, { since: performance.now(), waiting: [...waiting] });
@@ -159,7 +160,8 @@ export class UnsyncedBlobs {
     if (handle === undefined) return;
     try {
       if ((await handle.stat()).ctimeMs >= syncedUntil) await handle.datasync();
-      // Seal the file only if it was neither modified nor replaced by a synced copy.
+      // Mark the file as durable with the time `SEAL`, unless it was modified or replaced by a
+      // synced copy in the meantime.
       if (isUnsynced(await handle.stat())) await handle.utimes(new Date(), SEAL);
     } finally {
       await handle.close();

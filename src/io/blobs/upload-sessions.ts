@@ -71,7 +71,7 @@ export class UploadSessions {
       this.#begin(session);
     }
     session.refused = undefined;
-    // The aborted transfer restarted the expiry timer when it ended.
+    // Cancel the expiry timer again, because an aborted earlier transfer restarts it when it ends.
     clearTimeout(session.timer);
     const taken = this.#take(session, source);
     session.running = { source, over: taken.catch(() => undefined) };
@@ -86,8 +86,8 @@ export class UploadSessions {
         'BLOB_NOT_FOUND',
         `upload ${JSON.stringify(key)} was not found on this node: start it from the beginning`,
       );
-    // A client that queries the state has lost its connection, even if this end has not noticed
-    // yet.
+    // A client queries the state only after losing its connection. Abort the old transfer, even if
+    // this node has not noticed the disconnect yet.
     while (session.running !== undefined && !session.file.finishing) await stop(session.running);
     if (session.refused !== undefined) throw session.refused;
     return {

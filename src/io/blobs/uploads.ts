@@ -26,7 +26,7 @@ import { PACK_BYTES_MAX, PACK_FILES_MAX, PACKED_BYTES_MAX } from './pack.ts';
 export interface BlobClient {
   /** Returns whether the node has the complete blob. */
   has(cid: Cid): Promise<boolean>;
-  /** Returns the CIDs that the node lacks. Accepts at most `PACK_FILES_MAX`. */
+  /** Returns the CIDs that the node lacks. One call accepts at most `PACK_FILES_MAX` CIDs. */
   missing(cids: readonly Cid[]): Promise<readonly Cid[]>;
   upload(bytes: Uint8Array): Promise<NamedBlob>;
   uploadFile(file: SourceFile): Promise<NamedBlob>;
@@ -64,7 +64,7 @@ export class Uploads implements BlobPlace {
     const named: NamedBlob[] = [];
     const small: number[] = [];
     await inParallel([...files.entries()], async ([at, file]) => {
-      // A single file is not worth a pack.
+      // Small files are batched into packs, unless there is only one file to upload.
       if (files.length > 1 && (await stat(file)).size <= PACKED_BYTES_MAX) small.push(at);
       else named[at] = await this.#put(file);
     });
@@ -140,8 +140,8 @@ async function packFrom(
 }
 
 /**
- * Reads at most PACKED_BYTES_MAX. If the file has grown beyond that, the caller detects that it has
- * changed.
+ * Reads at most `PACKED_BYTES_MAX` bytes of a file. A file that has grown beyond that size is
+ * truncated here, and the caller detects the change.
  */
 async function readSmall(file: string): Promise<Uint8Array> {
   const handle = await open(file, 'r');

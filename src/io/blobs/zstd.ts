@@ -1,12 +1,15 @@
 /**
- * Compression with the zstd of Node.js 22.15, 23.8 and later. On older versions the node neither
- * sends nor receives compressed data.
+ * Compresses blob data with the zstd support built into Node.js 22.15, 23.8 and later. On older
+ * versions, the node neither sends nor receives compressed data.
  */
 import zlib from 'node:zlib';
 import { SAVING_MIN, type Compressor } from '../../ports/compressor.ts';
 import { BLOB_PIECE_BYTES } from '../../protocol/limits.ts';
 
-/** Each piece is compressed separately, so its size also bounds the memory for decompression. */
+/**
+ * The zstd window is as large as one transfer piece, because each piece is compressed separately.
+ * This also bounds the memory for decompression.
+ */
 const WINDOW_LOG = Math.log2(BLOB_PIECE_BYTES);
 /** The fastest standard level. The next levels take 50 % longer and save 10 % more. */
 const LEVEL = 1;

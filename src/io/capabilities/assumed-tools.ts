@@ -1,6 +1,6 @@
 /**
- * Planning assumes that a tool exists if no node has looked for it yet, because nodes look for most
- * tools only when a run requires them.
+ * Returns the required tools that no node has looked for yet. Planning assumes that these tools
+ * exist, because nodes look for most tools only when a run requires them.
  */
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
 import { ownTools } from '../../core/cell/spec/builtin-tools.ts';

@@ -8,7 +8,10 @@ import { limitsOf, processesLeft } from '../process-limits.ts';
 const DESCRIPTORS_RESERVED = 64;
 /** A module needs a pipe and a file for its log, and a pooled process also needs an IPC channel. */
 const DESCRIPTORS_PER_MODULE = 3;
-/** Reserved for the threads of the supervisor and of pooled processes. */
+/**
+ * The share of the process limit that is reserved for the threads of the supervisor and of pooled
+ * processes.
+ */
 const PROCESSES_RESERVED = 64;
 /** A module needs a shell and the command that the shell starts. */
 const PROCESSES_PER_MODULE = 2;
@@ -17,7 +20,10 @@ const PER_LAUNCHER = 2;
 
 export interface SlotsAllowed {
   readonly slots: number;
-  /** A message that explains why there are fewer slots than requested, or '' if there are not. */
+  /**
+   * A message that explains why there are fewer slots than requested. It is '' if all slots were
+   * granted.
+   */
   readonly why: string;
 }
 
@@ -38,8 +44,9 @@ export function slotsAllowed(
 }
 
 /**
- * Returns how many launchers fit into the limits that `slots` leaves. Launchers only speed up
- * starts, so they must not cause modules to be requeued.
+ * Returns how many launcher processes fit within the system limits after reserving resources for
+ * `slots` modules. Launchers only speed up module starts, so they must not use resources that
+ * modules need.
  */
 export function launchersAllowed(
   slots: number,
@@ -54,8 +61,8 @@ export function launchersAllowed(
 }
 
 /**
- * Returns how many times `each` fits into `left`, but at least 1. That one module then waits until
- * resources are free.
+ * Returns how many modules fit into `left` units of a resource if a module needs `each` units. The
+ * result is at least 1; if even one module does not fit, it waits until resources are free.
  */
 function share(left: number, each: number): number {
   return Math.max(1, Math.floor(left / each));

@@ -13,7 +13,7 @@ import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
  * A tool that failed its probe, such as docker without its daemon, is probed again after this long.
  */
 const ASK_AGAIN_MS = 30_000;
-/** The size of the result cache, which is far more than is needed at one time. */
+/** The maximum number of cached probe results. This is far more than a node needs at one time. */
 const ANSWERS_MAX = 1024;
 
 interface Answer {

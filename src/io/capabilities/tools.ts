@@ -6,8 +6,8 @@ import { delimiter, join } from 'node:path';
 import { baseEnvironment } from '../executor/shared/environment.ts';
 
 /**
- * Every node looks for these tools at startup. It looks for others if `--tool NAME` names them or a
- * run requires them.
+ * Every node looks for these tools at startup. It looks for other tools only if they are named with
+ * `--tool NAME` or required by a run.
  */
 export const standardTools = [
   'node',
@@ -45,8 +45,8 @@ const questions: Readonly<Record<string, readonly (readonly string[])[]>> = {
 };
 
 /**
- * The default arguments to try. A bare `version` is tried only for tools named with `--tool`,
- * because other programs may treat it as a file name.
+ * The default arguments for printing a tool's version. The argument `version`, without dashes, is
+ * tried only for tools named with `--tool`, because other programs may treat it as a file name.
  */
 const usualQuestions = [['--version'], ['-version']] as const;
 
@@ -163,7 +163,8 @@ export function runProbe(file: string, args: readonly string[]): Promise<string 
         resolve(error === null ? `${stdout}\n${stderr}`.trim() : undefined),
       );
       child.stdin?.end();
-      // A child of a killed tool may keep the output open, so do not wait for it to close.
+      // Report a failure as soon as the tool exits. A child process of a killed tool could keep the
+      // output pipes open.
       child.once('exit', (code) => {
         if (code !== 0) resolve(undefined);
       });

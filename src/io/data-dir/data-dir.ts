@@ -30,7 +30,10 @@ import { LockDirectory, type BoundLock } from './lock-directory.ts';
 import { isOnSharedFileSystem, thisHost, type LockHost } from './lock-host.ts';
 import { makePrivateDirectory, dataDirPermissionWarnings } from './ownership.ts';
 
-/** How long processes that block each other keep retrying. */
+/**
+ * Processes that start simultaneously can block each other from taking the lock. They keep retrying
+ * for this long.
+ */
 export const LOCK_WAIT_MS = 5_000;
 /** The longest random delay between two attempts. */
 const RETRY_DELAY_MS = 40;
@@ -55,15 +58,18 @@ export interface DataDirOptions {
 export interface DataDir {
   /** The absolute path. The directory exists, and has mode 0700 if Skein created it. */
   readonly path: string;
-  /** The number of a default directory; undefined for an explicit `--data-dir`. */
+  /**
+   * The number of a default data directory, such as 0 for `$XDG_DATA_HOME/skein/0`. It is undefined
+   * for an explicit `--data-dir`.
+   */
   readonly slot: number | undefined;
   /** The socket on which the CLI reaches this node. */
   readonly socketPath: string;
   /** Warnings about other users who could read or replace the directory's contents. */
   readonly warnings: readonly string[];
   /**
-   * The listening lock socket (mode 0600). It closes connections at once until another `connection`
-   * listener is added.
+   * The listening lock socket (mode 0600). It closes incoming connections immediately, until the
+   * caller adds its own `connection` listener.
    */
   readonly server: Server;
   /** Releases the lock. Idempotent. */
@@ -130,9 +136,10 @@ async function tryAcquire(
 }
 
 /**
- * Chooses the socket path. A directory with a predictable name may have been created by another
- * user, who could then intercept requests. In that case Linux avoids it, because the socket is also
- * reachable through the data directory.
+ * Chooses the socket path. If the data directory's path is too long, the socket goes into a
+ * separate directory with a predictable name. Another user could create that directory first and
+ * intercept requests. If the directory is not private, Linux falls back to the data directory, and
+ * other systems fail.
  */
 function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath' | 'warnings'> {
   const socketPath = socketPathOf(path, env);
@@ -193,7 +200,8 @@ function held(
   const release = (): void => {
     if (released) return;
     released = true;
-    // Delete the links before unlocking, so that they cannot belong to a new holder.
+    // Delete the symbolic links before unlocking. Afterwards, another process may already have
+    // replaced them with its own.
     for (const link of links) rmSync(link, { force: true });
     locks.unbind(lock);
     locks.close();

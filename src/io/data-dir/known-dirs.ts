@@ -1,7 +1,7 @@
 /**
  * Lists the data directories that this user's nodes have used. An explicit `--data-dir` can be
- * anywhere, so the node records its path under `named/`, beside the default directories, where the
- * CLI finds it.
+ * anywhere, so the node records its path for the CLI to find. The records are in `named/`, beside
+ * the default data directories.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -64,7 +64,10 @@ function notesIn(folder: string): DirNote[] {
   }
 }
 
-/** Reads one record. Returns none on error, because another node may just have deleted it. */
+/**
+ * Reads a file that records the path of a data directory. Returns an empty list on error, because
+ * another node may have just deleted the file.
+ */
 function noteOf(file: string): DirNote[] {
   try {
     const dir = readFileSync(file, 'utf8').trimEnd();

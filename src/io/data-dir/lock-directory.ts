@@ -37,9 +37,9 @@ export class LockDirectory {
   elsewhere = '';
 
   /**
-   * A long path does not fit in a socket address. Linux then uses a file descriptor of the
-   * directory, and other systems put the locks beside the well-known socket, which has a short
-   * path.
+   * Chooses where the lock sockets are created. A long data directory path does not fit in a socket
+   * address. In that case, Linux reaches the directory through a file descriptor, and other systems
+   * put the locks beside the shorter `socketPath`.
    * @param host The identity of this host, if other hosts may share the directory.
    */
   constructor(dataDir: string, socketPath: string, host: LockHost | undefined) {
@@ -90,7 +90,8 @@ export class LockDirectory {
   }
 
   /**
-   * Deletes the socket before its host file, because a socket without that file counts as local.
+   * Deletes a lock socket, and then the file that names its host. In the other order, other hosts
+   * could briefly mistake the socket for a local one.
    */
   #remove(name: string): void {
     const path = this.#pathTo(name);
@@ -132,8 +133,8 @@ export class LockDirectory {
   }
 
   /**
-   * Probes a lock. A suspended process counts as alive, and so does a socket that we may not
-   * connect to.
+   * Checks whether a lock's process is alive by connecting to its socket. A suspended process
+   * counts as alive, and so does a socket that we lack permission to connect to.
    */
   static probe(path: string): Promise<'alive' | 'dead' | 'gone'> {
     return new Promise((resolve) => {
@@ -161,8 +162,8 @@ export class LockDirectory {
 }
 
 /**
- * Sets mode 0600. Another process may have deleted the file as stale between bind and listen;
- * `isThere` detects that.
+ * Sets the mode of a lock socket to 0600. A missing file is ignored here and detected later by
+ * `isThere`: another process may have deleted it as stale between bind and listen.
  */
 function makePrivate(path: string): void {
   try {

@@ -49,16 +49,16 @@ export function thisHost(): LockHost {
   return {
     name: hostname(),
     machine: firstLine('/etc/machine-id'),
-    // Without a boot ID each process gets its own, which errs on the side of treating a lock as
-    // held.
+    // If the kernel has no boot ID, use a random one. In doubt, other processes then treat the lock
+    // as held, which is the safe choice.
     boot: firstLine('/proc/sys/kernel/random/boot_id') || randomUUID(),
   };
 }
 
 /**
- * Writes the host file of a lock.
- * @param lock The path of the socket. It must not exist yet, so that it is never visible without
- * its host file.
+ * Writes the file that names the host holding a lock.
+ * @param lock The path of the lock socket. Create the socket afterwards, so that it never exists
+ * without this file.
  */
 export function writeHostFile(lock: string, host: LockHost): void {
   writeFileSync(fileOf(lock), JSON.stringify(host), { mode: 0o600 });
@@ -69,8 +69,8 @@ export function removeHostFile(lock: string): void {
 }
 
 /**
- * Returns the name of the other host that holds the lock, or '' if the lock is local and its socket
- * is reliable.
+ * Returns the name of the other host that holds the lock. Returns '' if the lock belongs to this
+ * host, where connecting to the socket shows whether the holder is alive.
  */
 export function remoteLockHolder(lock: string, own: LockHost): string {
   const holder = readHost(lock);
@@ -78,7 +78,10 @@ export function remoteLockHolder(lock: string, own: LockHost): string {
   return holder.name === own.name && holder.machine === own.machine ? '' : holder.name;
 }
 
-/** Reads the host file of a lock. Older versions did not write one. */
+/**
+ * Reads the file that names the host holding a lock. Returns undefined if there is none, as with
+ * locks from older Skein versions.
+ */
 function readHost(lock: string): LockHost | undefined {
   try {
     const {

@@ -12,8 +12,8 @@ export class DirectoryDisk implements Disk {
   readonly path: string;
   readonly #handles: FileHandles;
   /**
-   * Handles opened with O_DSYNC, which write and sync in one call. Only on Linux is this known to
-   * be as durable as `sync`.
+   * File handles opened with O_DSYNC, so that one call both writes and syncs. They are used only on
+   * Linux, where O_DSYNC is known to be as durable as a separate sync.
    */
   readonly #synced: FileHandles | undefined;
 
@@ -120,7 +120,7 @@ export class DirectoryDisk implements Disk {
   }
 }
 
-/** Windows cannot open directories for syncing, but journals its renames. */
+/** Directory syncs fail on Windows. That is safe to ignore, because Windows journals renames. */
 const canSyncFolders = process.platform !== 'win32';
 
 export function writeAll(

@@ -3,7 +3,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { DiskDone } from '../../ports/disk.ts';
 
-/** Enough for the current log segment, a snapshot in transfer and a few other files. */
+/**
+ * The maximum number of cached file descriptors. It is enough for the current log segment, a
+ * snapshot in transfer and a few other files.
+ */
 export const OPEN_FILES_MAX = 8;
 
 type End = (error: Error | null) => void;
@@ -100,7 +103,8 @@ export class FileHandles {
     if (!handle.forgotten || handle.users > 0 || handle.fd === undefined) return;
     const { fd } = handle;
     handle.fd = undefined;
-    // A close error cannot affect synced data, and unsynced data carries no guarantee.
+    // Ignore close errors. They cannot affect synced data, and unsynced data was never guaranteed
+    // to be durable.
     fs.close(fd, () => undefined);
   }
 }

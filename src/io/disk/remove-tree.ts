@@ -5,7 +5,9 @@
 import { chmod, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Throws file system errors. */
+/**
+ * Deletes a directory recursively, including read-only subdirectories. Throws file system errors.
+ */
 export async function removeTree(folder: string): Promise<void> {
   try {
     await rm(folder, { recursive: true, force: true, maxRetries: 2 });

@@ -74,7 +74,10 @@ export async function writeStream(
   await write();
 }
 
-/** The callback version of `writeParts`. */
+/**
+ * Writes `bytes` at `position`, skipping blocks of zeros so that they stay holes. This is the
+ * callback version of `writeParts`.
+ */
 export function writeWithHoles(
   fd: number,
   bytes: Uint8Array,

@@ -9,7 +9,10 @@ export const HTTP_BODY_BYTES_MAX = 1024 * 1024;
 export const HTTP_CONNECTIONS_MAX = 1024;
 /** Time for a new TCP connection to send the headers of its first request. @limit http */
 export const FIRST_REQUEST_MS_MAX = 10_000;
-/** The body of a login request, which unauthenticated clients may send. */
+/**
+ * The maximum body size of a login request. It is small because unauthenticated clients may send
+ * one.
+ */
 export const LOGIN_BODY_BYTES_MAX = 8 * 1024;
 /** An `Idempotency-Key` header; only the library accepts longer request keys. @limit http */
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 128;
@@ -38,7 +41,10 @@ export const RERUN_MODULES_MAX = 1000;
 export const PROBLEMS_MAX = 20;
 /** The number of ports to try if the default port is in use. */
 export const PORT_TRIES_MAX = 100;
-/** The longest that `:fetch` waits before it responds with the progress. */
+/**
+ * A `POST /api/v1/blobs/CID:fetch` request waits at most this long for the blob, and then responds
+ * with the progress so far.
+ */
 export const FETCH_WAIT_MS = 10_000;
 /**
  * The time allowed for sending a request. A file upload may take longer as long as it makes
@@ -54,8 +60,8 @@ export const LOG_TAIL_LINES_MAX = 100_000;
  */
 export const LOG_HITS_MAX = 10_000;
 /**
- * The maximum number of module logs that one client of a run's log follows at once. Further modules
- * are queued.
+ * When a client follows the log of a whole run, at most this many module logs are read
+ * concurrently. Further modules are queued.
  */
 export const RUN_LOG_READERS_MAX = 32;
 /** The maximum length of the text in a log search. */

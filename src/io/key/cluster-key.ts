@@ -1,7 +1,8 @@
 /**
- * Loads the cluster key. Any node with this key can join the cluster. It is 32 random bytes, stored
- * as one line in SKEIN_KEY or in a file that all of a user's nodes on one host share. The key of
- * libp2p's private network is derived from it. No message in this file ever contains a key.
+ * Loads the cluster key. Any node with this key can join the cluster. The key is 32 random bytes,
+ * written as one line of text. It comes from SKEIN_KEY, or from a key file shared by all of a
+ * user's nodes on one host. The key of libp2p's private network is derived from it. No message in
+ * this file ever contains a key.
  */
 import { hkdfSync, randomBytes } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -35,7 +36,7 @@ export interface ClusterKey {
   readonly text: string;
   /** The content of a libp2p swarm key file (PSK v1), for `createLibp2pTransport`. Secret. */
   readonly psk: Uint8Array;
-  /** `created` means that this call created the file. */
+  /** Where the key came from. `created` means that this call generated the key file. */
   readonly source: 'environment' | 'file' | 'created';
   /** The key file, or '' if the key came from the environment. */
   readonly path: string;

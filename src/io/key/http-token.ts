@@ -27,7 +27,7 @@ export interface HttpTokenInit {
 export interface HttpToken {
   /** The token. Secret. */
   readonly text: string;
-  /** `created` means that this call created the file. */
+  /** Where the token came from. `created` means that this call generated the token file. */
   readonly source: 'environment' | 'file' | 'created';
   /** The absolute path of the token file, or '' if the token came from the environment. */
   readonly path: string;
@@ -85,7 +85,10 @@ function create(path: string): boolean {
   }
 }
 
-/** @param closed Whether the location is inaccessible, as opposed to the content being invalid. */
+/**
+ * Returns the error for an unusable token file.
+ * @param closed True if the file cannot be read or created, and false if its content is invalid.
+ */
 function unusable(path: string, why: string, closed = false): SkeinError {
   return new SkeinError('OPTION_INVALID', `the HTTP token file ${path} cannot be used: ${why}`, {
     option: 'http-token-file',

@@ -21,7 +21,8 @@ export function hostPort(address: string): HostPort | undefined {
 }
 
 /**
- * Like `hostPort`, but in the form for a socket: a link-local address (fe80::…) includes its zone.
+ * Returns the host and TCP port of a multiaddr in the form that a socket needs. A link-local
+ * address includes its zone, as in fe80::1%eth0.
  */
 export function socketAddress(address: string): HostPort | undefined {
   const place = placeOf(address);
@@ -85,14 +86,15 @@ export function withZone(address: string, zone: string): string {
   return zone === '' ? address : `/ip6zone/${zone}${address}`;
 }
 
-/** Removes the zone, because interface names are meaningless on other hosts. */
+/** Removes the IPv6 zone (an interface name such as eth0), which is meaningless on other hosts. */
 export function withoutZone(address: string): string {
   return address.replace(/^\/ip6zone\/[^/]+/, '');
 }
 
 /**
- * Makes link-local addresses dialable. If the zone of a host is already known it is used; otherwise
- * the address is repeated for each of `zones`.
+ * Adds an IPv6 zone (a local interface) to each link-local address, which cannot be dialled without
+ * one. If the list already has the same host with a zone, only that entry is kept. Otherwise the
+ * address is repeated once for each of `zones`.
  */
 export function inZones(addresses: readonly string[], zones: readonly string[]): string[] {
   const known = new Set(
@@ -127,8 +129,9 @@ export function mergedAddresses(known: readonly string[], seen: readonly string[
 
 /**
  * Returns the addresses of a peer that are worth dialling, best first. Remote peers also advertise
- * loopback addresses, which would reach this host, so those are used only if the peer shares an
- * address with us or has no others. `preferredHost`, where the peer was last reached, comes first.
+ * their loopback addresses, which would reach this host instead. Loopback addresses are therefore
+ * used only if the peer is on this host or has no other address.
+ * @param preferredHost The IP address at which the peer was last reached. It is tried first.
  */
 export function dialOrder(
   addresses: readonly string[],

@@ -82,8 +82,8 @@ export class Connector {
     const stuckBefore = this.#stuck.has(address);
     if (failure === 'stuck') this.#stuck.add(address);
     else this.#stuck.delete(address);
-    // With the wrong key, about 40 % of handshakes decrypt to a long length prefix and time out
-    // instead of failing.
+    // A repeated timeout also suggests a wrong cluster key. With the wrong key, about 40 % of
+    // handshakes decrypt to a huge length prefix and then time out waiting for data.
     if (failure === 'key' || (failure === 'stuck' && stuckBefore)) {
       const why =
         failure === 'key'

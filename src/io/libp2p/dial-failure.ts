@@ -4,7 +4,7 @@ import { CLONE_ERROR } from './discovery/clone-check.ts';
 export type DialFailure =
   /** The host refused the connection: nothing listens on that port. */
   | 'refused'
-  /** A different node than expected responded at the address. */
+  /** The node at this address is not the expected peer. */
   | 'other-peer'
   /** The address belongs to this node. */
   | 'self'

@@ -20,19 +20,20 @@ export interface DialerInit {
 }
 
 /**
- * A peer to dial. A `learned` peer is kept until `forget`. A `seen` peer connected to us or was
- * found by mDNS, and is dropped after a long silence.
+ * A peer to dial. A `learned` peer was added by the runtime, and is kept until `forget` is called.
+ * A `seen` peer connected to us or was found by mDNS, and is dropped after dials have failed for
+ * `SEEN_FORGET_MS`.
  */
 interface Target {
   readonly peer: NodeId;
   kind: 'learned' | 'seen';
   addresses: string[];
   /**
-   * The addresses as last reported. The leader repeats its addresses in every response, so
-   * unchanged ones are not parsed again.
+   * The peer's addresses exactly as last reported. The leader repeats its addresses in every
+   * response, and comparing with this copy avoids parsing them again.
    */
   told: readonly string[];
-  /** The host of the last connection, which is where the peer most likely returns. */
+  /** The IP address of the last connection, where the peer is most likely to reappear. */
   lastHost: string;
   failures: number;
   failingSinceMs: number;
@@ -171,8 +172,8 @@ export class Dialer {
       this.#init.isConnected(target.peer)
     )
       return;
-    // A dial that succeeded but whose connection was then refused by either side also counts as a
-    // failure.
+    // The peer is not connected, so this attempt counts as a failure unless the transport is
+    // stopping. That includes a successful dial whose connection either side then rejected.
     if (failure === 'stopped') return;
     this.#failed(target);
     if (target.kind === 'seen' && this.#init.clock.now() - target.failingSinceMs > SEEN_FORGET_MS)

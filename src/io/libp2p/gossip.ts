@@ -11,7 +11,9 @@ import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
 import type { TransportLog } from './transport-log.ts';
 import { GOSSIP_FLOOD_PEERS_MAX, WIRE_VERSION } from './limits.ts';
 
-/** The size limit of one RPC, in beacons, including gossipsub's control data. */
+/**
+ * One gossipsub RPC, including its control data, may be as large as this many maximum-size beacons.
+ */
 const RPC_BEACONS_MAX = 64;
 
 export function beaconTopic(clusterName: string): string {
@@ -22,7 +24,8 @@ export function gossipService(clusterName: string): (components: GossipSubCompon
   return gossipsub({
     allowedTopics: [beaconTopic(clusterName)],
     allowPublishToZeroTopicPeers: true,
-    // `publish` decides this for each beacon.
+    // Flooding is off by default. `Gossip.publish` enables it per beacon while the cluster is
+    // small.
     floodPublish: false,
     globalSignaturePolicy: 'StrictSign',
     doPX: false,

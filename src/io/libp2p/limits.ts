@@ -14,9 +14,9 @@ export const FRAME_BYTES_MAX = MESSAGE_BYTES_MAX + LENGTH_BYTES;
 /** Messages are batched into a frame up to this size. A larger message gets its own frame. */
 export const FRAME_BATCH_BYTES = 64 * 1024;
 /**
- * The size of one write to a stream. libp2p lets each stream write once whenever the socket has
- * drained 64 KiB. With this size, two busy streams build no backlog, so a heartbeat waits for only
- * a few writes.
+ * The size of one write to a stream. libp2p lets each stream write once for every 64 KiB that the
+ * socket drains. At half that size, two busy streams cannot build up a backlog, so a heartbeat
+ * waits behind only a few writes.
  */
 export const WRITE_BYTES = 32 * 1024;
 /**
@@ -45,9 +45,9 @@ export const QUEUE_BYTES_MAX: Readonly<Record<Channel, number>> = {
 export const QUEUE_MESSAGES_MAX = 65_536;
 
 /**
- * The receive window of a stream. It bounds the data in flight, and so the data that can delay a
- * heartbeat. It allows 25 MB/s at a round-trip time of 20 ms, and does not limit throughput at 5
- * ms.
+ * The receive window of a stream. It bounds the data in flight, and therefore how long a heartbeat
+ * can be delayed. It allows 25 MB/s at a round-trip time of 20 ms. At 5 ms, it is not the
+ * bottleneck.
  */
 export const STREAM_WINDOW_BYTES = 512 * 1024;
 /**
@@ -57,13 +57,16 @@ export const STREAM_WINDOW_BYTES = 512 * 1024;
 export const STREAMS_PER_CHANNEL_MAX = 4;
 
 /**
- * This limit plus INBOUND_PENDING_MAX must fit the memory of the private network's cipher
- * (protector.ts).
+ * The maximum number of connections. Each connection uses some of the fixed memory of the private
+ * network's cipher (protector.ts), which must suffice for this number plus INBOUND_PENDING_MAX.
  */
 export const CONNECTIONS_MAX = 4000;
 /** The maximum number of bytes passed to the private network's cipher in one call. */
 export const CIPHER_CHUNK_BYTES = 64 * 1024;
-/** The limit per remote host. It allows a hundred nodes on one host to start together. */
+/**
+ * The maximum rate of new connections from one remote host. It allows a hundred nodes on that host
+ * to start together.
+ */
 export const INBOUND_CONNECTIONS_PER_SECOND_MAX = 1000;
 export const INBOUND_PENDING_MAX = 512;
 export const DIALS_PARALLEL_MAX = 64;
@@ -87,32 +90,42 @@ export const REFUSAL_LINGER_MS = 1000;
 export const IDENTIFIED_MS = REFUSAL_LINGER_MS / 2;
 export const REDIAL_BACKOFF_MS = 250;
 export const REDIAL_BACKOFF_MS_MAX = 10_000;
-/** The delay after a version or cluster name mismatch, which a quick retry would not fix. */
+/**
+ * The delay before redialling a peer with a different protocol version or cluster name. A quick
+ * retry would not help.
+ */
 export const REFUSED_BACKOFF_MS = 60_000;
 /**
- * The peer with the higher ID delays dialling by this long, so that two peers do not dial each
- * other at once.
+ * Of two peers, the one with the higher ID delays dialling by this long, so that they do not dial
+ * each other simultaneously.
  */
 export const DIAL_TIE_BREAK_MS = 100;
 /**
- * A peer that was only seen (by mDNS or an inbound connection) is forgotten after dials have failed
+ * A peer that is known only from mDNS or an inbound connection is forgotten after dials have failed
  * for this long.
  */
 export const SEEN_FORGET_MS = 10 * 60_000;
 /**
- * The number of replaced boot IDs remembered per peer. If one reappears, two processes share a node
- * key.
+ * The number of earlier boot IDs that are remembered per peer. If an earlier boot ID reappears, two
+ * processes share a node key.
  */
 export const BOOTS_REMEMBERED_MAX = 8;
 /** The timeout of the ping that confirms that a connection is alive. */
 export const CONFIRM_TIMEOUT_MS = 200;
-/** The total timeout of `redial`, excluding the confirming ping. */
+/**
+ * The total timeout for the dials of `redial`. It excludes the initial ping on an existing
+ * connection.
+ */
 export const REDIAL_TIMEOUT_MS = 500;
 /**
- * The timeout of a bare TCP connect, which the peer's kernel accepts even if the process is busy.
+ * The timeout for checking whether a peer's TCP port is open. The peer's kernel accepts the
+ * connection even if the process is busy.
  */
 export const LISTENS_TIMEOUT_MS = 1000;
-/** The first delay after an inconclusive attempt of `redial`. Each further delay doubles. */
+/**
+ * The delay before `redial` retries a dial that did not show whether the peer is alive. It doubles
+ * with each retry.
+ */
 export const REDIAL_RETRY_MS = 5;
 /** The delay before reopening a stream that closed while its connection is still alive. */
 export const STREAM_REOPEN_MS = 100;
@@ -153,9 +166,12 @@ export const MDNS_INTERFACES_MAX = 32;
 /** The maximum number of interfaces to try for a link-local address whose zone is unknown. */
 export const ZONES_TRIED_MAX = 8;
 
-/** How long a process with this node's own key has to send its boot ID. */
+/** The timeout for receiving the boot ID of a process that has this node's key (clone-check.ts). */
 export const CLONE_CHECK_MS = 2000;
-/** The time before an address at which this node was reported is checked for a clone again. */
+/**
+ * The minimum interval between two checks of the same address for a clone (another process with
+ * this node's key).
+ */
 export const CLONE_PROBE_INTERVAL_MS = 60_000;
-/** The most addresses that are checked for a clone within that time. */
+/** The maximum number of addresses that are checked for a clone per `CLONE_PROBE_INTERVAL_MS`. */
 export const CLONE_PROBES_MAX = 64;

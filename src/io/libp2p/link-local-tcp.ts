@@ -34,8 +34,8 @@ export function linkLocalTcp(options: TCPOptions): (components: TCPComponents) =
 }
 
 /**
- * The private fields of a listener. Options in its `context`, like those of a dial, override the
- * address when the socket is created.
+ * The private fields of a @libp2p/tcp listener. The options in `context` are passed to the socket,
+ * where they override the listen address.
  */
 interface Inside {
   readonly server: Server;

@@ -1,4 +1,7 @@
-/** Forwards libp2p's log as debug notes. When disabled, each call is a no-op. */
+/**
+ * Forwards libp2p's internal log to the observer at debug level. Without an observer, each log call
+ * is a no-op.
+ */
 import { format } from 'node:util';
 import type { ComponentLogger, Logger } from '@libp2p/interface';
 import type { Observer } from '../../ports/observer.ts';

@@ -200,7 +200,8 @@ function anyPort(host: string): Promise<number> {
 }
 
 /**
- * Returns whether the port is free on all addresses. libp2p would accept binding just one of them.
+ * Returns whether the port is free on all of the addresses. This is checked in advance, because
+ * libp2p starts successfully even if it can bind only one of them.
  * @throws SkeinError OPTION_INVALID if an address cannot be bound at all.
  */
 async function isFree(hosts: readonly string[], port: number): Promise<boolean> {

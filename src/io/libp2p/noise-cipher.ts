@@ -15,7 +15,10 @@ const NATIVE_BYTES_MIN = 512;
 type Encrypt = ICryptoInterface['chaCha20Poly1305Encrypt'];
 type Decrypt = ICryptoInterface['chaCha20Poly1305Decrypt'];
 
-/** Key objects by their raw bytes, which never change and live as long as their connection. */
+/**
+ * A cache of key objects, indexed by the array that holds the raw key. Such an array never changes,
+ * and lives as long as its connection.
+ */
 const keys = new WeakMap<Uint8Array, KeyObject>();
 
 function keyOf(bytes: Uint8Array): KeyObject {

@@ -42,7 +42,10 @@ export interface PeerTableInit {
 
 interface Peer {
   readonly links: Set<Link>;
-  /** The link that carries our messages. Its hello describes the peer. */
+  /**
+   * The connection on which we send messages to the peer. Its hello message supplies the peer's
+   * boot ID and version.
+   */
   primary: (Link & { hello: Hello }) | undefined;
   wasUp: boolean;
 }
@@ -221,8 +224,8 @@ export class PeerTable {
   }
 
   /**
-   * Records a replaced boot ID, and warns if a replaced process reappears, which means that two
-   * processes share a node key.
+   * Records that a new process has replaced a peer's previous one. It warns if the new boot ID has
+   * been replaced before, because two processes must then share a node key.
    */
   #replaced(before: Link & { hello: Hello }, now: Link, bootId: string): void {
     const past = this.#past.get(before.peer) ?? [];
@@ -242,7 +245,10 @@ export class PeerTable {
       if (this.#past.size > KNOWN_PEERS_MAX) this.#past.delete(oldest);
   }
 
-  /** Chooses a primary link if the peer has none. */
+  /**
+   * If the peer has no primary connection, chooses one to carry our messages and reports the peer
+   * as up.
+   */
   #promote(id: NodeId, peer: Peer): void {
     if (peer.primary !== undefined) return;
     const next = [...peer.links].find(

@@ -38,8 +38,8 @@ export function privateNetwork(
 }
 
 /**
- * Limits outgoing chunks. Incoming chunks need no limit, because sockets are read at most 64 KiB at
- * a time.
+ * Limits the size of outgoing chunks, and frees the connection's ciphers when it closes. Incoming
+ * chunks need no limit, because sockets are read at most 64 KiB at a time.
  */
 function bounded(box: MultiaddrConnection): MultiaddrConnection {
   const fields = box as unknown as BoxFields;
@@ -48,7 +48,7 @@ function bounded(box: MultiaddrConnection): MultiaddrConnection {
     for (const name of ['inboundXor', 'outboundXor'] as const) {
       const cipher = fields[name];
       if (cipher === spent) continue;
-      // Data that is still delivered after the close can be discarded.
+      // Replace the freed cipher with a stub that discards any data arriving after the close.
       fields[name] = spent;
       cipher.final();
     }

@@ -47,8 +47,8 @@ export async function redial(
 }
 
 /**
- * Waits for the first of three things: a hello on any connection, a conclusive dial failure, or the
- * timeout.
+ * Dials a peer and waits for the first of three events: its hello message on any connection, a
+ * conclusive dial failure, or the timeout.
  *
  * A dying process may close its listening port after its connections, so a dial can be accepted and
  * then reset. That is inconclusive, so the dial is retried with exponential backoff.

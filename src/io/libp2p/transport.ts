@@ -80,7 +80,7 @@ export interface Libp2pTransportInit {
   readonly observer: Observer;
   readonly clock: Clock;
   /**
-   * Whether to forward libp2p's log as debug notes, which slows down every message.
+   * Whether to forward libp2p's internal log at debug level. This slows down every message.
    * @default false
    */
   readonly libp2pLog?: boolean;
@@ -90,8 +90,8 @@ export interface Libp2pTransport extends Transport {
   /** The port in use, which may be higher than the requested one. */
   readonly port: number;
   /**
-   * Sets whether to send mDNS queries every second instead of every 10, while no cluster is known.
-   * No effect without mDNS.
+   * Sets whether the node is still looking for a cluster. If so, it sends an mDNS query every
+   * second instead of every 10 seconds. This has no effect without mDNS.
    */
   setSeeking(on: boolean): void;
   /** Returns the `host:port` addresses for join commands, best first. */
@@ -175,7 +175,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly #admit: (inbound: (channel: Channel, ...stream: InboundStream) => void) => void;
   #running: Running | undefined;
   #seeking = false;
-  /** Peers learned before `start`. */
+  /** The addresses of peers that were passed to `learn` before `start`. */
   readonly #early = new Map<NodeId, readonly string[]>();
   #stopped: Promise<void> | undefined;
   #addresses: string[] = [];
@@ -196,8 +196,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#listening = listening;
     this.#notes = new TransportLog(init.observer, init.clock);
     this.#connector = new Connector(node, this.#notes);
-    // An outdated address of this node may now belong to any host, so failures to dial it are not
-    // logged.
+    // The clone probe dials former addresses of this node, which may now belong to any host.
+    // Failures are expected, so this connector logs nothing.
     const quiet = new Connector(node, new TransportLog({ notify: () => undefined }, init.clock));
     this.#clones = new CloneProbe({
       clock: init.clock,
@@ -309,9 +309,9 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   /**
-   * Marks the public addresses of local interfaces as confirmed. libp2p withholds them until an
-   * outside peer confirms them, because of NAT. But an address on a local interface is correct, and
-   * many servers have no other.
+   * Marks the public addresses of local interfaces as confirmed, so that libp2p advertises them.
+   * Because of NAT, libp2p normally waits for an outside peer to confirm a public address. An
+   * address on a local interface needs no confirmation, and many servers have no other address.
    */
   #tellPublic(): void {
     const { addressManager } = this.#node.services.parts;
@@ -353,9 +353,10 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   /**
-   * Checks whether the peer's port is open. Only its last host is tried, if known, because another
-   * process may listen at its other addresses. If a different node is now at that address, as after
-   * a container restart without its data, the peer is gone.
+   * Checks whether the peer's port is open. If the IP address of its last connection is known, only
+   * that address is tried, because an unrelated process may listen at the others. The result is
+   * false if a different node is connected at that address, for example after a container restarted
+   * without its data.
    */
   listens(peer: NodeId, done: (listens: boolean) => void): void {
     const running = this.#running;
@@ -421,7 +422,8 @@ class TransportOnLibp2p implements Libp2pTransport {
       connectedAt: (address) => dialer.knownAt(address, (peer) => table.hasLink(peer)),
       isConnected: (peer) => table.hasLink(peer),
       dial: async (address, peer) => {
-        // libp2p would not dial this node's own ID, though a clone may be at that address.
+        // If the bootstrap address contains this node's own ID, dial it without the ID. libp2p
+        // would refuse to dial itself, but a clone may be at that address.
         const expected = peer === this.self ? '' : peer;
         const result = await this.#connector.dialAny(inZones([address], zonesToTry()), expected);
         return 'failure' in result
@@ -447,8 +449,8 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   /**
-   * Returns the versions that libp2p's identify protocol reported for a peer with which no hello
-   * can be exchanged.
+   * Returns a peer's protocol and Skein versions from libp2p's identify data. This is the fallback
+   * for an incompatible peer that cannot exchange hello messages with us.
    */
   async #softwareOf(
     peer: NodeId,
@@ -492,8 +494,9 @@ class TransportOnLibp2p implements Libp2pTransport {
   }
 
   /**
-   * Dials only the peer's last host, if known, because a failure at another address would prove
-   * nothing about its process.
+   * Opens a new connection to check whether a peer is alive. If the IP address of its last
+   * connection is known, only that address is dialled. A failure at another address would not prove
+   * that the process has exited.
    */
   async #dialAgain(peer: NodeId): Promise<DialResult> {
     return this.#connector.dialAny(this.#lastPlaces(peer), peer, { force: true });
@@ -527,7 +530,9 @@ function failureOf(
   return 'failure' in result ? result.failure : undefined;
 }
 
-/** Returns the zones through which a link-local address might be reachable. */
+/**
+ * Returns the IPv6 zones (local interfaces) through which a link-local address might be reachable.
+ */
 function zonesToTry(): string[] {
   return listInterfaces()
     .filter(({ internal, zone }) => !internal && zone !== '')

@@ -12,9 +12,9 @@ interface YamuxStreamFields {
 }
 
 /**
- * Sends a window update only when half of the window is used. @libp2p/yamux sends one for every
- * data frame, which doubles the socket writes. The window is first widened, as the protocol allows,
- * so that half of it is still enough data in flight.
+ * Makes a stream send a window update only when half of its receive window is used. @libp2p/yamux
+ * sends one for every data frame, which doubles the socket writes. The window is enlarged first, as
+ * the protocol allows, so that throughput does not suffer.
  */
 export function batchWindowUpdates(stream: Stream): void {
   const fields = stream as unknown as Partial<YamuxStreamFields>;
@@ -41,9 +41,9 @@ interface NoiseStreamFields {
 }
 
 /**
- * Avoids an exception per read. The decoder of @libp2p/noise detects an empty buffer by catching a
- * RangeError, which costs more than decrypting a small frame. This patch reports a frame longer
- * than the buffer instead, which also makes the decoder wait.
+ * Avoids one exception per socket read. The decoder of @libp2p/noise detects an empty buffer by
+ * catching a RangeError, which costs more than decrypting a small frame. With this patch, an empty
+ * buffer looks like an incomplete frame, so the decoder waits for more data without an exception.
  */
 export function avoidDecoderExceptions(factory: StreamMuxerFactory): StreamMuxerFactory {
   return {

@@ -14,13 +14,14 @@ export interface CheckedLog {
   readonly salvaged: Salvaged;
   readonly cellId: CellId | '';
   /**
-   * The other nodes that may have this log: the members in the newest readable configuration and,
-   * if entries were lost, nodes that may have become members since.
+   * The other nodes that may have a copy of this log. These are the members in the newest readable
+   * configuration. If entries were lost, the list also includes nodes that may have become members
+   * later.
    */
   readonly others: readonly { readonly nodeId: NodeId; readonly name: string }[];
   /**
-   * Whether no other node can have a copy. False if that is unknown because no configuration is
-   * readable.
+   * True if no other node can have a copy of this log. It is false if that cannot be determined
+   * because no Raft configuration is readable.
    */
   readonly isAlone: boolean;
 }
@@ -52,8 +53,9 @@ export function checkLog(folder: string, node: NodeId): CheckedLog {
 }
 
 /**
- * Returns the nodes that may have become members in lost entries. Every such node opens a session
- * before it receives the log.
+ * Returns the nodes that may have become Raft members in the lost log entries. A node opens a
+ * session before it receives the log, so these are the nodes whose session began after the last
+ * readable configuration.
  */
 function laterMembers({ state, configIndex, losses, missing }: Salvaged): MemberId[] {
   if (losses.length + missing === 0) return [];

@@ -1,6 +1,7 @@
 /**
- * Manages the Raft log directories of a data directory: the active `log` and those that were set
- * aside. A replacement log is written under another name and renamed last.
+ * Manages the Raft log directories in a data directory. `log` is the active one, and replaced logs
+ * are kept as `log-set-aside-TIME`. A replacement log is written under another name and renamed to
+ * `log` when it is complete.
  */
 import {
   closeSync,
@@ -14,11 +15,14 @@ import {
 import { basename, join } from 'node:path';
 
 const LOG_FOLDER = 'log';
-/** A complete log that is about to be renamed to `log`. */
+/** The temporary name of a complete replacement log, just before it is renamed to `log`. */
 const NEXT_FOLDER = 'log-next';
 const ASIDE_PREFIX = 'log-set-aside-';
 
-/** Returns the log directory, creating it on the first start. Completes an interrupted `useLog`. */
+/**
+ * Returns the Raft log directory, and creates it on the first start. If a crash interrupted the
+ * replacement of the log (`useLog`), this finishes the replacement.
+ */
 export function openLogDirectory(dataDir: string): string {
   const folder = logDirectory(dataDir);
   const next = join(dataDir, NEXT_FOLDER);
@@ -35,7 +39,7 @@ export function isAside(folder: string): boolean {
   return basename(folder).startsWith(ASIDE_PREFIX);
 }
 
-/** Returns the log directories that were set aside, oldest first. */
+/** Returns the directories of earlier Raft logs that were replaced but kept, oldest first. */
 export function setAsideLogs(dataDir: string): readonly string[] {
   return readdirSync(dataDir)
     .filter((name) => name.startsWith(ASIDE_PREFIX))
@@ -51,9 +55,11 @@ export function setAsideLogs(dataDir: string): readonly string[] {
 export function useLog(dataDir: string, folder: string, now: number): string {
   const present = logDirectory(dataDir);
   const next = join(dataDir, NEXT_FOLDER);
-  // An earlier process was interrupted between these steps.
+  // If `log-next` exists, an earlier process was interrupted while replacing the log. Move that
+  // directory aside.
   if (existsSync(next)) renameSync(next, asideName(dataDir, now));
-  // If this process is interrupted from here on, the next start finds the log under this name.
+  // If this process is interrupted after this rename, the next start finds the new log as
+  // `log-next`.
   renameSync(folder, next);
   const aside = existsSync(present) ? asideName(dataDir, now) : '';
   if (aside !== '') renameSync(present, aside);
@@ -72,7 +78,8 @@ function asideName(dataDir: string, now: number): string {
 }
 
 function syncFolder(folder: string): void {
-  // Windows cannot open directories for syncing, but journals its renames.
+  // Windows cannot sync directories. Skipping the sync is safe there, because renames are
+  // journalled.
   if (process.platform === 'win32') return;
   const file = openSync(folder, 'r');
   try {

@@ -26,8 +26,8 @@ import { DirectoryDisk } from '../disk/disk.ts';
 import type { CheckedLog } from './check-log.ts';
 
 /**
- * The number of indexes to skip, in addition to the number of entries that could fit in the
- * unreadable bytes.
+ * The recovered log skips this many indexes, so that the index of a lost entry is never reused. It
+ * also skips one index for each entry that could fit in the unreadable bytes.
  */
 const INDEX_GAP = 100_000;
 /** The size of the smallest possible log entry. */
@@ -37,7 +37,10 @@ const PAUSE_REASON = 'recovered from a damaged log: effectful modules of it may 
 export interface RebuiltLog {
   /** The directory with the complete new log, inside the data directory. */
   readonly folder: string;
-  /** The runs that were paused until their owner resumes them. */
+  /**
+   * The runs that the recovery paused, because their effectful modules may already have run. The
+   * user must resume them.
+   */
   readonly paused: readonly RunRecord[];
 }
 
@@ -155,7 +158,9 @@ export async function renewIdentity(checked: CheckedLog, node: NodeId): Promise<
   return true;
 }
 
-/** Gives the new files to the owner of the data directory, in case root ran the recovery. */
+/**
+ * If root ran the recovery, changes the owner of the new files to the owner of the data directory.
+ */
 function giveToOwner(dataDir: string, folder: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(dataDir);

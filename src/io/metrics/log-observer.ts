@@ -1,4 +1,7 @@
-/** Writes notes as log lines, either as one JSON object per line or as short readable text. */
+/**
+ * Writes the node's log events (`Note`), either as one JSON object per line or as short readable
+ * text.
+ */
 import { pino } from 'pino';
 import type { Note, NoteLevel, Observer } from '../../ports/observer.ts';
 import type { TerminalOutput } from '../../terminal/output.ts';
@@ -6,13 +9,13 @@ import { styled } from '../../terminal/sanitize.ts';
 import { mask, maskText } from './masking.ts';
 
 export interface LogInit {
-  /** Notes below this level are dropped. */
+  /** Log events below this level are dropped. */
   readonly level: NoteLevel;
   readonly format: 'json' | 'pretty';
   readonly output: TerminalOutput;
   /**
-   * Returns fields for every line, such as `{ node: 'node1' }`. It is called for each line, because
-   * the name may be known only later.
+   * Returns fields to add to every log line, such as `{ node: 'node1' }`. It is called for each
+   * line, because the node's name may not be known at startup.
    */
   readonly bindings?: () => Readonly<Record<string, unknown>>;
   /** Strings that are masked wherever they appear. */
@@ -83,7 +86,10 @@ const protocolFields: ReadonlySet<string> = new Set([
 ]);
 const PEER_ID = /\b12D3Koo\w{45}/;
 
-/** Returns the writer for people. It omits protocol fields and peer IDs from `info` lines, unless the log level is `debug`. */
+/**
+ * Returns the writer for the human-readable format. It omits protocol fields and peer IDs from
+ * `info` lines, unless the log level is `debug`.
+ */
 function prettyWriter({ level: minimum, output, colour = false, now = Date.now }: LogInit): Write {
   const paint = (style: (typeof colours)[NoteLevel], text: string): string =>
     colour ? styled(style, text) : text;
@@ -106,7 +112,7 @@ function prettyWriter({ level: minimum, output, colour = false, now = Date.now }
           ? ''
           : ` ${shown(err)}`;
     const entry = `${paint('dim', time)} ${paint(colours[level], level.toUpperCase().padEnd(5))} ${message}${pairs === '' ? '' : ` ${paint('dim', pairs)}`}${stack}`;
-    // Continuation lines are indented, so that a line feed in a name or a reason cannot forge an entry.
+    // Indent continuation lines, so that a newline in user-supplied text cannot forge a log entry.
     output.write(`${entry.replaceAll('\n', '\n  ')}\n`);
   };
 }

@@ -9,11 +9,13 @@ import { BoundedNames } from './bounded-names.ts';
 import { ReadyTimes } from './ready-times.ts';
 
 /**
- * The maximum number of pipeline names in labels, which equals the number whose durations the
- * cluster learns.
+ * The maximum number of distinct pipeline names in labels. The cluster remembers module durations
+ * for the same number of pipelines.
  */
 const PIPELINES_MAX = 64;
-/** Older events are ignored, because old events are replayed after a gap in the stream. */
+/**
+ * Events older than this are not counted, because the event stream replays old events after a gap.
+ */
 const NEWS_MS = 60_000;
 const LEADER_MS = 500;
 
@@ -160,7 +162,10 @@ export class NodeMetrics {
       ]);
   }
 
-  /** The gauges are absent while the numbers are unknown, because 0 would mean that all is safe. */
+  /**
+   * Updates the gauges for files that lack a second copy. They are removed while the counts are
+   * unknown, because 0 would wrongly suggest that every file is replicated.
+   */
   #replication({ replication }: ClusterStatus): void {
     const set = (name: string, help: string, value: number | boolean | undefined): void => {
       if (value !== undefined) return this.#set(name, help, [[{}, Number(value)]]);

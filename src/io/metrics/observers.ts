@@ -1,4 +1,4 @@
-/** Observers that fan notes out or count them. */
+/** Observers that forward log events to several other observers, or count them. */
 import type { NoteLevel, Observer } from '../../ports/observer.ts';
 
 /**
@@ -8,8 +8,8 @@ export const EVENT_KINDS_MAX = 512;
 export const OTHER_EVENTS = 'other';
 
 /**
- * Sends every note to each observer. An observer that throws affects neither the others nor the
- * caller.
+ * Returns an observer that forwards every log event to each of `observers`. If one of them throws,
+ * neither the others nor the caller are affected.
  */
 export function tee(...observers: readonly Observer[]): Observer {
   return {
@@ -26,7 +26,7 @@ export function tee(...observers: readonly Observer[]): Observer {
 }
 
 export interface EventCounts extends Observer {
-  /** Returns the number of notes per event since the start. */
+  /** Returns how often each event code has been logged since the start. */
   counts(): ReadonlyMap<string, number>;
   byLevel(): Readonly<Record<NoteLevel, number>>;
 }

@@ -8,8 +8,8 @@ export class ReadyTimes {
   readonly #ready = new Map<string, number>();
   readonly #submitted = new Map<string, number>();
   /**
-   * Whether some ready times were dropped. If so, the submission time is no longer a valid
-   * fallback.
+   * Whether some ready times were dropped because the map was full. If so, a module without an
+   * entry cannot be assumed to have been ready since its run was submitted.
    */
   #isMissing = false;
 

@@ -146,8 +146,9 @@ function passedOver({ needs }: ModuleSpec): DryRunModule {
 }
 
 /**
- * Models a `foreach` as one module. If any item fits no node, the module gets that item's
- * requirements and stays unplaced.
+ * Returns a single module that stands in for all items of a `foreach` in the prediction. If no node
+ * meets the requirements of some item, the stand-in gets those requirements, so that it is reported
+ * as unplaced.
  */
 function asHardestItem(module: ModuleSpec, nodes: readonly PlayedNode[]): DryRunModule {
   if (module.foreach === undefined) return module;

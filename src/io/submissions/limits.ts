@@ -13,20 +13,23 @@ export const SMALL_SUBMISSIONS_BYTES_MAX = 32 * 1024 * 1024;
 export const LARGE_SUBMISSIONS_BYTES_MAX = 128 * 1024 * 1024;
 /** Time that a submission waits for its turn before it is refused with 429. @limit http The command line gives up on a silent node after 35 s. */
 export const SUBMISSION_WAIT_MS_MAX = 20_000;
-/** The start of a body is buffered without a reservation, so a client that sends only headers holds none. */
+/**
+ * This many bytes of a body are buffered before any memory is reserved. A client that sends only
+ * headers therefore cannot tie up the memory budget.
+ */
 export const SUBMISSION_UNRESERVED_BYTES = 64 * 1024;
-/** An upload that is slower than this loses its reservation when another submission is waiting. */
+/** An upload that is slower than this is aborted if another submission is waiting for memory. */
 export const UPLOAD_BYTES_PER_SECOND_MIN = 256 * 1024;
 /** The speed of an upload is measured over this interval. */
 export const UPLOAD_CHECK_MS = 2000;
 /**
- * A larger body is parsed on a worker thread. A smaller one takes only a few milliseconds on the
- * main thread.
+ * A request body larger than this is parsed on a worker thread. Smaller bodies take only a few
+ * milliseconds on the main thread.
  */
 export const SUBMISSION_INLINE_BYTES_MAX = 16 * 1024;
 /**
- * A longer pipeline text is compiled on a worker thread. Text takes ten times as long to process as
- * a compiled run.
+ * A pipeline text longer than this is compiled on a worker thread. The limit is low because text
+ * takes ten times as long to process as an already compiled run.
  */
 export const PIPELINE_INLINE_LENGTH_MAX = 2 * 1024;
 /** The number of submissions that are parsed concurrently. Further ones are queued. */
@@ -48,7 +51,7 @@ export const CHECKED_STEPS_MAX = 100;
 /** The maximum number of names in each list of a validation result. */
 export const CHECKED_NAMES_MAX = 10;
 /**
- * Validation skips placement prediction for larger pipelines, because the web UI validates on every
- * keystroke.
+ * Validation predicts node placement only for pipelines with at most this many modules, because the
+ * web UI validates on every keystroke.
  */
 export const CHECKED_PLANNED_MAX = 2000;

@@ -7,7 +7,10 @@ import type { SubmissionStore } from './compile-text.ts';
 
 export type ToThread =
   | { readonly type: 'read'; readonly body: Uint8Array }
-  /** Validates a pipeline without submitting it. `nodes` are the candidates for its modules. */
+  /**
+   * A request to validate a pipeline without submitting it. `nodes` lists the nodes that could run
+   * its modules.
+   */
   | { readonly type: 'check'; readonly body: Uint8Array; readonly nodes: readonly OfferedNode[] }
   | { readonly type: 'placed'; readonly id: number; readonly result: Result<unknown> };
 
@@ -22,8 +25,8 @@ export type FromThread =
     };
 
 /**
- * `putKnown` is excluded, because a pipeline submitted over the network has no local source
- * directory.
+ * The store methods that a submission thread can call on the main thread. `putKnown` is excluded,
+ * because a pipeline submitted over the network has no local source directory.
  */
 export type StoreMethod = Exclude<keyof SubmissionStore, 'putKnown'>;
 

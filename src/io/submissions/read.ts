@@ -19,8 +19,9 @@ export interface SubmissionParsers {
 }
 
 /**
- * Matches everything that lets a short pipeline take long to compile: lists of items, functions that build values, YAML
- * aliases, and escapes, which could spell any of these.
+ * Matches the features that can make a short pipeline slow to compile: `matrix` and `foreach`,
+ * functions that build values, and YAML aliases. It also matches backslashes, because an escape
+ * sequence could disguise any of these.
  */
 const mayExpand = /matrix|foreach|json|format|join|[*\\]/i;
 

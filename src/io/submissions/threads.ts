@@ -94,8 +94,8 @@ export class SubmissionThreads {
   }
 
   /**
-   * Starts the next job. Parsing needs many times the size of a body in memory, so large bodies are
-   * parsed one at a time. That also leaves a thread for small ones.
+   * Starts the next job. Parsing uses many times more memory than the body's size, so only one
+   * large body is parsed at a time. This also keeps a thread free for small bodies.
    */
   #next(): void {
     const threads = [...this.#threads];
@@ -128,8 +128,8 @@ class SubmissionThread {
   #job: Job | undefined;
   #timer: NodeJS.Timeout | undefined;
   /**
-   * The number of pending requests to the main thread. The time limit is suspended while there are
-   * any.
+   * The number of this thread's pending requests to the main thread. The time limit for parsing is
+   * suspended while a request is pending.
    */
   #asked = 0;
 

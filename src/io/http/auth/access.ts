@@ -11,15 +11,15 @@ export interface HttpAccess {
   /** A one-line description of who has access, for the start banner. */
   readonly shown: string;
   /**
-   * The token, set only if it was just created and some client will need it. It is shown only this
-   * once.
+   * The token to show to the user once. It is set only if the token was just created and some
+   * client will need it.
    */
   readonly newToken?: string;
 }
 
 /**
- * A token from the environment is required of every client, because the user's proxy may rely on
- * that.
+ * Returns the access policy for HTTP over TCP. If the token comes from SKEIN_HTTP_TOKEN, even local
+ * clients must send it, because the user may run a proxy that relies on this check.
  */
 export async function httpAccess(token: HttpToken, host: string): Promise<HttpAccess> {
   const { text, source, path } = token;

@@ -75,8 +75,8 @@ export async function isAdmitted(request: FastifyRequest, init: GuardInit): Prom
 }
 
 /**
- * Returns whether the request came through a proxy. A proxy acts for other clients, so its own uid
- * grants no trust.
+ * Returns whether the request came through a proxy. Such a request needs a token even if the proxy
+ * runs as a trusted user, because the real client is unknown.
  */
 function isForwarded(headers: FastifyRequest['headers']): boolean {
   return Object.keys(headers).some((name) =>

@@ -14,7 +14,7 @@ import { route, verbs } from '../server/route.ts';
 /** A session lasts 12 hours, so one login covers a working day. */
 const SESSION_S = 12 * 3600;
 const SESSIONS_MAX = 1000;
-/** The lifetime of a login link, just long enough to pass it on. */
+/** The lifetime of a login link. It is just long enough to copy the link into a browser. */
 const LINK_MS = 60_000;
 const LINKS_MAX = 100;
 
@@ -66,8 +66,9 @@ export class Sessions {
   }
 
   /**
-   * Returns whether `cookies` holds a valid session. Browsers also send the cookie to other users'
-   * servers on this host, so it is valid only for the uid that logged in.
+   * Returns whether `cookies` contains a valid session. A session is valid only for the uid that
+   * logged in. Browsers send the cookie to every port of a host, so another user's server could
+   * capture it.
    */
   holds(cookies: string | undefined, user: number | undefined): boolean {
     const id = (cookies ?? '')

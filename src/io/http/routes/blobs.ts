@@ -112,7 +112,10 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
   );
 }
 
-/** In fastify paths, `::` is a literal colon. */
+/**
+ * Registers the routes that handle many blobs in one request. In fastify paths, `::` is a literal
+ * colon.
+ */
 function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
   route(
     app,

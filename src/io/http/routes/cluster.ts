@@ -27,7 +27,10 @@ interface ClusterRoutesInit {
   /** Returns the URL of the HTTP server, which is known only once it listens. */
   readonly httpUrl: () => string;
   readonly joinCommands: () => readonly string[];
-  /** Whether a request to a path that needs no token would pass authentication. */
+  /**
+   * Returns whether a request is authenticated. Health checks need no token, but hide some details
+   * from unauthenticated clients.
+   */
   readonly isAdmitted: (request: FastifyRequest) => Promise<boolean>;
 }
 
@@ -189,7 +192,8 @@ function healthRoutes(
       { summary, query: readyQuerySchema, answer: view.healthSchema },
       async ({ query: { verbose }, request }, reply) => {
         const cluster = api.status();
-        // The advice for a damaged log names the data directory.
+        // The advice for a damaged log contains the path of the data directory, so hide it from
+        // unauthenticated clients.
         const isHidden = cluster.node.phase === 'damaged' && !(await isAdmitted(request));
         const checks = readiness(isHidden ? { ...cluster, advice: DAMAGED_LOG } : cluster);
         const failed = checks.filter((check) => !check.ok);

@@ -1,7 +1,7 @@
 /**
  * Searches a module's log as a terminal would show it: colour codes inside a word do not prevent a
- * match, and overwritten text is not found. The log is searched as Latin-1 in large blocks, which
- * is ten times faster.
+ * match, and overwritten text is not found. For a tenfold speed-up, the log is decoded as Latin-1
+ * and searched in large blocks.
  */
 import { collapseOverwrites, withoutColours } from '../../../core/lib/terminal-text.ts';
 import type { LogEvent, LogPosition } from '../../../runtime/api.ts';
@@ -55,7 +55,8 @@ class LogSearch {
   }
 
   take({ fence, offset, next, bytes }: Extract<LogEvent, { type: 'output' }>): void {
-    // A truncation marker is shorter than the range of the log that it replaces.
+    // Detect the marker that stands in for a truncated part of the log. Its byte length differs
+    // from the range of offsets that it covers.
     const isMark = next - offset !== bytes.byteLength;
     if (isMark) this.endLine();
     if (this.#bytes === 0) this.#at = { fence, offset };
@@ -87,7 +88,8 @@ class LogSearch {
   }
 
   /**
-   * Searches complete lines. `printed` and `seen` have the same lines, but their lengths differ.
+   * Searches a block of complete lines. `printed` is the raw output, and `seen` is the text that a
+   * terminal would show. Both have the same number of lines, but at different offsets.
    */
   #look(printed: string): void {
     const seen = withoutColours(collapseOverwrites(printed));

@@ -21,8 +21,8 @@ import { logHitsSchema, type LogEventJson, type LogHitsJson } from '../views/eve
 import { presentSummary } from '../views/runs.ts';
 
 /**
- * The time allowed for the final line of a text response to be sent before the connection is
- * aborted.
+ * If a log becomes unavailable during a text response, a final line gives the reason. The
+ * connection is aborted after this delay, so that the line can be sent first.
  */
 const REASON_FLUSH_MS = 100;
 
@@ -49,7 +49,8 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       const seen = positionOf(headers['Last-Event-ID']);
       const after = seen ?? positionOf(query.after);
       const before = positionOf(query.before);
-      // A client that reconnects has already received the tail.
+      // Ignore the `tail` parameter when a client reconnects, because the client has already
+      // received those lines.
       const tail = seen === undefined ? query.tail : undefined;
       const log = api.log(run, module, {
         follow: follow === 'true',
@@ -145,8 +146,9 @@ interface ServerSentEvent {
 }
 
 /**
- * A finished execution is announced only when the event after it could be read. So a request for a
- * log that is unavailable fails with the reason, instead of starting a stream that breaks off.
+ * Converts log events to server-sent events. The event that announces a finished execution is held
+ * back until the following event has been read. If the log is unavailable, the request then fails
+ * with a proper error instead of a truncated stream.
  */
 async function* logStreamEvents(
   log: AsyncIterable<LogEvent>,
@@ -164,8 +166,8 @@ async function* logStreamEvents(
 }
 
 /**
- * Ends the stream with a `problem` event if a log is unavailable, because clients of a whole run's
- * log cannot resume to learn the reason.
+ * Ends the stream with a `problem` event if a log is unavailable. The log stream of a whole run
+ * cannot be resumed, so the client has no other way to learn the reason.
  */
 async function* withProblem(
   told: AsyncIterable<ServerSentEvent>,
@@ -179,8 +181,8 @@ async function* withProblem(
 }
 
 /**
- * Appends the reason as a last line if a log is unavailable, because the status code has already
- * been sent.
+ * If a log becomes unavailable, appends the reason as a final line of text. The HTTP status cannot
+ * report it, because the headers have already been sent.
  */
 async function* withReason(
   parts: AsyncIterable<Uint8Array | string>,
@@ -197,8 +199,8 @@ async function* withReason(
 }
 
 /**
- * Reads the first item before the response starts, so that an error such as an unknown run becomes
- * a problem document instead of a broken stream.
+ * Reads the first item before the HTTP response starts. An early error, such as an unknown run,
+ * then produces a normal error response instead of a broken stream.
  */
 async function begun<T>(items: AsyncGenerator<T, void, void>): Promise<Begun<T>> {
   let first: IteratorResult<T, void> | undefined = await items.next();

@@ -227,8 +227,8 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
 }
 
 /**
- * Clients send `Last-Event-ID` when they reconnect. The `after` parameter is for clients that
- * cannot set headers.
+ * Registers the event stream routes. A reconnecting client resumes with the `Last-Event-ID` header,
+ * or with the `after` parameter if it cannot set headers.
  */
 function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): void {
   const events = {

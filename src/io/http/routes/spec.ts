@@ -83,8 +83,9 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
 }
 
 /**
- * Evaluates a module's environment variables as its node does. Returns none if they cannot be
- * evaluated yet, and omits those that depend on a `foreach` item.
+ * Evaluates a module's environment variables in the same way as the node that runs it. Variables
+ * that depend on a `foreach` item are omitted. The result is empty if evaluation is not possible
+ * yet.
  */
 async function valuesOf(
   api: NodeApi,

@@ -39,7 +39,8 @@ interface SubmitRoutesInit {
 export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): void {
   const bodies = new SubmissionBodies(init.submissionBytesMax);
   scope.removeAllContentTypeParsers();
-  // The handler reads the stream itself, so a request that is refused earlier never holds a reservation.
+  // Pass the body to the handler unread. A request that is rejected before the handler runs then
+  // reserves no memory.
   scope.addContentTypeParser('application/json', (_request, payload, done) => done(null, payload));
   const read = <T>(
     { body, headers }: FastifyRequest,

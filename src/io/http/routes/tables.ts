@@ -1,4 +1,7 @@
-/** Lists, reads, writes and deletes rows of the replicated tables that `records/tables.ts` declares. */
+/**
+ * Routes to list, read, write and delete rows of the replicated tables. The tables are declared in
+ * `records/tables.ts`.
+ */
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../../errors.ts';

@@ -9,9 +9,12 @@ import { FIRST_REQUEST_MS_MAX, HTTP_CONNECTIONS_MAX } from '../limits.ts';
 
 export class Connections {
   readonly #countMax: number;
-  /** The remote address of each open connection, which a closed socket no longer reports. */
+  /**
+   * The remote address of each open connection. It is saved here because a socket no longer reports
+   * it after closing.
+   */
   readonly #addresses = new Map<Socket, string>();
-  /** Anonymous connections by remote address, oldest first. */
+  /** The connections that have not authenticated yet, by remote address, oldest first. */
   readonly #anonymous = new Map<string, Set<Socket>>();
   readonly #requested = new WeakSet<Socket>();
 
@@ -24,7 +27,7 @@ export class Connections {
     server.on('request', ({ socket }: IncomingMessage) => this.#requested.add(socket));
   }
 
-  /** Protects a connection from being closed in favour of another one. */
+  /** Marks a connection as authenticated, so that it is never evicted to admit a new connection. */
   authenticated(socket: Socket): void {
     const address = this.#addresses.get(socket);
     if (address === undefined) return;
@@ -40,7 +43,8 @@ export class Connections {
     const closeIfSilent = (): void => {
       if (!this.#requested.has(socket)) socket.destroy();
     };
-    // If the event loop was busy, the request may be waiting unread. It is read before the immediate runs.
+    // If the event loop was busy, a request may have arrived but not been read yet. `setImmediate`
+    // lets Node.js read it before the connection is closed as silent.
     const deadline = setTimeout(() => setImmediate(closeIfSilent), FIRST_REQUEST_MS_MAX).unref();
     socket.once('close', () => {
       clearTimeout(deadline);
@@ -49,7 +53,10 @@ export class Connections {
     if (this.#addresses.size > this.#countMax) this.#evict();
   }
 
-  /** Closes the oldest anonymous connection of the address that has the most, so a flood displaces its own connections. */
+  /**
+   * Finds the address with the most unauthenticated connections, and closes the oldest of them. A
+   * client that floods the server therefore evicts only its own connections.
+   */
   #evict(): void {
     const [oldest] = [...this.#anonymous.values()].reduce((most, sockets) =>
       sockets.size > most.size ? sockets : most,

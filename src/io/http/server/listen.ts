@@ -20,7 +20,10 @@ export interface ListenInit extends Omit<
   HttpInit,
   'localSockets' | 'httpUrl' | 'pageUrls' | 'onAuthenticated'
 > {
-  /** The most TCP connections that may be open at a time. @default HTTP_CONNECTIONS_MAX */
+  /**
+   * The maximum number of open TCP connections.
+   * @default HTTP_CONNECTIONS_MAX
+   */
   readonly connectionsMax?: number;
   readonly host: string;
   readonly port: PortOption;
@@ -32,7 +35,7 @@ export interface ListenInit extends Omit<
 }
 
 export interface HttpListener {
-  /** For example, `http://127.0.0.1:8080`. */
+  /** The base URL of the server, such as `http://127.0.0.1:8080`. */
   readonly url: string;
   readonly port: number;
   /**

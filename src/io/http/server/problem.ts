@@ -18,11 +18,13 @@ export interface Problem {
   readonly title: string;
   readonly status: number;
   readonly detail: string;
-  /** Absent for internal errors (status 500). */
+  /** The Skein error code. It is absent for internal errors (status 500). */
   readonly code?: ErrorCode;
   readonly hint?: string;
   readonly problems?: readonly unknown[];
-  /** True if the request was refused only because the node is busy, so that sending it again will help. */
+  /**
+   * True if the request was rejected only because the node is busy, so the client should retry it.
+   */
   readonly retryable?: boolean;
 }
 
@@ -122,8 +124,8 @@ export function checked<T extends z.ZodType>(schema: T, value: unknown, what: st
 }
 
 /**
- * Flattens validation issues. For a failed union it reports the branch that matched deepest, which
- * is more useful than "Invalid input".
+ * Flattens zod's validation issues. If a value matches no branch of a union, this reports the
+ * issues of the closest branch, which helps more than "Invalid input".
  */
 function placesOf(
   issues: readonly z.core.$ZodIssue[],

@@ -17,7 +17,7 @@ export interface Operation {
   /** The request body: JSON that matches this schema, or the `bytes` of a file. */
   readonly body?: z.ZodType | 'bytes';
   /**
-   * Set if the body may be large, so the handler reads it itself instead of receiving it parsed.
+   * Set if the body may be large. The handler then receives the raw stream instead of parsed JSON.
    */
   readonly readsBody?: true;
   readonly bodyBytesMax?: number;
@@ -51,8 +51,8 @@ declare module 'fastify' {
      */
     readonly operations?: readonly DeclaredOperation[];
     /**
-     * Whether the body is a file, which only has to make progress instead of arriving within the
-     * request timeout.
+     * Whether the body is a file upload. An upload may exceed the request timeout as long as data
+     * keeps arriving.
      */
     readonly longBody?: boolean;
     /** Whether the route never requires a token. */
@@ -150,8 +150,8 @@ export function verbs<const P extends string>(app: FastifyInstance, path: P): Ad
 }
 
 /**
- * Extracts the verb of `NAME:VERB`. An empty name is left for the handler to reject when it looks
- * the name up.
+ * Extracts the verb from a path segment such as `ab3d:cancel`. The name before the colon is not
+ * checked here, because the handler's lookup rejects an empty name.
  */
 function splitVerb(target: string, known: readonly string[]): { readonly verb: string } {
   const colon = target.lastIndexOf(':');

@@ -136,7 +136,10 @@ const moduleFiles = z.strictObject({
     .max(FILES_PER_MODULE_MAX),
 });
 
-/** The module record, plus the stricter rules that apply only to client requests. */
+/**
+ * The schema of a module in a submission. It extends the schema generated from `moduleTemplate`
+ * with stricter rules that apply only to client requests.
+ */
 const moduleSpec = z.strictObject({
   ...fieldSchemas(moduleTemplate, json),
   name,
@@ -485,7 +488,8 @@ export const readyQuerySchema = z.looseObject({
 });
 export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 /**
- * An idempotency key. Quotes, which the IETF draft requires, are optional and not part of the key.
+ * An idempotency key. The IETF draft for this header requires surrounding quotes. Here they are
+ * optional and are not part of the key.
  */
 export const requestKeySchema = z
   .string()

@@ -213,7 +213,8 @@ function acceptEmptyJson(app: FastifyInstance): void {
 }
 
 /**
- * Parses the text again, because the message of `JSON.parse` includes the position of the error.
+ * Returns the error for a body that is not valid JSON. The text is parsed again with `JSON.parse`,
+ * whose message includes the position of the syntax error.
  */
 function invalidJson(text: string, fallback: Error): SkeinError {
   let message = fallback.message;

@@ -1,7 +1,8 @@
 /**
- * Receives the bodies of submissions within one memory budget. A body reserves its whole size before it is buffered and keeps
- * the reservation until its request has been answered. While it waits for its turn the socket is not read, so the bytes stay
- * with the sender. Small bodies have a pool of their own and never wait for large ones.
+ * Receives the request bodies of run submissions within a fixed memory budget. Each request
+ * reserves memory for its whole body before buffering it, and releases the memory once it has been
+ * answered. While a request waits for memory, its socket is not read. Small bodies have a separate
+ * budget, so they never wait for large ones.
  */
 import { on } from 'node:events';
 import type { Readable } from 'node:stream';
@@ -23,7 +24,10 @@ interface Pools {
   readonly large: BytePool;
 }
 
-/** The rest of the body will not be read, so the connection cannot be reused. */
+/**
+ * The headers for rejecting a request before its body has been read. The connection cannot be
+ * reused in that case.
+ */
 const closing = { connection: 'close' };
 
 export class SubmissionBodies {
@@ -85,7 +89,8 @@ class Upload {
       for await (const [chunk] of chunks as AsyncIterable<[Uint8Array]>) {
         const end = this.#received + chunk.byteLength;
         if (end > this.#bytesMax) throw tooLarge(this.#bytesMax);
-        // A refused body is read and discarded, because many clients read no response until they have sent everything.
+        // If no memory could be reserved, keep reading and discard the body. Many clients do not
+        // read the error response until they have sent everything.
         if (!isRefused && end > this.#buffer.byteLength) isRefused = !(await this.#grow(end));
         if (!isRefused) this.#buffer.set(chunk, this.#received);
         this.#received = end;
@@ -107,7 +112,11 @@ class Upload {
     this.#reserved = undefined;
   }
 
-  /** Reserves the declared size, or else the most that the pool allows one body. Returns false if the wait timed out. */
+  /**
+   * Reserves memory for the body and enlarges the buffer. It reserves the Content-Length if there
+   * is one, and otherwise the size limit for a small or a large body. Returns false if the wait for
+   * memory timed out.
+   */
   async #grow(needed: number): Promise<boolean> {
     clearInterval(this.#speedCheck);
     const largest =
@@ -126,7 +135,7 @@ class Upload {
     return isGranted;
   }
 
-  /** A slow upload is tolerated for as long as no other one waits for its memory. */
+  /** Aborts this upload if it is too slow while another upload is waiting for memory. */
   #watchSpeed(pool: BytePool): void {
     let before = this.#received;
     this.#speedCheck = setInterval(() => {
@@ -136,7 +145,10 @@ class Upload {
     }, UPLOAD_CHECK_MS).unref();
   }
 
-  /** A body without a declared size has reserved more than it turned out to need. */
+  /**
+   * Releases the unused part of the memory reservation. A body without a Content-Length reserves
+   * more than it needs.
+   */
   #shrinkReservation(): void {
     if (this.#reserved === undefined) return;
     const { pool, bytes } = this.#reserved;

@@ -23,8 +23,8 @@ const views = [
 ] as const;
 
 /**
- * The content security policy. Module logs, names and artifacts cannot run as scripts, and no other
- * host is contacted.
+ * The content security policy. It prevents module logs, names and artifacts from running as
+ * scripts, and the page from contacting other hosts.
  */
 const POLICY = [
   "default-src 'none'",
@@ -56,8 +56,8 @@ const encodings = [
 ] as const;
 
 /**
- * The web UI's files need no token: they are the same on every node, and the UI prompts for the
- * token. They are not part of the API.
+ * The route options for the web UI's files, which are not part of the API. They need no token,
+ * because they are the same on every node and the UI itself prompts for the token.
  */
 const open = { config: { isOpen: true, operations: [] } } as const;
 
@@ -78,8 +78,8 @@ function bytesOf(file: string, suffix: string): Promise<Buffer> {
 }
 
 /**
- * The script chunks to preload for a run's URL (see src/web/run/run.tsx), as pairs of query
- * parameter and file name prefix.
+ * The scripts to preload for a run's page (see src/web/run/run.tsx). Each pair is a query parameter
+ * of the URL and the file name prefix of the script that it needs.
  */
 const runParts = [
   ['view', 'pictures-'],
@@ -119,8 +119,8 @@ export function webUiRoutes(
   let names = listed();
   const files = new Map<string, Promise<Buffer>>();
   /**
-   * Clears the caches, so that a reload shows the new web UI after the package was updated under a
-   * running node.
+   * Clears the cached files and their list. If Skein is upgraded while the node is running, a
+   * reload then shows the new web UI.
    */
   const forget = (): void => {
     files.clear();

@@ -14,7 +14,10 @@ import type { EventStream } from './event-stream.ts';
 
 /** The interval between checks for changes. */
 const LOOK_MS = 250;
-/** The heartbeat interval. A longer silence shows a client that the node is not responding. */
+/**
+ * The heartbeat interval. If a client receives nothing for longer, it can conclude that the node is
+ * not responding.
+ */
 const ALIVE_MS = 1000;
 /** Updates are deferred for a client with more unsent bytes than this. */
 const BEHIND_BYTES = 256 * 1024;

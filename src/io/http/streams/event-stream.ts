@@ -8,13 +8,18 @@ import {
   SSE_TOTAL_BYTES_MAX,
 } from '../limits.ts';
 
-/** The total of all streams is checked only when this stream has more unsent bytes than this. */
+/**
+ * The limit on all streams together (`SSE_TOTAL_BYTES_MAX`) is checked only if this stream has more
+ * than this many unsent bytes.
+ */
 const UNCOUNTED_BYTES = 256 * 1024;
 
-/** The number of written bytes that count as one step of a `Slice`. */
+/**
+ * Writing this many bytes costs one step of the work budget for an event loop turn (see `paced`).
+ */
 const WRITTEN_PER_STEP = 128;
 
-/** Producers may continue while at most this many bytes are unsent. */
+/** The backpressure threshold: `drained` waits only if more than this many bytes are unsent. */
 const UNDRAINED_BYTES = 256 * 1024;
 
 type StreamEnd = 'ended' | 'gone' | 'slow';
@@ -56,7 +61,10 @@ export class EventStream {
   readonly #heartbeat: NodeJS.Timeout;
   #isOpen = true;
   #isWithinEvent = false;
-  /** The bytes written so far, and the bytes that the client had read at the last heartbeat. */
+  /**
+   * `#given` counts the bytes written so far. `#taken` counts those that the client had read by the
+   * last heartbeat.
+   */
   #given = 0;
   #taken = 0;
 
@@ -108,8 +116,8 @@ export class EventStream {
   }
 
   /**
-   * Resolves when the buffer has drained or the client has disconnected, or at once if little is
-   * buffered.
+   * Resolves when the buffer has drained or the client has disconnected. It resolves immediately if
+   * at most `UNDRAINED_BYTES` are buffered.
    */
   async drained(): Promise<void> {
     const response = this.#response;
@@ -129,8 +137,8 @@ export class EventStream {
   }
 
   /**
-   * Sends a heartbeat, or disconnects a client that has pending data but has read nothing since the
-   * last one.
+   * Sends a heartbeat. If data is pending and the client has read nothing since the previous
+   * heartbeat, it disconnects the client instead.
    */
   #beat(): void {
     const taken = this.#given - this.unsentBytes();
@@ -141,8 +149,8 @@ export class EventStream {
   }
 
   /**
-   * Writes to the buffer. A burst, such as a run's history, may wait in memory, but only up to the
-   * limits.
+   * Writes to the response buffer, which absorbs bursts such as the replay of a run's history. The
+   * client is disconnected if the buffer exceeds its own limit or the limit for all streams.
    */
   #write(text: string | Buffer): void {
     if (!this.#isOpen) return;

@@ -16,7 +16,7 @@ export interface EventText {
 
 export class EventTexts {
   readonly #texts = new WeakMap<Events, EventText>();
-  /** The total size of the texts that some client has not received yet. */
+  /** The total size of the serialised events that at least one client has not received yet. */
   heldBytes = 0;
 
   /** Returns the serialised events and holds a reference until `sent` is called. */

@@ -37,7 +37,8 @@ export async function* runLog(
     for (const event of events) if (hasLog(event)) readers.add(event.module);
   });
   const ended = api.wait(runId, options.signal).then(
-    // Events may have been missed for some modules, so add them all at the end.
+    // Some modules' events may have been missed. When the run ends, add every module that has a
+    // log; duplicates are ignored.
     (view) => readers.finish(printing(view.moduleList)),
     (error: unknown) => readers.fail(error),
   );
@@ -51,8 +52,8 @@ export async function* runLog(
 }
 
 /**
- * Returns whether the event shows that a module has a log. A `foreach` module has none; its items
- * do.
+ * Returns whether the event shows that a module has a log. A `foreach` module never has a log of
+ * its own; only its items do.
  */
 function hasLog({ type, module, phase, printed, attempt, items }: RunEvent): boolean {
   const begun = phase === 'running' || phase === 'claimed' || printed || attempt > 1;

@@ -15,11 +15,14 @@ import { presentSummary, lazyRunJson } from '../views/runs.ts';
 import type { StatusBroadcaster } from './cluster-status.ts';
 
 /**
- * After this long without events, the stream checks whether the run has finished, because the
- * client may have resumed after the last event.
+ * After this long without events, the stream checks whether the run has finished. A client that
+ * reconnects after the run's last event would otherwise wait forever.
  */
 const QUIET_MS = 5000;
-/** How long the serialised final state of a run is cached for its other clients. */
+/**
+ * The serialised final state of a run is cached for this long, so that all clients following the
+ * run can share it.
+ */
 const FINAL_KEPT_MS = 5000;
 
 export class RunStreams {
@@ -136,7 +139,8 @@ export class RunStreams {
 
   async #isFinal(runId: string): Promise<boolean> {
     try {
-      // The leader may have reported the end before this node's replica has applied it.
+      // The leader may report that the run has finished before this node has applied that log
+      // entry, so check the local state.
       const local = await this.#api.summary(runId);
       return isFinalPhase(local.phase);
     } catch (error) {

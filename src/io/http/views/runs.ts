@@ -93,7 +93,7 @@ const logRef = z
   .nullable()
   .meta({ description: 'The blob with the full log; null if `tail` is the full log' });
 
-/** The memory usage and reservation of an execution. */
+/** The fields for an execution's peak and reserved memory. */
 const memoryShape = {
   memoryUsed: count.exactOptional().meta({
     description: 'Peak memory usage in bytes; 0 if unknown',

@@ -23,7 +23,7 @@ const TAG_BYTES = 16;
 const FRAME_HEAD_BYTES = 12;
 const STREAM_ID_AT = 4;
 const LENGTH_AT = 8;
-/** `StreamState.Established` of yamux, in which no flags remain to be sent. */
+/** The value of yamux's `StreamState.Established`. In this state, data frames need no flags. */
 const ESTABLISHED = 3;
 
 interface Sized {
@@ -101,8 +101,8 @@ export function withFastPath(factory: StreamMuxerFactory): StreamMuxerFactory {
 }
 
 /**
- * Like `stream.send`, but uses the fast path if possible. The stream must have been opened by this
- * node.
+ * Sends bytes on a stream, using the fast path if possible and `stream.send` otherwise. The stream
+ * must have been opened by this node.
  */
 export function sendOn(stream: Stream, bytes: Uint8Array): boolean {
   const path = pathOfStream.get(stream);
@@ -135,7 +135,8 @@ class FastPath {
   /** @returns False if the bytes must take the normal path. */
   send(stream: YamuxStream, bytes: Uint8Array): boolean {
     const { length } = bytes;
-    // Let yamux send the last byte of a window, so that it notices that it has to wait.
+    // A frame that would exhaust the send window takes the normal path, so that yamux notices the
+    // full window and waits for an update.
     if (length > FAST_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
     if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#nothingWaitsOut())
       return false;
@@ -206,8 +207,9 @@ class FastPath {
   }
 
   /**
-   * Delivers the bytes only if they are exactly one plain data frame, within the window of a stream
-   * that has a receiver. Returns whether it did.
+   * Delivers decrypted bytes directly to a stream's receiver, bypassing yamux. Returns false
+   * without delivering unless the bytes are exactly one data frame, have no flags and fit the
+   * stream's receive window.
    */
   #deliver(bytes: Uint8Array): boolean {
     const length = bytes.length - FRAME_HEAD_BYTES;
@@ -217,8 +219,8 @@ class FastPath {
     const stream = this.#muxer.streams.find(({ streamId }) => streamId === id);
     const receive = stream && receiverOfStream.get(stream);
     if (stream === undefined || receive === undefined || !readsAtOnce(stream)) return false;
-    // Leave a frame that exceeds the window to yamux, which closes the connection. A failed window
-    // update closes it too.
+    // A frame that exceeds the receive window takes the normal path, where yamux closes the
+    // connection. A failed window update also closes the connection.
     if (length > stream.recvWindowCapacity) return false;
     stream.recvWindowCapacity -= length;
     try {

@@ -52,7 +52,10 @@ export function splitPayload(payload: Uint8Array): Uint8Array[] {
   return messages;
 }
 
-/** The size of the reusable buffer, which fits a frame with one blob piece. */
+/**
+ * The size of the reusable reassembly buffer. It is large enough for a frame that carries one piece
+ * of a blob transfer.
+ */
 const REUSED_BYTES_MAX = 320 * 1024;
 
 /**
@@ -129,8 +132,8 @@ export class FrameParser {
   }
 
   /**
-   * One buffer is enough, because each `push` reassembles at most one frame. All others are views
-   * into the pushed chunk.
+   * Returns a buffer for reassembling a fragmented frame. One reusable buffer is enough, because
+   * each `push` reassembles at most one frame. The other frames are views into the pushed chunk.
    */
   #roomFor(length: number): Uint8Array {
     if (this.#room === undefined || length > REUSED_BYTES_MAX) return new Uint8Array(length);

@@ -19,7 +19,10 @@ export interface Hello {
 
 const FIELD_LENGTH_MAX = 256;
 
-/** The encoding is positional, so later versions can append fields that this version ignores. */
+/**
+ * Encodes a hello message as an array. Later versions can append fields, which this version
+ * ignores.
+ */
 export function encodeHello(hello: Hello): Uint8Array {
   return encode([
     hello.wireVersion,

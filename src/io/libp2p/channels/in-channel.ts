@@ -95,8 +95,8 @@ class PayloadReader {
     try {
       for (const message of messages) this.#sink.message(plain(message));
     } catch (error) {
-      // An error from the receiver is a bug in this node, not bad input. Rethrow it where the
-      // stream's promises cannot swallow it.
+      // An error from the message handler is a bug in this node, not bad input. Rethrow it in a
+      // microtask, so that the stream's promise chain cannot swallow it.
       queueMicrotask(() => {
         throw error;
       });

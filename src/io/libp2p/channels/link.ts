@@ -1,4 +1,7 @@
-/** One connection to a peer, with our outgoing channels and the peer's hello. */
+/**
+ * A link is one connection to a peer, together with our outgoing channels and the peer's hello (its
+ * handshake message).
+ */
 import type { Connection } from '@libp2p/interface';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { nodeId } from '../../../core/lib/ids.ts';
@@ -56,7 +59,7 @@ export class Link {
   readonly peer: NodeId;
   readonly order: number;
   readonly openedAt: number;
-  /** Set once the peer's hello has been accepted. */
+  /** The peer's handshake message. It is undefined until the message has been accepted. */
   hello: Hello | undefined;
   readonly #out: Readonly<Record<Channel, OutChannel>>;
   readonly #clock: Clock;
@@ -99,8 +102,8 @@ export class Link {
   }
 
   /**
-   * Opens the `raft` and `work` streams, which send the hello at once. `bulk` and `blob` are opened
-   * on first use.
+   * Opens the `raft` and `work` streams, each of which immediately sends our hello message. The
+   * `bulk` and `blob` streams are opened on first use.
    */
   open(): void {
     this.#out.raft.open();
@@ -121,8 +124,8 @@ export class Link {
   }
 
   /**
-   * Closes the connection after our own hello has been sent, so that the peer can also log the
-   * reason.
+   * Rejects an incompatible peer. The connection is closed only after our hello message has been
+   * sent, so that the peer can also log the mismatch.
    */
   refuse(): void {
     if (this.#refused) return;

@@ -59,7 +59,10 @@ export abstract class OutChannel {
     return true;
   }
 
-  /** Transition: idle → opening. */
+  /**
+   * Starts opening the stream (idle → opening). It does nothing in other states or while a reopen
+   * is scheduled.
+   */
   open(): void {
     if (this.#state !== 'idle' || this.#reopen !== undefined) return;
     this.#state = 'opening';
@@ -69,7 +72,7 @@ export abstract class OutChannel {
     );
   }
 
-  /** Transition: any state → closed, which is final. Flushes as much as possible first. */
+  /** Flushes as much as possible, and then closes the channel permanently (any state → closed). */
   close(): void {
     if (this.#state === 'closed') return;
     if (this.#state === 'open') this.flush();
@@ -105,7 +108,7 @@ export abstract class OutChannel {
     if (this.#state === 'open') this.flush();
   };
 
-  /** Transition: opening → open. */
+  /** Starts writing to a newly opened stream (opening → open). */
   #opened(stream: Stream): void {
     if (this.#state === 'closed') return stream.abort(new Error('the channel is closed'));
     stream.addEventListener('close', () => this.#lost(undefined));
@@ -119,14 +122,14 @@ export abstract class OutChannel {
   }
 
   /**
-   * Transition: opening or open → idle. The stream is reopened after a delay, because the
-   * connection may still be alive.
+   * Handles a stream that closed or failed to open (opening or open → idle). The stream is reopened
+   * after a delay, because the connection may still be alive.
    */
   #lost(error: Error | undefined): void {
     if (this.#state === 'closed' || this.#state === 'idle') return;
     this.#state = 'idle';
     this.stream = undefined;
-    // The peer received only the start of this frame, so the frame is lost with the stream.
+    // Discard the rest of a partly written frame, because it cannot be continued on a new stream.
     this.unwritten = nothing;
     this.ended();
     if (error?.name === 'UnsupportedProtocolError') return this.#init.unsupported(error);
@@ -186,8 +189,9 @@ export class HotOutChannel extends OutChannel {
 }
 
 /**
- * A channel for large messages, piped with backpressure. It writes one piece per event loop turn,
- * because encrypting a whole window twice would block both ends for several heartbeat intervals.
+ * A channel for large messages, piped with backpressure. It writes one piece per event loop turn.
+ * All data is encrypted twice (Noise and the cluster key), so writing a whole stream window in one
+ * turn would block both nodes for several heartbeat intervals.
  */
 export class BulkOutChannel extends OutChannel {
   #wake: (() => void) | undefined;

@@ -1,7 +1,7 @@
 /**
- * Dials the `--bootstrap` addresses indefinitely, resolving them again for each attempt. The peer
- * at an address is known only after the first handshake, so an entry counts as reached while the
- * peers found at its addresses are connected.
+ * Dials the `--bootstrap` addresses indefinitely, and resolves DNS names again for each attempt.
+ * The first handshake reveals which peer is at an address. The address is not dialled again while
+ * that peer stays connected.
  */
 import { lookup } from 'node:dns/promises';
 import type { NodeId } from '../../../core/lib/ids.ts';
@@ -34,7 +34,9 @@ interface Entry {
   readonly text: string;
   failures: number;
   timer: Timer | undefined;
-  /** The peer found at each address of this entry, or 'self' for this node. */
+  /**
+   * The peer found at each resolved address of this bootstrap entry, or 'self' if it is this node.
+   */
   readonly found: Map<string, NodeId | 'self'>;
 }
 
@@ -57,7 +59,10 @@ export class Bootstrap {
     for (const entry of this.#entries) this.#schedule(entry, 0);
   }
 
-  /** Schedules a prompt retry for the entries that led to a peer that has disconnected. */
+  /**
+   * Handles a peer's disconnect by promptly redialling the bootstrap addresses at which the peer
+   * was found.
+   */
   gone(peer: NodeId): void {
     for (const entry of this.#entries) {
       if (entry.timer !== undefined && [...entry.found.values()].includes(peer))

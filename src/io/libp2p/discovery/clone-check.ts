@@ -1,8 +1,8 @@
 /**
- * Distinguishes a node's own process from a clone, which is another process with the same node key.
- * libp2p rejects both as "self" right after the handshake, so the two ends first exchange their
- * boot IDs over the encrypted connection. Addresses cannot decide this: a node may reach itself
- * through a proxy or a forwarded port.
+ * Detects a clone, which is another process with the same node key. libp2p rejects a connection to
+ * a clone as "self" right after the handshake, just like a connection to this very process. The two
+ * ends therefore first compare their boot IDs over the encrypted connection. Comparing addresses
+ * would not work, because a node may reach itself through a proxy or a forwarded port.
  */
 import type {
   ConnectionEncrypter,
@@ -21,7 +21,10 @@ export interface Boot {
 
 export interface CloneCheckInit {
   readonly boot: Boot;
-  /** @param address the other end of the connection, as a multiaddr. */
+  /**
+   * Called when another process with this node's key is found.
+   * @param address The multiaddr of that process.
+   */
   readonly found: (other: Boot, address: string) => void;
 }
 
@@ -30,7 +33,10 @@ export interface CloneCheckInit {
  */
 export const CLONE_ERROR = 'NODE_CLONED';
 
-/** Reports whether `own` has to stop. Both processes compare the same values, so exactly one of them does. */
+/**
+ * Returns whether `own` started later than `other`, and so must stop. Both processes compare the
+ * same values, so exactly one of them stops.
+ */
 export function isLaterBoot(own: Boot, other: Boot): boolean {
   return own.startedAt === other.startedAt
     ? own.bootId > other.bootId

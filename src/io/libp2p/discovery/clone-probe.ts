@@ -1,6 +1,7 @@
 /**
- * Dials addresses that peers report for this node but that are not its own. The handshake then
- * detects a clone (`clone-check.ts`).
+ * Looks for clones (other processes with this node's key). If peers report this node's ID at an
+ * address that is not its own, this class dials that address. The handshake then detects any clone
+ * (`clone-check.ts`).
  */
 import type { Clock } from '../../../ports/clock.ts';
 import { bareAddress } from '../addresses.ts';

@@ -57,7 +57,8 @@ export class Discovery {
 
   start(): void {
     this.#running = true;
-    // If this fails, the query on all interfaces fails too and reports the error.
+    // Ignore a failure of `@libp2p/mdns`. Our own query in `#ask` then fails too, and logs the
+    // error.
     Promise.resolve(this.#preferred.start()).catch(() => undefined);
     this.#ask();
   }

@@ -33,7 +33,10 @@ export interface MulticastInit {
 }
 
 interface Opened {
-  /** A key for the set of interfaces on which the socket has joined the group. */
+  /**
+   * Identifies the network interfaces on which the socket has joined the multicast group. It is
+   * compared to detect changes.
+   */
   readonly cards: string;
   readonly socket: Promise<Socket>;
 }
@@ -97,8 +100,9 @@ export class Multicast {
   }
 
   /**
-   * Returns the socket for a group. It is replaced when the interfaces change, because a socket
-   * cannot leave the group of a removed interface.
+   * Returns the socket for a multicast group. A new socket is opened whenever the network
+   * interfaces change, because a socket cannot drop its membership on an interface that no longer
+   * exists.
    */
   #socketOf(group: Group, able: readonly NetworkInterface[]): Promise<Socket> {
     const cards = JSON.stringify(able.map((card) => [card.index, group.by(card)]));
