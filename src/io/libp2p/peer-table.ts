@@ -231,7 +231,7 @@ export class PeerTable {
     const past = this.#past.get(before.peer) ?? [];
     if (past.includes(bootId)) {
       const [here, there] = [now, before].map(shownAddress);
-      const message = `two processes, at ${here} and ${there}, have the same node identity: a data directory was copied with its node.key. Stop one of them and remove its node.key and log before restarting it`;
+      const message = `two processes, at ${here} and ${there}, have the same node identity: a data directory was copied with its node.key. Stop one of them and remove its node.key file and log directory before restarting it`;
       this.#init.notes.warn('node-twice', now.peer, message, { peer: now.peer });
     }
     this.#past.delete(before.peer);

@@ -142,7 +142,7 @@ function cloneCheck({ bootId, clock, observer, onClone }: Libp2pTransportInit): 
       notes.warn(
         'node-cloned',
         address,
-        `The node at ${address} has the same identity as this one, because a data directory or a disk image was copied. It started later, so it stops. On the copy, move node.key and log out of the data directory and start it again`,
+        `The node at ${address} has the same identity as this one, because a data directory or a disk image was copied. That node started later, so it stops. On that node, move the node.key file and the log directory out of the data directory, then start the node again`,
         { address },
       );
     },

@@ -175,7 +175,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       summary: 'List the executions of a module',
       description:
-        "Includes retries, executions lost with their node, and hedged executions. The last eight are retained in addition to the one that counts. Times use the cluster's clock.",
+        "Includes retries, executions lost with their node, and hedged executions. The execution that determines the module's result is retained, along with the last eight others. Times use the cluster's clock.",
       answer: runView.moduleExecutionsSchema,
     },
     async ({ params: { run, module } }) =>

@@ -260,7 +260,8 @@ export const rerunBodySchema = z
       .exactOptional()
       .meta({ description: 'Reuse the results of the modules that succeeded' }),
     modules: z.array(key).max(RERUN_MODULES_MAX).exactOptional().meta({
-      description: 'Like `failedOnly`, but also rerun these modules and their dependents',
+      description:
+        'Rerun these modules and their dependents, as well as the modules that did not succeed',
     }),
     params: record(json, pipeline.PARAMS_MAX).exactOptional().meta({
       description:

@@ -102,7 +102,7 @@ export const activitySchema = z
       }),
     led: z
       .array(z.strictObject({ node: z.string(), ...span }))
-      .meta({ description: 'Which node was the leader when' }),
+      .meta({ description: 'The periods during which each node was the leader' }),
   })
   .meta({ id: 'Activity' });
 
@@ -159,7 +159,7 @@ export const statusSchema = z
     }),
     asOf: z.iso.datetime().exactOptional().meta({
       description:
-        'When the node last had contact with a quorum, and so the age of its data; absent while it has contact',
+        'When the node last had contact with a quorum. Its data dates from that time. Absent while the node has contact',
     }),
     cellId: z.string(),
     term: count,
@@ -179,7 +179,7 @@ export const statusSchema = z
         nodes: z.array(z.strictObject({ nodeId: z.string(), name: z.string() })),
         yields: z.boolean().meta({
           description:
-            'Whether the shared runs are left to those nodes until an operator confirms that they are permanently gone',
+            'Whether this side leaves the shared runs to the unreachable nodes, until an operator confirms that those nodes are permanently gone',
         }),
       })
       .exactOptional()
@@ -193,13 +193,13 @@ export const statusSchema = z
           nodeId: z.string(),
           name: z.string().meta({ description: 'The node that reports the merge' }),
           from: z.string().meta({ description: 'The cell that sends its runs' }),
-          into: z.string().meta({ description: 'The cell that imports them' }),
+          into: z.string().meta({ description: 'The cell that imports the runs' }),
           forMs: count,
           runsLeft: count,
           bytesLeft: count.meta({ description: 'Remaining bytes of the runs in transit' }),
           blocked: z.strictObject({ code: z.string(), text: z.string() }).exactOptional().meta({
             description:
-              'Why it makes no progress: unreachable, waiting, upgrade-needed, too-large or refused',
+              'Why the merge is blocked: unreachable, waiting, upgrade-needed, too-large or refused',
           }),
         }),
       )

@@ -72,7 +72,8 @@ const warningSchema = z
   })
   .meta({
     id: 'PartitionWarning',
-    description: 'Present when unreachable nodes may run work without knowing of this write',
+    description:
+      'Present if unreachable nodes have not received this change and may still be running modules',
   });
 
 export const warningShape = { warning: warningSchema.exactOptional() };

@@ -130,7 +130,7 @@ const moduleView = z.strictObject({
   tail: z.string(),
   log: logRef,
   earlierExecutions: count.meta({
-    description: 'Number of superseded executions, whose logs are either readable or lost',
+    description: 'Number of superseded executions, including those whose logs were lost',
   }),
   files: z.record(z.string(), filesRef),
   holders: z
@@ -201,7 +201,10 @@ export const runTableSchema = z
         }),
       )
       .exactOptional()
-      .meta({ description: 'Requirements of the modules that need more than a plain slot' }),
+      .meta({
+        description:
+          'Requirements of the modules that have special needs, such as several slots or particular nodes',
+      }),
     itemNames: z
       .array(z.strictObject({ of: count, names: z.array(z.string()) }))
       .exactOptional()
