@@ -31,11 +31,11 @@ export interface AutopilotMember {
 export interface AutopilotOptions {
   readonly electionMs: number;
   /**
-   * A voter is replaced after being dead this long, and its replacement must have been stable this
-   * long.
+   * A voter is replaced once it has been unreachable for this long. Its replacement must have been
+   * continuously alive for the same time.
    */
   readonly voterDeadMs: number;
-  /** A member that is dead this long is evicted permanently. */
+  /** A member that has been unreachable for this long is evicted permanently. */
   readonly memberForgottenMs: number;
   /**
    * Number of standbys to keep in addition to those awaiting promotion.
@@ -51,11 +51,16 @@ export interface AutopilotInput {
   readonly progress: readonly FollowerProgress[];
   /** All candidates for membership, with at most one live member per node. */
   readonly members: readonly AutopilotMember[];
-  /** How long each dead member of the current or an earlier configuration has been dead. */
+  /**
+   * For each unreachable member of the current or an earlier configuration, how long it has been
+   * unreachable.
+   */
   readonly deadMs: ReadonlyMap<MemberId, number>;
   /** Members that have requested to leave. */
   readonly leaving: ReadonlySet<MemberId>;
-  /** Members that raised an alarm because their disk appears to be rolled back or cloned. */
+  /**
+   * Members for which Raft raised an alarm, because their disks appear to be rolled back or cloned.
+   */
   readonly alarmed: ReadonlySet<MemberId>;
   readonly now: number;
   readonly options: AutopilotOptions;
@@ -135,7 +140,8 @@ class View {
   }
 
   /**
-   * Whether the member must be removed because it is leaving, may not vote, or has raised an alarm.
+   * Whether the member must be removed because it is leaving, is not allowed to vote, or has an
+   * untrusted disk.
    */
   mustGo(id: MemberId): boolean {
     return (
@@ -151,8 +157,8 @@ class View {
   }
 
   /**
-   * Whether a voter keeps its vote. A briefly dead voter does, because it may return before it
-   * could be replaced.
+   * Whether a voter keeps its vote. A briefly unreachable voter keeps it, because it may return
+   * before a replacement is ready.
    */
   keepsVote(id: MemberId): boolean {
     return !this.mustGo(id) && this.deadMs(id) < this.input.options.voterDeadMs;
@@ -177,8 +183,9 @@ class View {
   }
 
   /**
-   * Picks the best `count` candidates: live ones first, then those on other hosts than `taken`,
-   * fewer flaps, longer uptime and lower ID. It picks greedily, so the result is spread over hosts.
+   * Picks the best `count` candidates. It prefers live members, then hosts that no member of
+   * `taken` uses, then fewer recent disconnects, longer uptime and lower ID. Each pick counts as
+   * taken for the next, so the result is spread over hosts.
    */
   pick(candidates: readonly MemberId[], count: number, taken: readonly MemberId[]): MemberId[] {
     const left = [...candidates];
@@ -209,8 +216,8 @@ class View {
 }
 
 /**
- * Transfers leadership during joint consensus if the leader is not in the new voter set. If
- * necessary the target is a voter that also wants to leave, because only the next leader can
+ * Transfers leadership during joint consensus if the leader is not in the new voter set. If every
+ * live voter also wants to leave, one of them is chosen anyway, because only a new leader can
  * complete the change.
  */
 function handOver(view: View): AutopilotStep | undefined {
@@ -225,14 +232,17 @@ function handOver(view: View): AutopilotStep | undefined {
     : { type: 'transfer', target, why: `${self} is not among the next voters` };
 }
 
-/** Returns the largest legal voter count that exceeds neither `wanted` nor `available`. */
+/**
+ * Returns the largest allowed voter count (5, 3 or 1) that exceeds neither `wanted` nor
+ * `available`, or 0 if there is none.
+ */
 function fillable(wanted: number, available: number): number {
   return [5, 3, 1].find((size) => size <= wanted && size <= available) ?? 0;
 }
 
 /**
- * Chooses the voters for when the leader leaves, excluding it and dead voters. One of them takes
- * over during joint consensus.
+ * Chooses the new voters when the leader itself is leaving. The leader and unreachable voters are
+ * left out. One of the new voters becomes the leader during joint consensus.
  */
 function votersWithoutLeader(view: View): VoterChoice {
   const { config, self } = view.input;
@@ -248,8 +258,8 @@ function votersWithoutLeader(view: View): VoterChoice {
 }
 
 /**
- * Counts the members that determine the target voter count: voters that keep their vote, plus all
- * eligible members.
+ * Counts the members from which the target number of voters is derived: voters that keep their
+ * vote, plus all members that are eligible to become voters.
  */
 function countLive(view: View): number {
   const { config, members, self } = view.input;
@@ -277,13 +287,13 @@ function nextVoters(view: View): VoterChoice {
     };
   }
   const asked = gone.some((id) => view.mustGo(id));
-  // A replacement for a dead voter must have proved stable. A voter that leaves deliberately is
-  // replaced without that delay.
+  // An unreachable voter is replaced only by a member that has been alive for `voterDeadMs`. A
+  // voter that leaves deliberately is replaced without that delay.
   const substitutes = asked
     ? promotable
     : promotable.filter((id) => (view.member(id)?.stableMs ?? 0) >= options.voterDeadMs);
   const size = fillable(target, stay.length + substitutes.length);
-  // Keep a dead voter while its replacement is catching up, since it does no harm.
+  // Keep an unreachable voter until its replacement has caught up. Keeping it does no harm.
   if (!asked && size < target) return { voters: config.voters, why: '' };
   const kept = [
     self,
@@ -301,8 +311,8 @@ function nextVoters(view: View): VoterChoice {
 }
 
 /**
- * Chooses the standbys. Current standbys come first to avoid churn, then demoted voters, then other
- * members.
+ * Chooses the standbys. Current standbys are preferred, to avoid needless changes, then demoted
+ * voters, then other members.
  */
 function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
   const { config, members, options } = view.input;
@@ -310,7 +320,7 @@ function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
   const spare = options.spareStandbys ?? 2;
   const wanted = Math.min(Math.max(0, targetVoters(live) - voters.length) + spare, STANDBYS_MAX);
   const free = (id: MemberId): boolean => !voters.includes(id);
-  // Like a voter, a standby keeps its role while it is only briefly dead.
+  // A standby keeps its role while it is only briefly unreachable, just as a voter does.
   const present = config.standbys.filter(
     (id) => free(id) && view.keepsVote(id) && !config.removed.includes(id),
   );
@@ -327,8 +337,8 @@ function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
 }
 
 /**
- * Chooses the members to evict permanently: those dead for too long and those with an untrusted
- * disk. A member that merely leaves may rejoin.
+ * Chooses the members to evict permanently: those that have been unreachable for too long and those
+ * with an untrusted disk. A member that merely leaves may rejoin.
  */
 function chooseRemoved(
   view: View,

@@ -6,10 +6,10 @@ import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, entryBytes } from './limits.ts';
 import type { Entry, RaftMessage } from './types.ts';
 
 /**
- * Coalesces the messages of one frame to one member, given in send order. An empty Append is
- * dropped if a later Append of the same term follows, because that one has a later round and
- * carries the commit index. An acknowledgement is dropped if a later one covers at least as much.
- * Contiguous Appends are joined.
+ * Removes redundant messages from a batch for one member, given in send order. An empty Append is
+ * dropped if a later Append of the same term follows, because the later one also serves as a
+ * heartbeat and carries the commit index. An acknowledgement is dropped if a later one covers at
+ * least as much. Contiguous Appends are joined.
  */
 export function coalesce(messages: readonly RaftMessage[]): RaftMessage[] {
   if (messages.length < 2) return [...messages];
@@ -39,8 +39,8 @@ export function coalesce(messages: readonly RaftMessage[]): RaftMessage[] {
 type Append = Extract<RaftMessage, { readonly type: 'append' }>;
 
 /**
- * Joins contiguous Appends within the usual size limits. The result starts where the first one did
- * and has the round and commit index of the last.
+ * Joins contiguous Appends, up to the size limits of one Append. A joined Append takes `prevIndex`
+ * from the first message, and `round` and the commit index from the last.
  */
 function joinAppends(messages: RaftMessage[]): RaftMessage[] {
   if (messages.length < 2) return messages;

@@ -5,7 +5,8 @@ import type { Config } from './types.ts';
 export const EMPTY_CONFIG: Config = { voters: [], outgoing: [], standbys: [], removed: [] };
 
 /**
- * Whether the configuration is in joint consensus, where votes and commits need both majorities.
+ * Whether the configuration is in joint consensus, where votes and commits need a majority of both
+ * the old and the new voters.
  */
 export function isJoint(config: Config): boolean {
   return config.outgoing.length > 0;
@@ -34,8 +35,9 @@ export function votersOf(config: Config): MemberId[] {
 }
 
 /**
- * Whether the member is permanently evicted. A joint entry already lists the members being removed,
- * but their messages are accepted until the final entry commits.
+ * Whether the member is permanently evicted. During joint consensus, a member can be in `removed`
+ * while it is still an outgoing voter. Its messages are accepted until the final configuration
+ * commits.
  */
 export function isRemoved(config: Config, member: MemberId): boolean {
   return config.removed.includes(member) && !isMember(config, member);

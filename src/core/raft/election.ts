@@ -21,7 +21,8 @@ export function electionDue(core: Core): void {
   } else if (core.now < core.heldUntil) {
     core.electionAt = core.heldUntil + core.retryDelay();
   } else if (core.state.role === 'candidate' && !core.outbox.isSynced(core.state.voteSequence)) {
-    // The candidate's own vote is not synced yet. A new term would only add writes to a slow disk.
+    // The candidate's own vote is not synced yet, so keep waiting. Starting a new term would only
+    // add writes to a slow disk.
     core.electionAt = core.now + core.retryDelay();
   } else if (mutant(core, 'no-prevote')) {
     campaign(core, false);
@@ -31,8 +32,8 @@ export function electionDue(core: Core): void {
 }
 
 /**
- * Transitions from follower or candidate to preCandidate. PreVote checks whether an election could
- * be won without changing any term.
+ * Starts the PreVote phase, turning a follower or candidate into a preCandidate. PreVote checks
+ * whether this node could win an election, without increasing any node's term.
  */
 function preCampaign(core: Core): void {
   const lostLeader = core.lostLeaderFresh;
@@ -89,8 +90,8 @@ export function campaign(core: Core, transfer: boolean): void {
 }
 
 /**
- * Counts the ballots and acts on the result. Winning PreVote starts the real election, and losing
- * reverts to follower.
+ * Counts the ballots and acts on the result. A node that wins PreVote starts the real election, and
+ * a node that loses either vote becomes a follower again.
  * @returns whether this node has won the real election. The caller then makes it the leader.
  */
 export function settleElection(core: Core): boolean {
@@ -100,7 +101,7 @@ export function settleElection(core: Core): boolean {
   if (result === 'won' && state.role === 'candidate') return true;
   if (state.candidacy !== undefined && countBallots(core, state.candidacy) === 'won') return true;
   if (result === 'won') campaign(core, false);
-  // After a lost election the retry timer is already set.
+  // No retry needs to be scheduled here, because the timer was set when the campaign started.
   else if (result === 'lost') core.becomeFollower(core.term, '');
   return false;
 }
@@ -125,8 +126,8 @@ function isUpToDate(core: Core, lastIndex: LogIndex, lastTerm: Term): boolean {
 }
 
 /**
- * Forgets the current leader if it is requesting votes. It has evidently stepped down, so there is
- * no need to wait for a timeout.
+ * Forgets the current leader if that leader is now requesting votes. It must have stepped down, so
+ * there is no need to wait for a timeout.
  */
 function forgetCampaigningLeader(core: Core, from: MemberId, term: Term): void {
   if (
@@ -149,8 +150,8 @@ export function onPreVote(core: Core, from: MemberId, message: PreVote): void {
     core.leader !== '' &&
     core.links.get(core.leader) === 'down'
   ) {
-    // This node has lost its connection to the leader too, so redial the leader before replying
-    // (rule 8).
+    // The sender reports that the leader is gone, and this node's connection to the leader is down
+    // too. Redial the leader before replying (rule 8 in docs/internals/raft.md).
     if (core.heldPreVotes.size >= HELD_PRE_VOTES_MAX) return;
     if (core.heldPreVotes.size === 0) core.outbox.note({ type: 'redial', peer: core.leader });
     core.heldPreVotes.set(from, message);
@@ -171,7 +172,10 @@ function answerPreVote(core: Core, from: MemberId, message: PreVote, hears: bool
   });
 }
 
-/** Replies to the held PreVotes after a message from the leader arrives or the redial completes. */
+/**
+ * Answers the PreVote requests that were postponed while the leader was being redialled. Called
+ * when the redial completes or a message from the leader arrives.
+ */
 export function releaseHeldPreVotes(core: Core): void {
   if (core.heldPreVotes.size === 0) return;
   const held = [...core.heldPreVotes];
@@ -226,7 +230,8 @@ export function adoptTerm(core: Core, term: Term): void {
 }
 
 /**
- * Handles a leadership transfer to this node by campaigning immediately, without PreVote (rule 2).
+ * Handles a leadership transfer to this node by campaigning immediately, without PreVote (rule 2 in
+ * docs/internals/raft.md).
  */
 export function onTimeoutNow(core: Core, from: MemberId, message: Message<'timeoutNow'>): void {
   if (message.term !== core.term || core.state.role !== 'follower' || from !== core.leader) return;
@@ -240,8 +245,8 @@ export function onTimeoutNow(core: Core, from: MemberId, message: Message<'timeo
 }
 
 /**
- * Records a change of connection state. A follower reacts only to its link to the leader, while a
- * leader uses all links for the planner lease.
+ * Records a change in the connection to a peer. A follower reacts only if the peer is its leader. A
+ * leader uses the state of all connections to decide whether it may plan (see `mayPlan`).
  */
 export function onLink(core: Core, peer: MemberId, state: LinkState): void {
   const before = core.links.get(peer) ?? 'up';

@@ -8,7 +8,8 @@ import type { Entry, RaftMessage, SnapshotMeta } from './types.ts';
 type Append = Extract<RaftMessage, { readonly type: 'append' }>;
 
 /**
- * The recipient of a reply and the fields to echo: those of the Append, or zeros for a snapshot.
+ * The recipient of an AppendReply and the fields that the reply echoes from the Append. Both fields
+ * are 0 in a reply to a snapshot.
  */
 interface Question {
   readonly from: MemberId;
@@ -44,8 +45,8 @@ function acceptLeader(core: Core, from: MemberId, term: Term): boolean {
 export function onAppend(core: Core, from: MemberId, message: Append): void {
   const question: Question = { from, sentAt: message.sentAt, round: message.round };
   if (message.term < core.term) {
-    // Do not echo the round. The sender may be leader again in the term of this reply and would
-    // mistake it for a reply to a current Append.
+    // Reject this outdated Append without echoing its `round`. The sender may since have become the
+    // leader of the current term, and would mistake the rejection for a reply to a current Append.
     reject(core, { from, sentAt: 0, round: 0 }, core.log.lastIndex);
     return;
   }
@@ -124,8 +125,8 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
 }
 
 /**
- * Sends a successful reply. `index` must be what this message covered, never the follower's last
- * index (rule 10).
+ * Sends a successful AppendReply. `index` must be the last index that the Append or snapshot
+ * covered, never the follower's own last index (rule 10 in docs/internals/raft.md).
  */
 function acknowledge(
   core: Core,
@@ -174,8 +175,9 @@ export function onSnapshotArrived(
   if (meta.term > term || !acceptLeader(core, from, term)) return;
   if (meta.index > core.commitIndex) {
     if (core.log.termAt(meta.index) === meta.term && !mutant(core, 'snapshot-drops-acked-tail')) {
-      // The log contains the whole snapshot, and a reset could lose acknowledged entries after it
-      // (section 7 of the Raft paper).
+      // The log already contains everything in the snapshot, so only advance the commit index.
+      // Resetting the log could lose later entries that were acknowledged (section 7 of the Raft
+      // paper).
       core.setCommit(meta.index);
     } else {
       core.outbox.snapshot(meta, core.commitIndex);

@@ -40,9 +40,9 @@ export function becomeLeader(core: Core): void {
 }
 
 /**
- * Maintains one Progress per member that receives the log. A removed member is still sent the
- * configuration that removes it, for at most one election timeout. Otherwise it would consider
- * itself a voter and campaign forever.
+ * Keeps one `Progress` record per member that receives the log. A removed member keeps its record
+ * for up to one election timeout, so that it receives the configuration that removes it. Otherwise
+ * it would still consider itself a voter and campaign forever.
  */
 function followMembers(core: Core, leading: LeaderState): void {
   const members = new Set(membersOf(core.config));
@@ -70,7 +70,10 @@ export function dropRemovedMembers(core: Core, leading: LeaderState): void {
   }
 }
 
-/** Appends entries to the leader's log. They are replicated at the end of the step. */
+/**
+ * Appends entries to the leader's log. They are sent to the followers at the end of the current
+ * `Raft.step` call.
+ */
 export function appendEntries(
   core: Core,
   leading: LeaderState,
@@ -95,8 +98,8 @@ export function appendConfig(core: Core, leading: LeaderState, config: Config): 
 }
 
 /**
- * Returns the highest index of the leader's own log that counts towards a quorum, which is the last
- * synced one.
+ * Returns the last synced index of the leader's own log. Unsynced entries do not count towards a
+ * quorum.
  */
 export function ownMatchIndex(core: Core): LogIndex {
   return mutant(core, 'leader-counts-unsynced') ? core.log.lastIndex : core.outbox.durableIndex;
@@ -104,7 +107,7 @@ export function ownMatchIndex(core: Core): LogIndex {
 
 /**
  * Advances the commit index. Only entries of the current term are committed by counting replicas;
- * earlier ones are committed implicitly (rule 6).
+ * earlier ones are committed implicitly (rule 6 in docs/internals/raft.md).
  */
 export function maybeCommit(core: Core, leading: LeaderState): void {
   const config = mutant(core, 'single-majority-in-joint')
@@ -121,9 +124,9 @@ export function maybeCommit(core: Core, leading: LeaderState): void {
 }
 
 /**
- * Appends the final configuration once the joint one and this term's Noop are committed. A leader
- * that is not in the new voter set must transfer leadership instead (invariant S9 in
- * docs/internals/invariants.md).
+ * Ends joint consensus by appending the final configuration, once the joint configuration and this
+ * term's no-op are committed. A leader that is not in the new voter set must transfer leadership
+ * instead (invariant S9 in docs/internals/invariants.md).
  */
 export function maybeFinishJoint(core: Core, leading: LeaderState): void {
   const { config } = core;

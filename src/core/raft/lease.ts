@@ -1,7 +1,8 @@
 /**
- * CheckQuorum (rule 4) and the planner lease. Both measure contact with followers by the *send*
- * time of acknowledged Appends. Both are advisory: no commit, vote or read depends on them. See
- * docs/internals/leases.md.
+ * Two checks of whether the leader is still in contact with a quorum: CheckQuorum (rule 4 in
+ * docs/internals/raft.md) makes it step down, and the planner lease lets it plan claims. Both use
+ * the *send* time of acknowledged Appends. Both are advisory: no commit, vote or read depends on
+ * them. See docs/internals/leases.md.
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
@@ -9,8 +10,8 @@ import { quorumReached, quorumVote } from './quorum.ts';
 import type { Core, LeaderState } from './state.ts';
 
 /**
- * Returns the latest time such that a quorum, including the leader, has acknowledged an Append sent
- * at or after it.
+ * Returns when the leader last had contact with a quorum, counting itself. A follower's contact
+ * time is the send time of the newest Append that it acknowledged.
  */
 function quorumContactAt(core: Core, leading: LeaderState): number {
   return quorumReached(core.config, (member) =>
@@ -18,7 +19,10 @@ function quorumContactAt(core: Core, leading: LeaderState): number {
   );
 }
 
-/** Steps down after one election timeout without contact to a quorum (rule 4). */
+/**
+ * Steps down after one election timeout without contact with a quorum (rule 4 in
+ * docs/internals/raft.md).
+ */
 export function checkQuorum(core: Core): void {
   if (core.state.role !== 'leader' || mutant(core, 'no-check-quorum')) return;
   if (
@@ -31,8 +35,8 @@ export function checkQuorum(core: Core): void {
 }
 
 /**
- * Whether the leader holds the planner lease: a quorum is connected and responding, and no
- * leadership transfer is in progress.
+ * Whether the leader may plan claims (holds the "planner lease"): a quorum is connected and
+ * responding, and no leadership transfer is in progress.
  */
 export function mayPlan(core: Core, now: number): boolean {
   const leading = core.state;

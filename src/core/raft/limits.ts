@@ -3,19 +3,19 @@
 /** Maximum number of entries in one Append. */
 export const APPEND_ENTRIES_MAX = 1024;
 /**
- * Maximum payload of one Append, because heartbeats queue behind it on a slow link. A single larger
- * entry is sent alone.
+ * Maximum payload of one Append. It is kept small because heartbeats queue behind an Append on a
+ * slow link. An entry that exceeds the limit is sent alone.
  */
 export const APPEND_BYTES_MAX = 256 * 1024;
-/** Maximum number of unacknowledged Appends with entries per follower. */
+/** Maximum number of non-empty Appends that one follower may leave unacknowledged. */
 export const INFLIGHT_APPENDS_MAX = 64;
 /**
  * Maximum unacknowledged payload per follower, which bounds the send queue to a stalled follower.
  */
 export const INFLIGHT_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * The initial and minimum in-flight window per follower. It applies on slow links and until the
- * first replies show how fast the link is.
+ * The initial and minimum limit on unacknowledged bytes per follower. The limit stays this low on
+ * slow links, and grows once replies show that the link is fast.
  */
 export const INFLIGHT_BYTES_MIN = 256 * 1024;
 /** Maximum size of a command. A larger Submit is split into parts. */
@@ -23,28 +23,32 @@ export const ENTRY_BYTES_MAX = 256 * 1024;
 /** Maximum size of the leader's uncommitted entries. Beyond it, `propose` is refused. */
 export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * Entries kept from before a snapshot, so that a slightly lagging follower does not need the
- * snapshot.
+ * How much of the log is kept from before a snapshot, so that a slightly lagging follower does not
+ * need the snapshot.
  */
 export const COMPACTED_TAIL_ENTRIES_MAX = 1024;
 export const COMPACTED_TAIL_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * Bounds of the longer log tail kept while a responding follower is catching up: a multiple of
- * COMPACTED_TAIL_ENTRIES_MAX, and a size in bytes. Without it, a follower on a slow link would need
- * one snapshot after another.
+ * While a follower is catching up, more of the log is kept from before a snapshot: up to 64 times
+ * COMPACTED_TAIL_ENTRIES_MAX entries, or 64 MiB. Otherwise a follower on a slow link would need one
+ * snapshot after another.
  */
 export const CATCH_UP_TAIL_FACTOR = 64;
 export const CATCH_UP_TAIL_BYTES_MAX = 64 * 1024 * 1024;
-/** No log tail is kept for a follower that has not replied for this many election timeouts. */
+/**
+ * If a follower has not replied for this many election timeouts, compaction no longer keeps extra
+ * entries for it.
+ */
 export const CATCH_UP_SILENT_FACTOR = 4;
 /** Maximum number of ReadIndex requests waiting for a quorum. */
 export const READS_PENDING_MAX = 4096;
-/** Maximum number of PreVotes held while the leader is being redialled. */
+/** Maximum number of PreVote requests that a node postpones while it redials the leader. */
 export const HELD_PRE_VOTES_MAX = 16;
 /** Maximum number of peers tracked as `down` or `gone`. */
 export const BROKEN_LINKS_MAX = 64;
 /**
- * Maximum number of standbys: two spares plus the four promotees of a growth from 1 to 5 voters.
+ * Maximum number of standbys: two spares, plus the four that await promotion when a cell grows from
+ * 1 to 5 voters.
  */
 export const STANDBYS_MAX = 6;
 /** Maximum number of evicted member IDs. Each one takes space in every configuration entry. */
@@ -55,25 +59,32 @@ export const REMOVED_MAX = 1024;
  */
 export const VOTER_COUNTS: readonly number[] = [1, 3, 5];
 
-/** The delay after a failed election is uniform in [RETRY_MIN_MS, RETRY_MAX_MS) (rule 7). */
+/**
+ * The delay after a failed election is uniform in [RETRY_MIN_MS, RETRY_MAX_MS) (rule 7 in
+ * docs/internals/raft.md).
+ */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 400;
 /**
- * Voters that lose their leader campaign in turn, this far apart (rule 11). Two of them split the
- * vote only if a message takes longer than this.
+ * When the leader is lost, the voters start their campaigns one after another at this interval
+ * (rule 11 in docs/internals/raft.md). Two candidates split the vote only if a message takes longer
+ * than this.
  */
 export const TURN_MS = 50;
 /**
- * Maximum jitter added to a voter's turn, in case differing configurations give two voters the same
- * turn (rule 11).
+ * Maximum random delay added to a voter's scheduled campaign. It separates two voters that compute
+ * the same start time because their configurations differ (rule 11 in docs/internals/raft.md).
  */
 export const TURN_SPREAD_MS = 10;
 /**
  * Delay before the first campaign after the leader's process is found to be gone, so that the other
- * voters can notice too (rule 8).
+ * voters can notice too (rule 8 in docs/internals/raft.md).
  */
 export const LOST_LEADER_WAIT_MS = 10;
-/** Delay after a failed PreVote when the leader's process is known to be gone (rule 8). */
+/**
+ * Delay after a failed PreVote when the leader's process is known to be gone (rule 8 in
+ * docs/internals/raft.md).
+ */
 export const LOST_LEADER_RETRY_MS = 50;
 
 /** Fixed overhead of an entry on the wire and in memory, counted towards the byte limits. */

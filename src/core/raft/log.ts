@@ -57,7 +57,10 @@ export class RaftLog {
     return this.#snapshot;
   }
 
-  /** The lowest index that `entry` can return, if the log is that long. */
+  /**
+   * The index of the oldest entry that has not been compacted. It is `lastIndex + 1` if the log
+   * holds no entries.
+   */
   get firstIndex(): LogIndex {
     return this.#baseIndex + 1;
   }
@@ -92,8 +95,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the term of the entry at `index`, or undefined before the base or after the end. Index
-   * 0 has term 0.
+   * Returns the term of the entry at `index`, or undefined if that entry has been compacted or does
+   * not exist yet. The term of the last compacted entry is still known, and index 0 has term 0.
    */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#baseIndex) return this.#baseTerm;
@@ -152,9 +155,9 @@ export class RaftLog {
   }
 
   /**
-   * Returns the largest index ≤ `from` whose term is ≤ `term`. This is the last point where this
-   * log can match one that has `term` at `from`. Terms never decrease along a log, so a binary
-   * search works. Returns the index before the base if the answer has been compacted away.
+   * Returns the largest index ≤ `from` whose term is ≤ `term`. If another log has `term` at `from`,
+   * the two logs cannot match beyond that index. Terms never decrease along a log, so a binary
+   * search works. If the answer has been compacted away, the result is an index below `#baseIndex`.
    */
   lastWithTermAtMost(from: LogIndex, term: Term): LogIndex {
     let low = this.#baseIndex - 1;
@@ -169,9 +172,10 @@ export class RaftLog {
   }
 
   /**
-   * Drops the entries covered by a synced snapshot, except a bounded tail for slow followers.
-   * @param needed A follower that is catching up needs the entries after this index, so a longer
-   * tail is allowed for them.
+   * Drops the entries covered by a synced snapshot, but keeps the most recent of them for slow
+   * followers.
+   * @param needed The index after which a lagging follower still needs entries. Higher limits apply
+   * to keeping those entries.
    */
   compact(meta: SnapshotMeta, needed: LogIndex = meta.index): void {
     assert(

@@ -1,5 +1,6 @@
 /**
- * Validates proposed membership changes and appends their first entry. See docs/internals/raft.md.
+ * Validates a proposed membership change and appends the configuration entry that starts it. See
+ * docs/internals/raft.md.
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
@@ -79,8 +80,9 @@ function malformed(
 }
 
 /**
- * Checks that each promotee is a standby that has synced the leader's last index as of some time
- * within the last election timeout.
+ * Returns an error text unless every new voter is a standby that has caught up. A standby has
+ * caught up if it has synced an entry that was the leader's newest within the last election
+ * timeout.
  */
 function notCaughtUp(
   core: Core,
@@ -99,7 +101,7 @@ function isCaughtUp(core: Core, leading: LeaderState, member: MemberId): boolean
   if (progress === undefined) return false;
   const since = core.now - core.timing.electionMs;
   if (progress.lastAckedSentAt < since || progress.state !== 'replicate') return false;
-  // Under steady load the newest entries are always in flight, so having reached a recent last
-  // index is enough.
+  // Under steady load the newest entries are always in flight, so it is enough that the member has
+  // an entry that was the newest a moment ago.
   return progress.matchIndex === core.log.lastIndex || progress.caughtUpAt >= since;
 }

@@ -1,6 +1,7 @@
 /**
- * Test-only switches that each disable one rule of the Raft core, as `breaks` describes. A test or
- * the simulator must detect every mutant; otherwise its rule is untested.
+ * Test-only switches ("mutants") that each disable one rule of the Raft core. `breaks` describes
+ * the resulting bug. A test or the simulator must detect every mutant; otherwise its rule is
+ * untested.
  */
 export const raftMutants = [
   {

@@ -1,7 +1,7 @@
 /**
- * Collects the effects of one step and tracks which earlier writes are synced. It enforces "fsync
- * before replying": a message that depends on the disk is attached to the persist effect, or sent
- * immediately if everything is already synced.
+ * Collects the effects of one `Raft.step` call and tracks which earlier writes are synced. It
+ * enforces "fsync before replying": a message that depends on a write is attached to the `persist`
+ * effect. If everything is already synced, the message is sent immediately.
  */
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, MemberId } from '../lib/ids.ts';
@@ -10,8 +10,8 @@ import type { RaftMutant } from './mutants.ts';
 import type { Entry, HardState, Outgoing, RaftEffect, RaftMessage, SnapshotMeta } from './types.ts';
 
 /**
- * The reason why a message must wait for a sync. Each kind has a mutant named
- * `reply-before-sync-<kind>`.
+ * The kind of write that must be synced before a message is sent. Tests can disable each wait with
+ * the mutant `reply-before-sync-<kind>`.
  */
 export type SyncKind = 'term' | 'vote' | 'append' | 'snapshot';
 
@@ -149,8 +149,8 @@ export class Outbox {
   }
 
   /**
-   * Removes the entries after `index` from the durable range. They are no longer in the log, so
-   * they must not count as durable when an earlier sync completes.
+   * Stops counting entries after `index` as durable. They have been removed from the log, so a sync
+   * that is still in progress must not mark them as durable either.
    */
   #lowerTo(index: LogIndex): void {
     this.#durableIndex = Math.min(this.#durableIndex, index);

@@ -24,14 +24,17 @@ export class Progress {
   nextIndex: LogIndex;
   /** The commit index in the most recent Append to this follower. */
   sentCommit: LogIndex = -1;
-  /** Whether a probe is unanswered, in which case no further entries are sent. */
+  /**
+   * Whether an Append sent in the `probe` state is still unanswered. No further entries are sent
+   * until the reply arrives.
+   */
   probeSent = false;
   /**
-   * The round of the first probe at the current `nextIndex`. Rejections of earlier rounds are
-   * stale.
+   * The sequence number (`round`) of the first Append that probed the current `nextIndex`.
+   * Rejections of earlier Appends are stale.
    */
   probeRound = 0;
-  /** The highest round that the follower has replied to. */
+  /** The highest Append sequence number (`round`) that the follower has replied to. */
   ackedRound = 0;
   lastAckedSentAt = -Infinity;
   caughtUpAt = -Infinity;
@@ -39,8 +42,8 @@ export class Progress {
   /** A lower bound on the index of the snapshot that the follower is receiving. */
   snapshotFrom: LogIndex = 0;
   /**
-   * Set for a removed member. It is still sent the log up to `index`, the configuration that
-   * removes it, but not after the time `until`.
+   * Set once the member has been removed. It still receives the log up to `index`, the
+   * configuration entry that removes it. Sending stops at time `until` in any case.
    */
   leaves: { readonly index: LogIndex; readonly until: number } | undefined;
   /** Whether an alarm has already been raised because the follower's log shrank. */
@@ -83,8 +86,9 @@ export class Progress {
   }
 
   /**
-   * @param from Index of the leader's newest snapshot. It is ignored on a repeated request, because
-   * the earlier snapshot may still be in transit.
+   * Enters the `snapshot` state.
+   * @param from Index of the leader's newest snapshot. It is ignored if the follower is already in
+   * this state, because an older snapshot may still be in transit.
    */
   becomeSnapshot(now: number, from: LogIndex): void {
     if (this.state !== 'snapshot') this.snapshotFrom = from;
@@ -112,18 +116,19 @@ export class Progress {
   }
 
   /**
-   * Records an Append that ended at the leader's last index. Only the oldest unanswered one is
-   * kept, so that steady load cannot prevent `caughtUpAt` from advancing.
+   * Records an Append that included the leader's newest entry. Its acknowledgement advances
+   * `caughtUpAt`. Only the oldest unanswered Append of this kind is remembered; otherwise, under
+   * steady load, each would be replaced before its reply arrived.
    */
   sentTip(index: LogIndex, sentAt: number): void {
     this.#tip ??= { index, sentAt };
   }
 
   /**
-   * Records an acknowledgement and resizes the in-flight window, which doubles while replies are
-   * fast and halves when they are slow. In-flight data must be acknowledged well within an election
-   * timeout. Otherwise the heartbeats behind it arrive late, and every burst of large entries
-   * deposes the leader.
+   * Records an acknowledgement and adjusts the limit on unacknowledged bytes (the window). The
+   * window doubles while replies are fast and halves when they are slow. Data must be acknowledged
+   * well within an election timeout. Otherwise the heartbeats queued behind it arrive late, and
+   * every burst of large entries deposes the leader.
    * @param slowMs A reply that takes longer than this is slow.
    */
   acked(index: LogIndex, now: number, slowMs: number): void {
@@ -131,8 +136,8 @@ export class Progress {
     if (this.state === 'replicate' && this.nextIndex <= index) this.nextIndex = index + 1;
     let done = 0;
     let [oldestAt, newestAt] = [now, -Infinity];
-    // Only the byte limit counts as full here, because many small Appends reveal nothing about the
-    // bandwidth.
+    // The window grows only if its byte limit was reached. Reaching the limit on the number of
+    // Appends reveals nothing about the bandwidth.
     const wasFull = this.#inflightBytes >= this.#bytesMax;
     for (const item of this.#inflight) {
       if (item.lastIndex > index) break;
@@ -142,8 +147,8 @@ export class Progress {
       newestAt = item.sentAt;
     }
     if (done > 0) this.#inflight.splice(0, done);
-    // Resize at most once per window. Appends sent before the last resize do not reflect the
-    // current size.
+    // Resize only after an Append sent since the last resize is acknowledged. Earlier Appends do
+    // not reflect the current window size.
     if (done > 0 && newestAt >= this.#resizedAt)
       this.#resize(now, now - oldestAt > slowMs, wasFull);
     if (this.#tip !== undefined && index >= this.#tip.index) {

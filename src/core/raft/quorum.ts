@@ -13,8 +13,8 @@ export function majorityOf(size: number): number {
 }
 
 /**
- * Returns the largest value that a majority of `members` has reached. An empty set returns
- * Infinity, which makes it neutral in a joint quorum.
+ * Returns the largest value that a majority of `members` has reached; for example, 5 for the values
+ * 3, 5 and 7. An empty set returns Infinity, so it has no effect on a joint quorum.
  */
 export function majorityReached(
   members: readonly MemberId[],
@@ -38,7 +38,8 @@ export function majorityReached(
 }
 
 /**
- * Returns the largest value that a quorum has reached. A joint configuration needs both majorities.
+ * Returns the largest value that a quorum has reached. During joint consensus, a majority of both
+ * the old and the new voters must have reached it.
  */
 export function quorumReached(
   config: Pick<Config, 'voters' | 'outgoing'>,
@@ -71,7 +72,8 @@ export function majorityVote(
 }
 
 /**
- * Returns the result of a joint vote: lost if either voter set is lost, and won if both are won.
+ * Returns the result of a vote across the old and new voter sets. The vote is won if it is won in
+ * both sets, and lost if it is lost in either.
  */
 export function quorumVote(
   config: Pick<Config, 'voters' | 'outgoing'>,

@@ -160,8 +160,8 @@ export class Raft {
   }
 
   /**
-   * Returns the entry at `index`, or undefined if it is beyond the log or compacted. A bounded tail
-   * before the snapshot is kept.
+   * Returns the entry at `index`, or undefined if it does not exist yet or has been compacted. A
+   * limited number of entries from before the snapshot remain available.
    */
   entry(index: LogIndex): Entry | undefined {
     return this.#core.log.entry(index);
@@ -177,8 +177,8 @@ export class Raft {
   }
 
   /**
-   * Whether this node holds the planner lease, so that claims planned now are likely to commit.
-   * This is advisory only.
+   * Whether this node is a leader in recent contact with a quorum, so that claims planned now are
+   * likely to commit. This is advisory only.
    */
   mayPlan(now: number): boolean {
     return mayPlan(this.#core, now);
@@ -192,7 +192,10 @@ export class Raft {
     return this.#core.hasLiveLeader(now);
   }
 
-  /** Current sizes of the bounded structures. Only invariant checks use this. */
+  /**
+   * The current sizes of the queues and maps that `limits.ts` bounds. Only invariant checks use
+   * this.
+   */
   get load(): RaftLoad {
     const { state, log, heldPreVotes, links } = this.#core;
     const leading = state.role === 'leader' ? state : undefined;

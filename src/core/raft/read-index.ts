@@ -20,7 +20,10 @@ export function onReadIndex(core: Core, id: number): void {
   leading.reads.push({ id, index: core.commitIndex, round: leading.round });
 }
 
-/** Completes the reads that a quorum has confirmed and starts a new round for the rest. */
+/**
+ * Completes the reads that a quorum has confirmed. For the remaining reads, schedules another
+ * Append to every voter.
+ */
 export function settleReads(core: Core, leading: LeaderState): void {
   if (leading.reads.length === 0) return;
   const answered = quorumReached(core.config, (member) =>

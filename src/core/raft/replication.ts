@@ -11,8 +11,8 @@ import type { Entry, RaftMessage } from './types.ts';
 type AppendReply = Extract<RaftMessage, { readonly type: 'appendReply' }>;
 
 /**
- * A reply that takes longer than this fraction of the election timeout shrinks the in-flight
- * window.
+ * If a reply takes longer than this fraction of the election timeout, the follower's limit on
+ * unacknowledged bytes is halved.
  */
 const SLOW_SHARE = 0.25;
 
@@ -24,8 +24,9 @@ interface Batch {
 }
 
 /**
- * Sends each follower the entries that fit its window, or else a new commit index. Followers that
- * need the same entries share one array, so that a codec can encode it once.
+ * Sends each follower as many entries as flow control allows. A follower that gets no entries is
+ * still sent a changed commit index. Followers that need the same entries share one array, so that
+ * a codec can encode it once.
  * @param force Send at least an empty Append as a heartbeat.
  */
 export function replicate(core: Core, leading: LeaderState, force: boolean): void {
@@ -63,10 +64,11 @@ function replicateTo(
 }
 
 /**
- * Returns the last index that may be sent to a member. A member that a final configuration demotes
- * receives that entry only after it is committed. Otherwise the member could have the longest log,
- * refuse every candidate that needs its vote in the joint phase, and be unable to campaign itself
- * (rule 9). If the leader then crashed or lost its unsynced copy, no member could ever be elected.
+ * Returns the last index that may be sent to a member. A configuration entry that takes away a
+ * member's vote is withheld from that member until it is committed. Otherwise the member could end
+ * up with the longest log. It would refuse every candidate that still needs its vote under joint
+ * consensus, yet could not campaign itself (rule 9 in docs/internals/raft.md). If the leader then
+ * crashed or lost its unsynced copy, no member could ever be elected.
  */
 function lastIndexFor(core: Core, { member, leaves }: Progress): LogIndex {
   const { log } = core;
@@ -97,8 +99,9 @@ function takeBatch(core: Core, from: LogIndex, limit: LogIndex): Batch {
 
 function sendEmpty(core: Core, leading: LeaderState, progress: Progress): void {
   let previous = progress.nextIndex - 1;
-  // While a snapshot is in transit, use the lowest index whose term is known. The follower accepts
-  // it as soon as the snapshot is installed.
+  // The follower's next entry has been compacted and a snapshot is in transit, so base the
+  // heartbeat on the lowest index whose term is known. The follower can accept it once the snapshot
+  // is installed.
   if (core.log.termAt(previous) === undefined) previous = core.log.firstIndex - 1;
   sendAppend(core, leading, progress, previous, {
     from: previous + 1,
@@ -133,7 +136,10 @@ function sendAppend(
   if (lastIndex === core.log.lastIndex) progress.sentTip(lastIndex, core.now);
 }
 
-/** Returns the index after which some responding follower still needs entries. */
+/**
+ * Returns the log position of the slowest follower that is still responding. Compaction tries to
+ * keep the entries after it.
+ */
 export function neededBy(core: Core, leading: LeaderState): LogIndex {
   let needed = core.log.lastIndex;
   for (const { state, snapshotFrom, matchIndex, lastAckedSentAt } of leading.progress.values()) {
@@ -159,7 +165,8 @@ export function onAppendReply(
   message: AppendReply,
 ): void {
   const progress = leading.progress.get(from);
-  // A rejection with round 0 carries no information except its term.
+  // A rejection with `round` 0 answers a snapshot or an Append of an earlier term. Only its term is
+  // meaningful.
   if (progress === undefined || (!message.ok && message.round === 0)) return;
   noteContact(core, leading, progress, message);
   if (message.ok) accepted(core, progress, message);
@@ -168,8 +175,8 @@ export function onAppendReply(
 }
 
 /**
- * Records contact with a follower. Any reply in this term proves that it still followed this leader
- * when the Append arrived.
+ * Records contact with a follower. Any reply in this term proves that the follower still accepted
+ * this leader when the Append arrived.
  */
 function noteContact(
   core: Core,
@@ -177,7 +184,7 @@ function noteContact(
   progress: Progress,
   message: AppendReply,
 ): void {
-  // Round 0 is the reply to a snapshot, which has no send time.
+  // A reply with `round` 0 answers a snapshot and carries no send time.
   if (message.round === 0 || message.round > leading.round) return;
   progress.ackedRound = Math.max(progress.ackedRound, message.round);
   const contactAt = mutant(core, 'check-quorum-by-receipt')
@@ -220,8 +227,8 @@ function rejected(core: Core, progress: Progress, message: AppendReply): void {
 }
 
 /**
- * Raises an alarm for a follower that rejects a probe at an index that it had already acknowledged
- * as synced. Its disk must have been rolled back or cloned.
+ * Raises an alarm for a follower that has lost entries after acknowledging them as synced. Its disk
+ * must have been rolled back or cloned.
  */
 function wentBack(core: Core, progress: Progress, meet: LogIndex): void {
   const before = progress.matchIndex;

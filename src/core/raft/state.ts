@@ -17,7 +17,10 @@ export interface PendingRead {
   readonly id: number;
   /** The commit index at the time of the read request. */
   readonly index: LogIndex;
-  /** The latest round at the time of the request. Only replies to later rounds confirm the read. */
+  /**
+   * The leader's Append counter when the read was requested. Only replies to later Appends confirm
+   * the read.
+   */
   readonly round: number;
 }
 
@@ -43,8 +46,8 @@ export interface LeaderState {
   askVoters: boolean;
   transfer: Transfer | undefined;
   /**
-   * When a transfer last timed out. Its target may have been elected by then, so earlier replies do
-   * not count for the planner lease.
+   * When a leadership transfer last timed out. The transfer's target may have been elected anyway,
+   * so Appends sent before this time do not count towards `mayPlan`.
    */
   transferEndedAt: number;
   uncommittedBytes: number;
@@ -54,13 +57,13 @@ export interface Campaign {
   readonly role: 'preCandidate' | 'candidate';
   readonly ballots: Map<MemberId, boolean>;
   /**
-   * The sequence number of the persist effect that stores this node's own vote, which counts only
-   * once it is synced. 0 means that it already counts.
+   * The sequence number of the `persist` effect that stores this node's own vote. The vote counts
+   * only once that write is synced. 0 means that the vote already counts.
    */
   readonly voteSequence: number;
   /**
-   * For a preCandidate, its still undecided candidacy in the current term. Late votes continue to
-   * count, because otherwise no election could succeed when replies take longer than the retry
+   * A preCandidate's previous election, if it is still undecided. Late votes for that election
+   * continue to count. Otherwise no election could succeed when replies take longer than the retry
    * delay.
    */
   readonly candidacy: Campaign | undefined;
@@ -93,15 +96,18 @@ export class Core {
    */
   electionAt: number;
   /**
-   * When the leader's process was found to be gone, if no leader has been in contact since (rule
-   * 8).
+   * When the leader's process was found to be gone (rule 8 in docs/internals/raft.md). Reset to
+   * -Infinity on contact with any leader.
    */
   lostLeaderAt = -Infinity;
   /** After `stepDown`, this node does not campaign before this time. */
   heldUntil = -Infinity;
   /** The state of each peer whose connection is not up. */
   readonly links = new Map<MemberId, LinkState>();
-  /** PreVotes with `lostLeader` that are held until the leader has been redialled. */
+  /**
+   * PreVote requests whose senders report that the leader is gone. This node answers them after
+   * redialling the leader.
+   */
   readonly heldPreVotes = new Map<MemberId, PreVote>();
 
   constructor(init: RaftInit) {
@@ -115,8 +121,8 @@ export class Core {
     this.term = init.hard.term;
     this.votedFor = init.hard.votedFor;
     this.commitIndex = init.snapshot.index;
-    // A snapshot may have been synced before the term of its last entry was. In that case this node
-    // has not voted in that term.
+    // The log can be ahead of the stored term if a snapshot was synced before the term was. This
+    // node cannot have voted in the newer term, so adopt it without a vote.
     if (this.log.lastTerm > this.term) this.setHard(this.log.lastTerm, '');
     this.electionAt = this.soleVoter ? this.now : this.now + this.electionTimeout();
   }
@@ -134,17 +140,17 @@ export class Core {
   }
 
   /**
-   * Returns a random delay of one to two election timeouts, for a member that has no leader to
-   * derive its turn from.
+   * Returns a random delay of one to two election timeouts. It is used when there is no leader to
+   * determine the order of campaigns (see `turnAfter`).
    */
   electionTimeout(): number {
     return this.timing.electionMs * (1 + this.random());
   }
 
   /**
-   * Returns how long a follower waits for the next message from its leader (rule 11). A leader
-   * without a quorum steps down at the first heartbeat after an election timeout (rule 4), so a
-   * longer wait would not preserve any leader.
+   * Returns how long a follower waits for a message from its leader before it campaigns (rule 11 in
+   * docs/internals/raft.md). Waiting longer would be pointless: by then, a leader without a quorum
+   * has stepped down on its own (rule 4).
    */
   silenceTimeout(): number {
     if (!isVoter(this.config, this.self) || mutant(this, 'no-turns')) return this.electionTimeout();
@@ -152,8 +158,8 @@ export class Core {
   }
 
   /**
-   * Returns the ms until this member's turn to campaign. The voter after `leader` in the
-   * configuration goes first (rule 11).
+   * Returns this member's campaign delay in ms. Voters campaign one after another in configuration
+   * order, starting with the voter after `leader` (rule 11 in docs/internals/raft.md).
    */
   turnAfter(leader: MemberId | ''): number {
     const voters: readonly string[] = votersOf(this.config);
@@ -163,15 +169,17 @@ export class Core {
     );
   }
 
-  /** Returns the random delay before retrying a failed election (rule 7). */
+  /**
+   * Returns the random delay before retrying a failed election (rule 7 in docs/internals/raft.md).
+   */
   retryDelay(): number {
     if (mutant(this, 'full-timeout-retry')) return this.electionTimeout();
     return RETRY_MIN_MS + this.random() * (RETRY_MAX_MS - RETRY_MIN_MS);
   }
 
   /**
-   * Whether the fast election path (rule 8) applies. It lasts for one election timeout after the
-   * leader was lost.
+   * Whether the leader's process was found to be gone within the last election timeout. If so, this
+   * node may campaign without the usual wait (rule 8 in docs/internals/raft.md).
    */
   get lostLeaderFresh(): boolean {
     return this.now - this.lostLeaderAt < this.timing.electionMs;
@@ -197,7 +205,10 @@ export class Core {
     return voters.length === 1 && outgoing.length === 0 && voters[0] === this.self;
   }
 
-  /** Whether to ignore a member's messages because its eviction is committed on this node. */
+  /**
+   * Whether to ignore a member's messages because this node has committed the configuration that
+   * evicts it.
+   */
   refuses(member: MemberId): boolean {
     return (
       isRemoved(this.log.configAt(this.commitIndex), member) && !mutant(this, 'removed-accepted')
@@ -206,7 +217,7 @@ export class Core {
 
   /**
    * Whether this node may campaign, which requires being a voter in its own latest configuration
-   * (rule 9).
+   * (rule 9 in docs/internals/raft.md).
    */
   get mayCampaign(): boolean {
     return (
@@ -223,8 +234,8 @@ export class Core {
   }
 
   /**
-   * Transitions from any role to follower, of `leader` if one is known. A former leader no longer
-   * counts itself as the leader (rule 5).
+   * Makes this node a follower of `leader`, or of no leader if `leader` is ''. A former leader
+   * stops counting itself as the leader (rule 5 in docs/internals/raft.md).
    */
   becomeFollower(term: Term, leader: MemberId | ''): void {
     const wasLeader = this.state.role === 'leader';

@@ -1,6 +1,6 @@
 /**
- * Leadership transfer (rule 2). The leader stops appending, sends the target all missing entries,
- * and then sends TimeoutNow.
+ * Leadership transfer (rule 2 in docs/internals/raft.md). The leader stops appending, sends the
+ * target all missing entries, and then sends TimeoutNow.
  */
 import type { MemberId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
@@ -43,9 +43,10 @@ export function expireTransfer(core: Core, leading: LeaderState): void {
 }
 
 /**
- * Sends TimeoutNow as soon as all entries have been sent to the target, and again with each
- * heartbeat in case it was lost. The target only campaigns once it has the leader's last entry, so
- * there is no need to wait for its acknowledgement.
+ * Sends TimeoutNow, which makes the transfer's target start an election, as soon as all entries
+ * have been sent to the target. It is repeated with each heartbeat in case it was lost. There is no
+ * need to wait for the entries to be acknowledged, because the target campaigns only if it has the
+ * last one.
  */
 export function maybeSendTimeoutNow(core: Core, leading: LeaderState, heartbeat: boolean): void {
   const { transfer } = leading;

@@ -70,8 +70,8 @@ export type RaftMessage =
     }
   | { readonly type: 'voteReply'; readonly term: Term; readonly granted: boolean }
   /**
-   * A heartbeat if `entries` is empty. The reply echoes `sentAt` (the leader's clock) and `round`
-   * (a counter per leader).
+   * Replicates entries, or serves as a heartbeat if `entries` is empty. The reply echoes `sentAt`
+   * (the leader's clock) and `round` (a counter that the leader increments for every Append).
    */
   | {
       readonly type: 'append';
@@ -84,10 +84,10 @@ export type RaftMessage =
       readonly round: number;
     }
   /**
-   * If `ok`, `index` is prevIndex plus the number of entries in the acknowledged Append (rule 10).
-   * Otherwise `index` is a hint for where the logs may still match, and `hintTerm` is the term at
-   * that index. `sentAt` and `round` are 0 in replies to a snapshot or to an Append of an earlier
-   * term.
+   * If `ok`, `index` is prevIndex plus the number of entries in the acknowledged Append (rule 10 in
+   * docs/internals/raft.md). Otherwise `index` is a hint for where the logs may still match, and
+   * `hintTerm` is the term at that index. `sentAt` and `round` are 0 in replies to a snapshot or to
+   * an Append of an earlier term.
    */
   | {
       readonly type: 'appendReply';
@@ -99,8 +99,8 @@ export type RaftMessage =
       readonly round: number;
     }
   /**
-   * Requests that the recipient campaign immediately if its log has this entry, which may still be
-   * in transit.
+   * Asks the recipient to start an election immediately, but only if its log has the entry at
+   * `lastIndex` with `lastTerm`. That entry may still be in transit.
    */
   | {
       readonly type: 'timeoutNow';
@@ -122,7 +122,8 @@ export interface RaftTiming {
    */
   readonly electionMs: number;
   /**
-   * Duration of the planner lease, counted from the send time of acknowledged Appends.
+   * How long the leader may keep planning claims after sending an Append that a quorum
+   * acknowledged.
    * @default 900
    */
   readonly plannerLeaseMs: number;
@@ -173,8 +174,8 @@ export type RaftInput =
    */
   | { readonly type: 'compacted'; readonly now: number; readonly meta: SnapshotMeta }
   /**
-   * Reports a complete, verified snapshot from a leader that is not installed yet. The core either
-   * installs it with a `persist` effect or discards it.
+   * Reports that a snapshot from a leader has been received and verified, but not installed. The
+   * core either installs it with a `persist` effect or discards it.
    */
   | {
       readonly type: 'snapshotArrived';
@@ -237,7 +238,7 @@ export type RaftEffect =
       readonly term: Term;
       readonly leader: MemberId | '';
     }
-  /** This member's disk appears to be rolled back or cloned, so it should be evicted. */
+  /** The disk of `member` appears to be rolled back or cloned, so that member should be evicted. */
   | { readonly type: 'alarm'; readonly member: MemberId; readonly reason: string };
 
 /**
@@ -279,7 +280,10 @@ export interface RaftInit {
   readonly mutants?: Mutants<RaftMutant>;
 }
 
-/** The leader's view of one follower's progress, used by the autopilot and by `status`. */
+/**
+ * The leader's view of one follower's progress, used for membership decisions (autopilot.ts) and by
+ * `status`.
+ */
 export interface FollowerProgress {
   readonly member: MemberId;
   readonly matchIndex: LogIndex;
@@ -287,8 +291,8 @@ export interface FollowerProgress {
   readonly lastAckedSentAt: number;
   readonly receivesSnapshot: boolean;
   /**
-   * The send time of the newest acknowledged Append that ended at the leader's last index, or
-   * -Infinity if there is none.
+   * The last time at which the follower is known to have been up to date, or -Infinity if never.
+   * This is the send time of the newest acknowledged Append that included the leader's last entry.
    */
   readonly caughtUpAt: number;
 }
