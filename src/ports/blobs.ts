@@ -29,8 +29,8 @@ export interface BlobStore {
    */
   read(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void;
   /**
-   * Reads only from the partial file, so that a complete file that is being removed is not mistaken
-   * for newly fetched data.
+   * Reads from the blob's partial file only. Unlike `read`, it cannot mistake a complete file that
+   * is being removed for newly fetched data.
    */
   readPart(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void;
   /** Reads the manifest, which lists the chunk digests of a blob with more than one chunk. */
@@ -77,8 +77,8 @@ export interface BlobStore {
    */
   unseal(cid: Cid, done: BlobDone): void;
   /**
-   * Marks the file as matching its digests. It is synced and counts as `whole`, unless it was
-   * modified after `unseal`.
+   * Marks the file as verified against its digests, and syncs it. The blob then counts as `whole`,
+   * unless the file was modified after `unseal`.
    */
   seal(cid: Cid, done: BlobDone): void;
   remove(cid: Cid, done: BlobDone): void;
@@ -90,8 +90,8 @@ export interface BlobStore {
 
 /**
  * The integrity of a stored file. `whole`: unchanged since it was stored. `broken`: modified since
- * then. `missing`: absent or untrusted, because it has not been verified since `unseal` or the
- * writing process exited before syncing it.
+ * then. `missing`: absent or untrusted. A file is untrusted between `unseal` and `seal`, or if the
+ * process that wrote it exited before syncing it.
  */
 export type SealState = 'whole' | 'missing' | 'broken';
 

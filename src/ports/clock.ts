@@ -24,8 +24,9 @@ export interface Clock {
    */
   defer(callback: () => void): void;
   /**
-   * Calls `callback` at the end of the current turn, after all deferred callbacks and without the
-   * clock advancing. Use it for work that is best done once per turn, such as sending.
+   * Calls `callback` at the end of the current event loop turn, after all `defer` callbacks and
+   * before the clock advances. Use it for work that is best done once per turn, such as sending
+   * messages.
    */
   settle(callback: () => void): void;
 }

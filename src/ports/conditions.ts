@@ -15,16 +15,19 @@ export interface ConditionContext {
 
 export interface ConditionResult {
   /**
-   * A bit mask of the dependency statuses under which the condition holds
-   * (`core/cell/state/conditions.ts`).
+   * A bit mask of the dependency statuses, such as success or failure, for which the condition is
+   * true. The bits are defined in `core/cell/state/conditions.ts`.
    */
   readonly under: number;
-  /** One such mask per `foreach` item if the condition refers to the item; otherwise empty. */
+  /**
+   * If the condition refers to the `foreach` item, one status mask per item, in the format of
+   * `under`. Otherwise empty.
+   */
   readonly items: Uint8Array;
 }
 
 /**
- * Evaluates a condition, yielding whenever the slice is used up.
+ * Evaluates an `if` condition, yielding whenever the work budget in `slice` is used up.
  * @param items Lazily returns the items of a module with `foreach`.
  * @throws Error if the condition cannot be evaluated.
  */

@@ -3,15 +3,17 @@ import { sizeText } from '../core/lib/size-text.ts';
 /**
  * The port for one directory on one disk. Reads are synchronous because they only happen before a
  * node joins. Writes use callbacks, so that the simulator can run them in virtual time without the
- * microtask queue. An error passed to `done` is fatal and the caller ends the process, unless
- * `isDiskFull` returns true for it.
+ * microtask queue. The caller treats any write error as fatal and ends the process, except for a
+ * full disk (`isDiskFull`).
  */
 export interface Disk {
   /** Returns the sorted names of all files in the directory. */
   list(): string[];
   /** Reads a whole file. Throws if it does not exist. */
   read(name: string): Uint8Array;
-  /** Writes at this offset, and creates the file if it is missing. The bytes are not durable before `sync`. */
+  /**
+   * Writes at `offset`, creating the file if it is missing. The bytes are not durable until `sync`.
+   */
   writeAt(name: string, offset: number, bytes: Uint8Array, done: DiskDone): void;
   /** Truncates the file to `length` bytes. The change is durable after `sync`. */
   truncate(name: string, length: number, done: DiskDone): void;
@@ -71,15 +73,12 @@ export function isDiskFull(error: Error): boolean {
 export const DISK_LOW_BYTES = 64 * 1024 * 1024;
 /** The minimum number of free inodes that a node needs to accept modules. */
 const DISK_SHORT_INODES = 1000;
-/**
- * The minimum free space and inodes as a fraction of the total. It applies to small disks, where it
- * is lower than the absolute minimum.
- */
+/** On small disks, the required free space and inodes are capped at this fraction of the total. */
 export const DISK_LOW_FRACTION = 0.05;
 
 /**
- * Whether a disk is nearly full, so that the next file may not fit even after a failed write has
- * been cleaned up.
+ * Whether a disk is nearly full. On such a disk, the next file may not fit even after the remains
+ * of a failed write are deleted.
  * @param margin A multiplier for the minimum free space.
  */
 export function isDiskLow(room: DiskSpace, margin = 1): boolean {

@@ -26,8 +26,8 @@ export interface Execution {
   readonly spec: ModuleSpec;
   readonly fence: Fence;
   /**
-   * Starts at 1 and increases each time the module has to run again because its artifacts were
-   * lost.
+   * The module's generation. It starts at 1 and increases each time the module has to run again
+   * because its artifacts were lost.
    */
   readonly generation: number;
   /** The attempt number, starting at 1. Executions lost to a node failure are not counted. */
@@ -46,7 +46,7 @@ export interface Execution {
    * @default all succeeded
    */
   readonly needEnds?: Readonly<Record<string, NeedEnd>>;
-  /** The item that this execution is for, in a module with `foreach`. */
+  /** If the module has `foreach`, the item that this execution processes. */
   readonly item?: ExecutionItem;
   /** The input files, each with the environment variable that gives the command their path. */
   readonly inputs: readonly ExecutionInput[];
@@ -80,8 +80,9 @@ export interface ExecutionItem {
   /** The value of the item; null when the item is a file. */
   readonly value: Json;
   /**
-   * The value with numbers in their original spelling, if that differs (`core/lib/spelled-numbers.ts`). Use
-   * it when converting the item to text.
+   * A copy of `value` that keeps numbers as the user wrote them, such as 3.10 instead of 3.1.
+   * Present only if there is a difference. Use it when converting the item to text
+   * (`core/lib/spelled-numbers.ts`).
    */
   readonly written?: Json;
   /** The file that this item refers to, or null if the item is a value. */
@@ -95,8 +96,8 @@ export interface ExecutionItem {
 export interface ExecutionCache {
   readonly paths: readonly string[];
   /**
-   * The archive to restore into the working directory before the start, or undefined on a cache
-   * miss.
+   * The archive to unpack into the working directory before the module starts, or undefined on a
+   * cache miss.
    */
   readonly archive: Cid | undefined;
   /**
@@ -104,9 +105,12 @@ export interface ExecutionCache {
    * fails.
    */
   readonly hit: boolean;
-  /** The outcomes after which the cache is saved, or undefined if it is never saved. */
+  /** When to save the cache: on success, on failure or always. Undefined if it is never saved. */
   readonly keep: KeyedCache['when'] | undefined;
-  /** Called before the execution completes, once the archive is stored as a blob on this node. */
+  /**
+   * Called once the cache has been archived and stored as a blob on this node, before the execution
+   * completes.
+   */
   readonly kept: (archive: { readonly cid: Cid; readonly size: number }) => void;
   /** Called if the cache could not be restored or saved. The execution continues regardless. */
   readonly failed: (why: string) => void;
@@ -139,8 +143,8 @@ export interface Progress {
 /** A range of an execution's log output. */
 export interface LogPiece {
   /**
-   * The offset of this piece in the full output. It is greater than the requested offset if that
-   * part was discarded.
+   * The offset of this piece in the full output. It is greater than the requested offset if the
+   * output in between was discarded.
    */
   readonly offset: number;
   /** The output at that offset, or empty if there is no new output yet. */
@@ -160,7 +164,7 @@ export interface Executor {
   /**
    * Stops an execution and all its processes. Unknown fences are ignored.
    * @param mode `grace` sends SIGTERM, then SIGKILL after the grace period. `now` sends SIGKILL
-   * immediately, because the fence deadline has passed.
+   * immediately, and is used when the deadline from `setFenceDeadline` has passed.
    * @param code The error code for the outcome.
    */
   cancel(

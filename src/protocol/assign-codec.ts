@@ -28,15 +28,16 @@ export interface AssignItem {
    */
   readonly inputs: ReadonlyArray<readonly FilesRef[]>;
   /**
-   * A hint of which nodes have each input, in the order of `inputs`, followed by the nodes that
-   * have the item's file list.
+   * Hints of which nodes have each input, in the order of `inputs`. For a `foreach` item over
+   * files, one more entry lists the nodes that have the file list.
    */
   readonly inputHolders: ReadonlyArray<readonly NodeId[]>;
   /** The checkpoint saved by an earlier execution, or null if there is none. */
   readonly checkpoint: FilesRef | null;
   /**
-   * For a `foreach` item: the position of its module in the specification, its position in the
-   * list, and its value or file.
+   * Set if the claim is for a `foreach` item. `template` is the position of the `foreach` module in
+   * the specification, `number` is the item's position in the list, and `source` is its value or
+   * file.
    */
   readonly item: {
     readonly template: number;
@@ -49,8 +50,8 @@ export interface AssignItem {
    */
   readonly needEnds?: readonly NeedEnd[];
   /**
-   * The raised memory request in bytes, after the module ran out of memory.
-   * @default the amount in its specification
+   * The memory to reserve, in bytes, if the request was raised after the module ran out of memory.
+   * @default the amount in the module's specification
    */
   readonly memory?: number;
   /**
@@ -80,7 +81,10 @@ export function assignFields(item: AssignItem): unknown[] {
   ];
 }
 
-/** Encodes the optional trailing fields, up to the last one that is present. */
+/**
+ * Encodes the optional fields at the end of an assignment. Absent fields are omitted unless a later
+ * field is present.
+ */
 function lastFields(
   written: unknown,
   needEnds: unknown,

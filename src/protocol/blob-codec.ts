@@ -73,7 +73,10 @@ const cache = struct({
 /** The first protocol level that supports `inventory`, its reply and the `repair` field. */
 export const INVENTORY_LEVEL = 5;
 
-/** The blob is read for a repair, which does not count as a use of it. */
+/**
+ * Set if the blob is being fetched to restore a missing replica. Such a read does not mark the blob
+ * as recently used.
+ */
 const repair = added(INVENTORY_LEVEL, flag);
 
 /**
@@ -82,13 +85,16 @@ const repair = added(INVENTORY_LEVEL, flag);
  */
 const listed = union({
   /**
-   * Queries whether the recipient has a blob. The sender is fetching it and will notify the nodes
-   * that reply of the chunks that it gains.
+   * Asks whether the recipient has a blob that the sender is fetching. As the sender receives
+   * chunks, it announces them to the nodes that replied.
    */
   find: struct({ cid }),
   have: struct({ cid, size: whole(0, BLOB_BYTES_MAX), chunks }),
   haveNot: struct({ cid }),
-  /** Notifies nodes that sent `find` that the sender has one more chunk. */
+  /**
+   * Announces a newly received chunk to the nodes that are looking for this blob (those that sent
+   * `find`).
+   */
   gained: struct({ cid, chunk: count }),
   /**
    * Requests a chunk, or the manifest if `chunk` is -1. The reply is a sequence of pieces or
@@ -103,10 +109,13 @@ const listed = union({
    * verify its copy.
    */
   doubt: struct({ cid, chunk: count }),
-  /** Requests that the recipient store a replica. It is repeated until answered with `kept`. */
+  /**
+   * Asks the recipient to store a replica of a blob. The sender repeats the request until it
+   * receives a `kept` reply.
+   */
   keep: struct({
     cid,
-    /** Whether to also replicate the files that this blob lists. */
+    /** Whether the blob is a file list whose files must be replicated too. */
     tree: flag,
     /** Whether the recipient must verify an existing copy instead of trusting its disk. */
     check: flag,
@@ -116,8 +125,8 @@ const listed = union({
     holders: values(text<NodeId>(NAME_LENGTH_MAX), HOLDERS_MAX),
   }),
   /**
-   * Notifies nodes that sent `find` that the sender is fetching this chunk from a node with the
-   * whole blob, so that they request other chunks.
+   * Announces that the sender is already fetching this chunk from a node that has the whole blob.
+   * Other nodes that are fetching the blob then request different chunks.
    */
   taking: struct({ cid, chunk: count }),
   /**
@@ -126,13 +135,13 @@ const listed = union({
    */
   readLog: struct({ id: count, fence: count, offset: count, wait: flag }),
   /**
-   * The reply to `readLog`. `over` means that the execution is not running on this node. If
+   * The reply to `readLog`. `over` means that the execution is not running on the replying node. If
    * `offset` is greater than requested, the output in between was discarded.
    */
   logPiece: struct({ id: count, over: flag, offset: count, bytes: piece }),
   kept: struct({
     cid,
-    /** `tree` and `check` echo the `keep` request. */
+    /** `tree` and `check` are copied from the `keep` request that this message answers. */
     tree: flag,
     check: flag,
     /**
@@ -144,13 +153,13 @@ const listed = union({
     bytesHere: count,
   }),
   /**
-   * Requests several small single-chunk blobs at once. The reply is a pack (pack-codec.ts) with as
-   * many of them as fit, in order, sent in pieces as for `want`.
+   * Requests several small single-chunk blobs in one message. The reply is a pack (pack-codec.ts)
+   * with as many of them as fit, in order. The pack is sent as a sequence of `piece` messages.
    */
   wantPack: struct({ id: count, cids: values(cid, PACK_BLOBS_MAX), zstd: flag, repair }),
   /**
    * Requests the caches whose keys start with one of `keys`. An empty `scope` matches any scope.
-   * This message and the following ones need at least level 3.
+   * This message and all later ones in this union need protocol level 3 or higher.
    */
   findCaches: struct({ id: count, scope: cacheScope, keys: cacheKeys }),
   /** Deletes the caches stored under these keys. */
@@ -166,12 +175,21 @@ const listed = union({
     entries: list(cache, CACHES_MAX),
     removed: list(struct({ key: cacheKey, ageMs: count }), REMOVED_MAX),
   }),
-  /** Queries which of these blobs the node has. It is repeated until a reply has `done` set. */
+  /**
+   * Asks which of these blobs the recipient has. The sender repeats the request until an
+   * `inventoryReply` has `done` set.
+   */
   inventory: struct({
     id: count,
-    /** `size` and `ageMs`, the time since the blob's run ended, are only used for fetching. */
+    /**
+     * The blobs to check. `ageMs` is the time since a blob's run ended. `size` and `ageMs` matter
+     * only if the recipient is to fetch missing blobs.
+     */
     blobs: list(struct({ cid, tree: flag, size: count, ageMs: count }), INVENTORY_BLOBS_MAX),
-    /** The node from which to fetch missing blobs first, or '' to fetch nothing. */
+    /**
+     * The first node to try when fetching missing blobs. If it is '', the recipient fetches
+     * nothing.
+     */
     source: text<NodeId | ''>(NAME_LENGTH_MAX),
   }),
   inventoryReply: struct({
@@ -179,7 +197,10 @@ const listed = union({
     done: flag,
     /** A counter that changes while the inventory is making progress. */
     progress: count,
-    /** Positions of the blobs that are durable on the node, including all files that they list. */
+    /**
+     * Indexes into the request's `blobs` of those that the node has stored durably. A file list
+     * counts only if all its files are stored too.
+     */
     has: values(count, INVENTORY_BLOBS_MAX),
     /** How many more bytes the node can store without evicting anything. */
     spareBytes: count,

@@ -21,8 +21,8 @@ export interface BlobLayout {
 }
 
 /**
- * Whether a file of this size needs a manifest. A smaller file is a single chunk whose CID is its
- * own digest.
+ * Whether a file of this size needs a manifest. A file that fits into one chunk needs none, because
+ * its CID contains the digest of its content.
  */
 export function needsManifest(size: number): boolean {
   return size > BLOB_CHUNK_BYTES;

@@ -30,8 +30,9 @@ export function cidOf(kind: CidKind, digest: Uint8Array): Cid {
 }
 
 /**
- * Matches a base32 CID. The prefix encodes the version, codec, hash function and digest length in
- * 35 bits, of which the last three are the first bits of the digest.
+ * Matches the base32 CIDs that `cidOf` produces. The fixed prefix encodes the version, codec, hash
+ * function and digest length. The character after it holds only the first three bits of the digest,
+ * hence `[a-h]`.
  */
 const FORM = /^baf(k|y)rei[a-h][a-z2-7]{50}[aeimquy4]$/;
 

@@ -1,6 +1,7 @@
 /**
- * Encodes the metadata of a file tree as a separate blob from its file list (`tree-codec.ts`): the
- * mode and modification time of each file in list order, symlinks and directories.
+ * Encodes the metadata of a file tree: each file's mode and modification time, plus symlinks and
+ * directories. The metadata is stored in its own blob, in the same order as the file list
+ * (`tree-codec.ts`).
  */
 import type { BlobFile, BlobFolder, FileMarks, FileTree } from '../core/cell/spec/types.ts';
 import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';

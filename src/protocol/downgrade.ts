@@ -1,6 +1,7 @@
 /**
- * Downgrades messages and log commands for older protocol levels. Level 0 rejects file metadata and
- * the original spelling of numbers in items. Logs below level 2 have no execution timings.
+ * Downgrades messages and log commands for older protocol levels. For example, level 0 supports
+ * neither file metadata nor the original spelling of numbers in `foreach` items, and logs below
+ * level 2 have no execution timings.
  */
 import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';

@@ -17,8 +17,8 @@ import { invalid } from './reader.ts';
 /** Maximum size of an encoded config, enough for about 10,000 removed members. */
 export const CONFIG_BYTES_MAX = 1024 * 1024;
 /**
- * Maximum number of voters, outgoing voters or standbys in one config. The autopilot never needs
- * more than 7.
+ * Maximum number of voters, outgoing voters or standbys in one config. Automatic membership changes
+ * never need more than 7.
  */
 export const CONFIG_MEMBERS_MAX = 64;
 /** Minimum size of an encoded entry: kind, index, term and data length. */

@@ -6,8 +6,8 @@ export const ENTRY_DATA_BYTES_MAX = 256 * 1024;
 /** Maximum size of an encoded RunSpec, across all its parts. */
 export const SPEC_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * The leader does not decode a RunSpec larger than this up front. It is split into parts, which are
- * applied in slices.
+ * If an encoded RunSpec is larger than this, the leader does not decode it before proposing it. It
+ * is split into parts instead, and applied in slices.
  */
 export const SUBMIT_WHOLE_BYTES_MAX = 32 * 1024;
 /** The payload size of one SubmitPart. */
@@ -29,7 +29,9 @@ export const SNAPSHOT_BYTES_MAX = 1024 * 1024 * 1024;
 export const BEACON_CONDITIONS_MAX = 8;
 /** Maximum number of merges reported in one beacon. */
 export const BEACON_MERGES_MAX = 2;
-/** Maximum number of a cell's former IDs in a beacon. The newest are included. */
+/**
+ * Maximum number of a cell's former IDs in a beacon. If there are more, only the newest are sent.
+ */
 export const BEACON_FORMER_CELLS_MAX = 4;
 /** Maximum size of a gossiped beacon. */
 export const BEACON_BYTES_MAX = 8 * 1024;
@@ -51,7 +53,10 @@ export const JSON_DEPTH_MAX = 32;
 export const BLOB_CHUNK_BYTES = 4 * 1024 * 1024;
 /** Size of one file. @limit files At this size, its manifest still fits into one message. */
 export const BLOB_BYTES_MAX = 102_400 * BLOB_CHUNK_BYTES;
-/** Maximum part of a chunk sent in one message, so that other blobs and peers are not starved. */
+/**
+ * Maximum number of blob bytes in one message. Chunks are sent in pieces of this size, so that one
+ * transfer cannot starve other blobs and peers.
+ */
 export const BLOB_PIECE_BYTES = 256 * 1024;
 /** Maximum number of small blobs requested in one pack. */
 export const PACK_BLOBS_MAX = 256;
@@ -66,7 +71,7 @@ export const PATH_LENGTH_MAX = 1024;
  * about 500 characters.
  */
 export const TREE_BYTES_MAX = 64 * 1024 * 1024;
-/** Maximum number of programs that the leader requests nodes to detect at a time. */
+/** Maximum number of programs that the leader can ask nodes to look for at one time. */
 export const WANTED_TOOLS_MAX = 64;
 /** Caches on one node. @limit files The oldest are evicted first. */
 export const CACHES_MAX = 1_000;

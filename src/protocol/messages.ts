@@ -120,8 +120,8 @@ const clientRequest = union({
     run: count,
     failedOnly: flag,
     /**
-     * Positions of modules to run again even though they succeeded. A sender that sets this has
-     * checked that the leader supports it.
+     * Positions of modules to run again even though they succeeded. The sender must check that the
+     * leader supports this field before setting it.
      */
     modules: added(0, values(count, LIST_LENGTH_MAX), []),
   }),
@@ -131,11 +131,17 @@ const clientRequest = union({
    * enclosing message.
    */
   adopt: struct({ cell, key: name }),
-  /** Reports that the given cell has closed and that this cell has imported all of its state. */
+  /**
+   * Reports that a merge is complete: `cell` has closed, and the recipient's cell has imported all
+   * of its state.
+   */
   closed: struct({ cell, write }),
   vouch: struct({ node, by: longText, write }),
   insist: struct({ write }),
-  /** Writes to a replicated table, with the fields of the log commands of the same names. */
+  /**
+   * `put` and `delete` write to a replicated table. Their fields match the log commands of the same
+   * names.
+   */
   put: struct({ table: name, key: name, row: name, value: text(ROW_VALUE_LENGTH_MAX), write }),
   delete: struct({ table: name, key: name, row: name, write }),
 });
@@ -155,8 +161,8 @@ export const workMessage = union({
   sessionReply: struct({
     id: count,
     /**
-     * The new session ID, or 0 if refused. In that case `error` gives the reason and `hint` points
-     * to the leader.
+     * The new session ID, or 0 if the request was refused. After a refusal, `error` gives the
+     * reason and `hint` points to the leader.
      */
     session: count,
     error: longText,
@@ -183,10 +189,11 @@ export const workMessage = union({
      */
     running,
     /**
-     * The fences in `running` that succeeded and are waiting for their artifacts to be replicated.
+     * The claims in `running`, by fence, that have succeeded and are waiting for their artifacts to
+     * be replicated.
      */
     awaitingCopies: added(0, fences, []),
-    /** The fences in `running` whose inputs are still being fetched. */
+    /** The claims in `running`, by fence, that are still fetching their inputs. */
     fetching: added(0, fences, []),
     /** The node's wall clock in ms since 1970, or 0 if not reported. */
     wall: added(1, count, 0),
@@ -201,24 +208,31 @@ export const workMessage = union({
      * False if the leader does not know the session, in which case the node must open a new one.
      */
     known: flag,
-    /** Fences that no longer belong to this session and must be stopped. */
+    /**
+     * The fences of claims that no longer belong to this session. The node must stop their
+     * executions.
+     */
     stop: fences,
     contacts: list(contact, ADDRESSES_MAX),
     /**
-     * The wall-clock time in ms since 1970 on which `agreeing` of the `asked` nodes agree, or 0 if
-     * unknown.
+     * The cluster's consensus wall-clock time in ms since 1970, or 0 if unknown. `asked` is the
+     * number of nodes whose clocks were compared, and `agreeing` is the number that agree with this
+     * time.
      */
     wall: added(1, count, 0),
     agreeing: added(1, count, 0),
     asked: added(1, count, 0),
     /** Programs that active runs require. The node checks whether it has them. */
     tools: added(1, list(wantedTool, WANTED_TOOLS_MAX), []),
-    /** The number of voters at the start of `contacts`, or 0 if not reported. */
+    /** How many of the first entries in `contacts` are voters, or 0 if not reported. */
     voters: added(3, count, 0),
     /** The number of active runs in the cell. `finished` counts the finished ones. */
     live: added(3, count, 0),
     finished: added(3, count, 0),
-    /** See `Replication` in `runtime/api.ts`. */
+    /**
+     * Statistics on files that have only one copy or are only on offline nodes. See `Replication`
+     * in `runtime/api.ts`.
+     */
     replication: added(
       5,
       struct({
@@ -252,7 +266,7 @@ export const workMessage = union({
     ),
   }),
   /**
-   * Returns claims to the leader. With `needSpec`, the worker is not refusing them but is missing
+   * Returns claims to the leader. If `needSpec` is set, the worker is willing to run them but lacks
    * the run's specification.
    */
   decline: struct({ cell, session: count, claims: running, needSpec: flag }),
@@ -273,7 +287,8 @@ export const workMessage = union({
   resultsReply: struct({
     id: count,
     /**
-     * One verdict per result. If empty, the results were not recorded and must be resent to `hint`.
+     * One verdict per result. An empty list means that the results were not recorded and must be
+     * resent to the leader named in `hint`.
      */
     verdicts: values(resultVerdict, LIST_LENGTH_MAX),
     /** Nodes that can store replicas, for results whose artifacts need more copies. */
@@ -281,8 +296,8 @@ export const workMessage = union({
     hint: leaderHint,
   }),
   /**
-   * Requests to leave the cell: the node is removed from the configuration, then its session ends.
-   * With `handOver`, it first waits until its single-copy artifacts are replicated.
+   * Asks the leader to remove the node from the Raft configuration and then end its session. If
+   * `handOver` is set, artifacts that only this node has are replicated first.
    */
   leave: struct({ id: count, cell, node, session: count, handOver: flag }),
   /** `lastCopies` counts the modules whose artifacts exist only on the leaving node. */
@@ -310,8 +325,8 @@ export const workMessage = union({
     hint: leaderHint,
   }),
   /**
-   * Subscribes to events; `after` −1 means from now on. The subscriber renews every few seconds,
-   * and the subscription expires 30 s after the last renewal.
+   * Subscribes to events. If `after` is −1, only new events are sent. The subscriber renews the
+   * subscription every few seconds, and it expires 30 s after the last renewal.
    */
   watch: struct({
     id: count,
@@ -366,7 +381,10 @@ export const bulkMessage = union({
     to: member,
     term: count,
     meta: snapshotMeta,
-    /** Section sizes in bytes. `offset` refers to the concatenation of all sections. */
+    /**
+     * The size in bytes of each section of the snapshot. `offset` is a position in the
+     * concatenation of all sections.
+     */
     sections: values(count, LIST_LENGTH_MAX),
     offset: count,
     bytes: bytes(SNAPSHOT_CHUNK_BYTES),
@@ -400,7 +418,7 @@ const cellSighting = struct({
   leader: text<NodeId | ''>(NAME_LENGTH_MAX),
   leaderAddresses: addresses,
   /**
-   * The number of times that the cell has continued without its voters after losing quorum.
+   * The number of takeovers in the cell's history, in which it continued without its former quorum.
    * @default 0
    */
   generation: added(3, count),
@@ -432,8 +450,8 @@ const mergeReport = struct({
 const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: count });
 
 /**
- * The wire form of a beacon. New fields go at the end of `capabilities`, because the first release
- * rejects extra fields in the beacon itself but ignores them there.
+ * The wire form of a beacon. Append new fields to `capabilities`: the first release ignores unknown
+ * fields there, but rejects them at the top level of the beacon.
  */
 export const beaconShape = struct({
   clusterName: name,
@@ -441,7 +459,7 @@ export const beaconShape = struct({
   bootId: name,
   name,
   version: name,
-  /** Increases with each beacon of the same process. */
+  /** A counter that increases with each beacon that this process sends. */
   sequence: count,
   votes: flag,
   capabilities: unchecked(
@@ -466,7 +484,10 @@ export const beaconShape = struct({
 export type Contact = Infer<typeof contact>;
 export type LeaderHint = Infer<typeof leaderHint>;
 export type ClientRequest = Infer<typeof clientRequest>;
-/** The requests that are identified by a write id. The others have a request key, or are parts of a merge. */
+/**
+ * The requests that are deduplicated by a write ID. The excluded ones have a request key (`submit`,
+ * `rerun`) or belong to a merge (`adopt`).
+ */
 export type WriteRequest = Exclude<ClientRequest, { type: 'submit' | 'rerun' | 'adopt' }>;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;
@@ -481,7 +502,10 @@ type WireBeacon = Infer<typeof beaconShape>;
 /** The heartbeat that every node gossips. Its contents are only hints and may be stale. */
 export interface Beacon extends Omit<WireBeacon, 'capabilities'> {
   readonly capabilities: Capabilities;
-  /** The node's own conditions and, from a leader, those that it observes on other nodes. */
+  /**
+   * Problems that the node reports about itself, such as a full disk. A leader also reports
+   * problems that it observes on other nodes.
+   */
   readonly troubles: readonly ReportedCondition[];
   readonly room?: HostResources;
   readonly merges?: readonly MergeReport[];

@@ -79,8 +79,8 @@ function slotOf(data: Uint8Array, from: number, length: number): number {
 }
 
 /**
- * Compares a string with its UTF-8 bytes. Only ASCII strings can match, because others are shorter
- * than their encoding.
+ * Whether `text` equals these UTF-8 bytes. It is always false for non-ASCII text, whose length
+ * differs from its byte count.
  */
 function isSame(text: string, data: Uint8Array, from: number, length: number): boolean {
   if (text.length !== length) return false;

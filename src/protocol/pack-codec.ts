@@ -3,8 +3,8 @@ import { invalid } from './reader.ts';
 
 export const PACK_HEAD_BYTES = 4;
 /**
- * Placeholders for a requested file that the node does not have or that is too large for a pack.
- * They are encoded as the highest length values.
+ * Placeholders for a requested file that the node does not have (`absent`) or that is too large for
+ * a pack (`large`). They are encoded as the lengths 0xffffffff and 0xfffffffe.
  */
 const gaps = ['absent', 'large'] as const;
 const GAP = 0xffff_ffff;

@@ -9,11 +9,13 @@ import { invalid } from './reader.ts';
 export interface Piece {
   readonly type: 'piece';
   readonly id: number;
-  /** The offset of this piece in the response. Like `total`, it counts uncompressed bytes. */
+  /** The offset of this piece in the whole response, in uncompressed bytes. */
   readonly offset: number;
-  /** The total size of all pieces in the response. */
+  /** The uncompressed size of the whole response, in bytes. */
   readonly total: number;
-  /** A view into the message. Copy it to keep it beyond the current call. */
+  /**
+   * The payload, as a view into the message's buffer. Copy it to keep it beyond the current call.
+   */
   readonly bytes: Uint8Array;
   /** The uncompressed size if `bytes` is compressed, otherwise null. */
   readonly rawBytes: number | null;
@@ -65,8 +67,8 @@ export function decodePiece(message: Uint8Array): Piece {
     throw invalid(
       `a compressed piece expands to ${rawBytes} bytes, which exceeds the limit of ${BLOB_PIECE_BYTES}`,
     );
-  // Senders only compress when that saves space, so a compressed piece never costs more to read
-  // than its raw bytes.
+  // Senders compress a piece only if that makes it smaller, so reject a compressed piece that is
+  // not smaller than the original.
   if (rawBytes !== null && bytes.byteLength >= rawBytes)
     throw invalid(
       `a compressed piece of ${bytes.byteLength} bytes is not smaller than its original ${rawBytes} bytes`,

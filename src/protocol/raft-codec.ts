@@ -1,8 +1,9 @@
 /**
  * The wire format of Raft messages. Each carries its cell, sender and recipient.
  *
- * This codec is hand-written, unlike those in `messages.ts`. Every commit needs an Append and a
- * reply per member, and a derived codec takes 20 to 67 % longer for them.
+ * This codec is hand-written for speed, unlike the codecs derived from `messages.ts`. Every commit
+ * needs an Append and a reply per member, and a derived codec takes 20 to 67 % longer for these
+ * messages.
  */
 import type { CellId, MemberId, NodeId } from '../core/lib/ids.ts';
 import type { RaftMessage } from '../core/raft/types.ts';
@@ -13,7 +14,8 @@ import { MESSAGE_BYTES_MAX } from './limits.ts';
 import { decodeMessage, type Reader } from './reader.ts';
 
 /**
- * All strings in a Raft message are names, and all non-integer numbers are times that need 64 bits.
+ * CBOR options for Raft messages. Strings use the name cache, because they are all IDs. Floats
+ * always use 64 bits, because they are all timestamps that need the precision.
  */
 const namesOnly = { float64: true, typeEncoders: { string: nameToken } };
 
@@ -38,12 +40,14 @@ const code = Object.fromEntries(types.map((type, index) => [type, index])) as Re
   number
 >;
 
-/** From this protocol level on, a member ID may be abbreviated to its storage ID, as `/disk`. */
+/**
+ * From this protocol level on, a member ID of the form `node/disk` may be abbreviated to `/disk`.
+ */
 const DISK_ALONE_LEVEL = 3;
 
 /**
- * Strips the node IDs from the sender and recipient. The connection already identifies them, and
- * they would make up half of each heartbeat.
+ * Strips the node IDs from the sender's and recipient's member IDs. The connection already
+ * identifies both nodes, and their IDs would make up half of each heartbeat.
  * @param level The protocol level that both nodes support.
  */
 export function withoutNodes(envelope: RaftEnvelope, level: number): RaftEnvelope {

@@ -1,8 +1,8 @@
 /**
- * Reads decoded CBOR field by field and validates each one, so that unchecked data from a peer
- * never reaches the rest of the node. Messages are positional arrays, because a map costs eight
- * times as much. Records are flat key-value lists, so that a peer's keys cannot pollute a
- * prototype.
+ * Reads decoded CBOR field by field and validates each field, so that unchecked data from a peer
+ * never reaches the rest of the node. Messages are positional arrays, because a CBOR map costs
+ * eight times as much. Objects with arbitrary keys are sent as flat key-value lists, so that a
+ * peer's keys cannot pollute a prototype.
  */
 import { decode, encode } from 'cborg';
 import { SkeinError } from '../errors.ts';
@@ -26,20 +26,24 @@ export interface Surplus {
 }
 
 /**
- * Like `decodeWire`, but skips fields that a later version has appended to the message or to a
- * nested record.
+ * Decodes a message from its CBOR array. Fields that a later version has appended to the message or
+ * to a nested record are ignored.
  * @throws SkeinError FRAME_INVALID
  */
 export function decodeMessage(bytes: Uint8Array): Reader {
   return decodeWire(bytes, ignoredSurplus);
 }
 
-/** A shared flag that is never read, because messages ignore extra fields. */
+/**
+ * Passing this object makes a reader tolerate unknown trailing fields. Its `found` flag is never
+ * read.
+ */
 const ignoredSurplus: Surplus = { found: false };
 
 /**
  * Decodes a CBOR array.
- * @param surplus If undefined, records with extra fields are rejected.
+ * @param surplus Records whether unknown trailing fields were found. If omitted, such fields are an
+ * error.
  * @throws SkeinError FRAME_INVALID
  */
 export function decodeWire(bytes: Uint8Array, surplus?: Surplus): Reader {
@@ -61,7 +65,10 @@ export class Reader {
   readonly #surplus: Surplus | undefined;
   #position = 0;
 
-  /** @param surplus If undefined, records with extra fields are rejected. */
+  /**
+   * @param surplus Records whether unknown trailing fields were found. If omitted, such fields are
+   * an error.
+   */
   constructor(value: unknown, surplus?: Surplus) {
     if (!Array.isArray(value)) throw invalid('expected a list');
     this.#fields = value;

@@ -16,8 +16,9 @@ import { flat, invalid, type Reader } from './reader.ts';
 export type RecordCodec<T> = Positional<T, Reader>;
 
 /**
- * Returns a codec for a part of a run specification. It applies only the general wire limits, so
- * that later validation can report a violation of the declared limits by field name.
+ * Returns a codec for a part of a run specification. The codec enforces only the general wire
+ * limits. The limits declared in `shape` are checked later, when a violation can be reported by
+ * field name.
  */
 export function codecOf<S extends FieldsShape>(shape: S): RecordCodec<Infer<S>> {
   return positional(specForm, shape, '');
@@ -39,8 +40,8 @@ export function customCodec<T>(
 }
 
 /**
- * Wraps a record whose declared limits are validated elsewhere, where a violation can be reported
- * by field name.
+ * Wraps a record so that its declared limits are not enforced while decoding. They are checked
+ * later, when a violation can be reported by field name.
  */
 export function unchecked<S extends FieldsShape>(record: S): CustomCodecShape<Infer<S>> {
   const codec = codecOf(record);

@@ -6,7 +6,7 @@ import type { Slice } from '../core/lib/slice.ts';
 import { Reader, invalid, type Surplus } from './reader.ts';
 import { CborCursor } from './wire-cbor.ts';
 
-/** A list item costs ITEM_STEPS `Slice` steps, plus one per BYTES_PER_STEP bytes. */
+/** Decoding a list item costs 20 steps of the `Slice` work budget, plus one step per 2 bytes. */
 const ITEM_STEPS = 20;
 const BYTES_PER_STEP = 2;
 
@@ -26,7 +26,7 @@ export class SlicedReader {
     this.#remaining = this.#cursor.list();
   }
 
-  /** Decodes the next `count` fields at once. */
+  /** Decodes the next `count` fields without yielding. */
   fields(count: number): Reader {
     if (this.#remaining < count)
       throw invalid(`a list is missing ${count - this.#remaining} fields`);

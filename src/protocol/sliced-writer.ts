@@ -5,9 +5,9 @@
 import type { Slice } from '../core/lib/slice.ts';
 import { encodeWire } from './reader.ts';
 
-/** Number of items encoded at once. */
+/** Number of list items passed to the CBOR encoder in one call. */
 const BATCH_ITEMS = 100;
-/** Number of bytes encoded or copied per `Slice` step. */
+/** One step of the `Slice` work budget pays for encoding 2 bytes or copying 64 bytes. */
 const ENCODED_PER_STEP = 2;
 const COPIED_PER_STEP = 64;
 

@@ -1,4 +1,7 @@
-/** Converts the encoded form of snapshot sections (src/core/lib/encoded-value.ts) to and from CBOR. */
+/**
+ * Encodes a snapshot section as CBOR. The section must already be an `EncodedValue`
+ * (src/core/lib/encoded-value.ts).
+ */
 import { decode, encode } from 'cborg';
 import type { EncodedValue } from '../core/lib/encoded-value.ts';
 import type { Slice } from '../core/lib/slice.ts';
@@ -10,8 +13,9 @@ export function encodeSnapshotValue(plain: EncodedValue): Uint8Array {
 }
 
 /**
- * Longer lists are encoded incrementally, as are the outer LEVELS of nesting. A snapshot section
- * has two long lists at its second level.
+ * A list is encoded incrementally if it has more than ITEMS_AT_ONCE items or is within the
+ * outermost LEVELS levels of nesting. Two levels are enough to reach the two long lists in a
+ * snapshot section.
  */
 const ITEMS_AT_ONCE = 100;
 const LEVELS = 2;

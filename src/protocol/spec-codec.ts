@@ -1,6 +1,7 @@
 /**
- * The wire format of a run specification. All module fields except the name and `needs` are
- * interned in a table of templates, so that a run of 10,000 similar modules does not repeat them.
+ * The wire format of a run specification. A module's fields other than its name and `needs` form a
+ * template, and each distinct template is stored once. A run of 10,000 similar modules therefore
+ * does not repeat those fields.
  */
 import type {
   Beginning,
@@ -39,7 +40,7 @@ export const capabilitiesCodec = codecOf(nodeCapabilities);
 
 const encodedSpecs = new WeakMap<RunSpec, Uint8Array>();
 
-/** Cost of encoding one module, in `Slice` steps. */
+/** Encoding one module costs 40 steps of the `Slice` work budget. */
 const MODULE_STEPS = 40;
 
 /**
@@ -52,8 +53,8 @@ export function encodeSpec(spec: RunSpec): Uint8Array {
 }
 
 /**
- * An already encoded specification, with the file references that a node checks before forwarding
- * it to the leader.
+ * An encoded run specification. `params` and `bundles` repeat its file references, so that a node
+ * can check them before forwarding the specification to the leader.
  */
 export interface EncodedSpec {
   readonly bytes: Uint8Array;
@@ -79,8 +80,8 @@ export function* encodeSpecInSlices(spec: RunSpec, slice: Slice): Generator<unde
   const numbers = new Int32Array(spec.modules.length);
   for (const [index, module] of spec.modules.entries()) {
     const fields = template.fields(module);
-    // The encoder sorts the map keys in `foreach` list values, so the template key must sort them
-    // too.
+    // `key` identifies equal templates. The CBOR encoder sorts object keys in `foreach` list
+    // values, so `key` must ignore their order too.
     const key = module.foreach?.source.type === 'list' ? jsonText(fields) : JSON.stringify(fields);
     let number = templates.get(key);
     if (number === undefined) {
@@ -129,7 +130,10 @@ export function decodeSpec(bytes: Uint8Array): RunSpec {
   return runToCompletion((slice) => decodeSpecInSlices(bytes, slice));
 }
 
-/** @throws SkeinError FRAME_INVALID, in any slice. */
+/**
+ * Decodes a run specification incrementally.
+ * @throws SkeinError FRAME_INVALID, possibly after yielding.
+ */
 export function* decodeSpecInSlices(
   bytes: Uint8Array,
   slice: Slice,
@@ -158,7 +162,8 @@ export function* decodeSpecInSlices(
     modules,
     ...rest,
   };
-  // The reducer validates the rest of a FilesRef, but it cannot parse CIDs.
+  // Check the CIDs of submitted files here. The reducer validates the other fields of a `FilesRef`,
+  // but it cannot parse CIDs.
   for (const { cid } of submittedFiles(params).values())
     if (readCid(cid) === undefined) throw invalid(`${JSON.stringify(cid)} is not a valid CID`);
   // Do not cache bytes with unknown fields from a later version. They do not match the decoded

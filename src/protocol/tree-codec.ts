@@ -1,6 +1,6 @@
 /**
- * Encodes a list of files with their paths as a blob. Its CID identifies an output that consists of
- * several files.
+ * Encodes a list of files and their paths as a blob. An output that consists of several files is
+ * identified by that blob's CID.
  */
 import type { BlobFile } from '../core/cell/spec/types.ts';
 import { runToCompletion, type Slice } from '../core/lib/slice.ts';
@@ -14,7 +14,7 @@ import { SlicedWriter } from './sliced-writer.ts';
 
 const VERSION = 1;
 
-/** Cost per file, in `Slice` steps, of encoding it and of checking its path. */
+/** Each file costs 20 steps of the `Slice` work budget to encode, and 5 steps to check its path. */
 const WRITE_STEPS = 20;
 const PATH_STEPS = 5;
 
@@ -30,7 +30,10 @@ export function encodeTree(files: readonly BlobFile[]): Uint8Array {
   return runToCompletion((slice) => encodeTreeInSlices(files, slice));
 }
 
-/** @throws The same errors as `encodeTree`, in any slice. */
+/**
+ * Encodes a file list incrementally, sorted by path.
+ * @throws SkeinError BLOB_TOO_LARGE, or BLOB_INVALID for an unsafe path, possibly after yielding.
+ */
 export function* encodeTreeInSlices(
   files: readonly BlobFile[],
   slice: Slice,
@@ -67,7 +70,10 @@ export function decodeTree(bytes: Uint8Array): BlobFile[] {
   return runToCompletion((slice) => decodeTreeInSlices(bytes, slice));
 }
 
-/** @throws SkeinError BLOB_INVALID, in any slice. */
+/**
+ * Decodes a file list incrementally.
+ * @throws SkeinError BLOB_INVALID, possibly after yielding.
+ */
 export function* decodeTreeInSlices(
   bytes: Uint8Array,
   slice: Slice,
@@ -144,9 +150,9 @@ export function isSafePath(path: string): boolean {
 const DEVICES = /^(con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³])(\.|$)/i;
 
 /**
- * Returns why a safe path is invalid on Windows, or '' if it is valid. It might name a device or an
- * alternate data stream, or contain forbidden characters. Outputs may still use such paths, because
- * other platforms accept them.
+ * Returns why a path that passed `isSafePath` is invalid on Windows, or '' if it is valid. Such a
+ * path might name a device or an alternate data stream, or contain forbidden characters. Outputs
+ * may still use these paths, because other platforms accept them.
  */
 export function windowsProblem(path: string): string {
   for (const part of path.split('/')) {

@@ -14,7 +14,10 @@ import { messageCodecOf } from './record-codec.ts';
 import { readEntireList } from '../records/positional.ts';
 
 const codec = messageCodecOf(workMessage);
-/** One downgrade function for each earlier protocol level. */
+/**
+ * For each earlier protocol level, a function that removes the message fields added after that
+ * level.
+ */
 const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, level));
 
 /**

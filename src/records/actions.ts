@@ -1,26 +1,39 @@
 /**
- * The kinds of action that a module can have. Code outside the executor's drivers reads this table
- * instead of testing `action.type`, so a new kind needs its record in `module.ts`, a row here and a
- * driver.
+ * The kinds of action that a module can have: a shell command, a bundled function or a registered
+ * function. Code outside the executor's drivers reads `actionKinds` instead of testing
+ * `action.type`. To add a kind, declare its record in `module.ts`, add it to `actionKinds` and
+ * write a driver.
  */
 import type { ModuleAction } from './module.ts';
 
 type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
 export interface ActionKind<Action extends ModuleAction = ModuleAction> {
-  /** Whether it runs in a process of its own, which can be killed, and not on the node's thread. */
+  /**
+   * Whether the action can be killed, because it runs in its own process rather than on the node's
+   * thread.
+   */
   readonly killable: boolean;
-  /** Whether it has a working directory, and so can have input files, artifacts and checkpoints. */
+  /**
+   * Whether the action has a working directory, and so can have input files, artifacts and
+   * checkpoints.
+   */
   readonly hasFiles: boolean;
-  /** Whether its code is part of the run, so that a cached result can replace an execution. */
+  /**
+   * Whether the action's result can be cached. This requires its code to be submitted with the run.
+   */
   readonly cacheable: boolean;
-  /** Returns the text that stands for the action in a cache key. Stored keys depend on it. */
+  /**
+   * Returns the text that represents the action in a cache key. Changing this text invalidates
+   * stored keys.
+   */
   identity(action: Action): string;
   /** Returns the action as it is shown to users. */
   describe(action: Action): string;
   /**
-   * Returns the shell script, if the action is one. A script receives only what it names, as text,
-   * whereas a function receives all parameters and its item as values.
+   * Returns the action's shell script. Only shell commands have this method. A script receives only
+   * the values that it references, as text, whereas a function receives all parameters and its
+   * `foreach` item as values.
    */
   script?(action: Action): string;
   /** Returns the hash of the bundle that holds the action's code. */

@@ -7,7 +7,10 @@ import { struct, text, textMap, values, whole, type Infer } from './shape.ts';
 
 const name = text(limits.NAME_LENGTH_MAX);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
-/** Empty keys are allowed, because the first release accepts them. */
+/**
+ * A map from names to strings, used for tools and labels. Empty keys are allowed, because the first
+ * release accepts them.
+ */
 const words = textMap(name, limits.ENTRIES_PER_RECORD_MAX, 0);
 
 export const nodeCapabilities = struct({

@@ -28,7 +28,7 @@ export const GRACE_MS_MAX = 10 * 60_000;
 export const CPU_PER_MODULE_MAX = 10_000;
 /** Names in the `mutex` and `limit` keys of one module. @limit pipeline */
 export const LIMITS_PER_MODULE_MAX = 8;
-/** Upper bound for the `max` of a limit and for the number of a run's modules in parallel. */
+/** Upper bound for concurrency settings: the `max` of a `limit`, and a run's max-parallel. */
 export const PARALLEL_MAX = 100_000;
 /** Waiting runs in a `concurrency` group with `queue: max`. @limit pipeline */
 export const GROUP_WAITING_MAX = 100;
@@ -37,7 +37,8 @@ export const FILES_PER_MODULE_MAX = 64;
 /** Maximum length of an output pattern, in characters. */
 export const PATTERN_LENGTH_MAX = 1_024;
 /**
- * Items in one `foreach`. @limit pipeline A result can carry digests for the same number of files.
+ * Items in one `foreach`. @limit pipeline The same limit applies to the number of file digests in a
+ * result.
  */
 export const FOREACH_ITEMS_MAX = 10_000;
 /** Bounds on the interval between two checkpoints of an execution. */

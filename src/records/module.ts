@@ -42,8 +42,8 @@ const action = union({
    */
   run: struct({ command: text(limits.COMMAND_LENGTH_MAX) }),
   /**
-   * A function in a bundle that is submitted with the run. `sourceName` is the path as written, for
-   * use in messages.
+   * A function in a bundle that is submitted with the run. `sourceName` is the function's file path
+   * as written in the pipeline, for use in messages.
    */
   bundle: struct({ bundle: name, export: name, sourceName: text(limits.SOURCE_NAME_LENGTH_MAX) }),
   /** A function that an embedding program registered with `createNode({ modules })`. */
@@ -190,8 +190,9 @@ const checkpoint = struct({
 });
 
 /**
- * The source of the items of a `foreach`. `module` must be a dependency. If it uses `foreach`
- * itself, the outputs of all its items are used, in order.
+ * The source of the items of a `foreach`. Where a variant names a `module`, that module must be a
+ * dependency. If the dependency has its own `foreach`, the outputs of all its items are used, in
+ * order.
  */
 const foreachSource = union({
   /** One item per file of an output. */
@@ -202,7 +203,10 @@ const foreachSource = union({
   value: struct({
     module: position,
     output: name,
-    /** Whether numbers in the JSON text keep their original spelling (`core/lib/spelled-numbers.ts`). */
+    /**
+     * Whether numbers in the JSON text keep their original spelling, such as 3.10 instead of 3.1
+     * (`core/lib/spelled-numbers.ts`).
+     */
     noted: added(1, flag),
     /** Whether the value is a matrix, in which case its combinations are the items. */
     matrix: added(3, flag),
@@ -218,14 +222,15 @@ const foreachSource = union({
   list: struct({
     values: jsonList(limits.FOREACH_ITEMS_MAX),
     /**
-     * The values with numbers in their original spelling, if that differs (`core/lib/spelled-numbers.ts`).
+     * A copy of `values` that keeps numbers as the user wrote them, such as 3.10 instead of 3.1.
+     * Present only if there is a difference (`core/lib/spelled-numbers.ts`).
      */
     written: added(1, jsonList(limits.FOREACH_ITEMS_MAX)),
     /** The requirements of each item. If absent, all items use the module's requirements. */
     requires: added(2, list(requires, limits.FOREACH_ITEMS_MAX)),
     /**
-     * The keys of map values in source order, used to name the items. The log does not preserve key
-     * order.
+     * If the values are objects, their keys in the order written in the pipeline. Items are named
+     * in this order, which the log would not otherwise preserve.
      */
     fields: added(3, names),
   }),
@@ -249,35 +254,38 @@ const foreach = struct(
 const condition = struct({
   /** The expression, for display and for evaluation. */
   text: text(limits.CONDITION_LENGTH_MAX, 1),
-  /** A bit mask of the dependency statuses under which the module may run. */
+  /**
+   * A bit mask of the dependency statuses, such as success or failure, for which the module may
+   * run.
+   */
   under: whole(0, limits.ALL_STATUSES_MASK),
   /**
-   * Whether the expression also reads dependency outputs or the current item. The leader then
-   * evaluates it once those are known.
+   * Whether the expression also reads dependency outputs or the `foreach` item. If so, the leader
+   * evaluates it once those values are known.
    */
   open: flag,
   /**
-   * The condition as written, if it differs from `text` because the module is in a reusable
-   * pipeline. It is '' if none was written.
+   * The condition as the user wrote it, or '' if the user wrote none. Present only for a module
+   * from a reusable pipeline whose `text` differs from the original.
    */
   written: added(3, text(limits.CONDITION_LENGTH_MAX)),
 });
 
 /**
- * The display names of the `foreach` items. They are kept for a finished run, which drops the lists
- * themselves.
+ * The display names of the `foreach` items. A finished run keeps these names but drops the item
+ * values.
  */
 const itemNames = added(2, values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
 /**
- * Positions of the `foreach` items that may fail as if they had `continueOnError`, when the other
- * items may not.
+ * Positions of the `foreach` items that are allowed to fail. Used when `continueOnError` applies to
+ * only some of the items.
  */
 const excusedItems = added(3, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX));
 
 /**
- * All fields of a module except its name and dependencies. Modules that differ only in those share
- * a template.
+ * All fields of a module except its name and dependencies. Modules that differ only in name and
+ * dependencies share one template.
  */
 export const moduleTemplate = struct({
   action,
@@ -294,7 +302,10 @@ export const moduleTemplate = struct({
    * once.
    */
   effectful: flag,
-  /** The declared duration, or 0 if unknown. The planner prefers it to a learned duration. */
+  /**
+   * The duration declared in the pipeline, or 0 if there is none. The planner prefers it to a
+   * duration learned from earlier runs.
+   */
   durationMs: duration,
   /**
    * Priority, limits and hedging.
@@ -314,8 +325,8 @@ export const moduleTemplate = struct({
    */
   checkpoint: optional(checkpoint),
   /**
-   * Runs the module once per item of a list, which is resolved when its dependencies have
-   * succeeded.
+   * Runs the module once per item of a list. The list is resolved when the module's dependencies
+   * have succeeded.
    */
   foreach: optional(foreach),
   description: passthrough(
@@ -346,8 +357,8 @@ export const moduleTemplate = struct({
    */
   after: added(3, values(position, limits.ENTRIES_PER_RECORD_MAX)),
   /**
-   * Names of fail-fast groups. When a module fails after all its retries, other modules that share
-   * one of these names are cancelled.
+   * Names of the fail-fast groups that the module belongs to. When it fails after all its retries,
+   * the other modules in those groups are cancelled.
    */
   together: added(3, values(name, limits.ENTRIES_PER_RECORD_MAX)),
   caches: added(3, list(keyedCache, limits.CACHES_PER_MODULE_MAX)),
@@ -387,8 +398,8 @@ export type ModuleSummary = PassthroughFields &
   Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems'>;
 
 /**
- * The fields that a finished run keeps of each module besides its name and dependencies. Most
- * modules have none of them.
+ * The module fields, besides name and dependencies, that are kept after a run has finished. Most
+ * modules set none of them.
  */
 export const moduleSummary: StructShape<ModuleSummary> = {
   kind: 'struct',

@@ -1,7 +1,8 @@
 /**
- * Encodes records as lists of their fields in declaration order, for both the wire and snapshots. A
- * `Form` supplies the differences: how scalar values are written and how lists are read. Each shape
- * is compiled once into a pair of closures, so declarations are not interpreted per message.
+ * Encodes records as lists of their fields in declaration order, for both the wire and snapshots.
+ * The two formats differ in how scalar values are written and how lists are read, so each supplies
+ * a `Form`. Each shape is compiled once into a pair of closures, so declarations are not
+ * interpreted per message.
  */
 import type {
   AddedShape,
@@ -46,13 +47,13 @@ interface ListReader {
 export interface Form<R extends ListReader> {
   readonly value: (shape: ValueShape, what: string) => Item<R>;
   /**
-   * Whether an `either` is preceded by a tag. Otherwise its variants are distinguished by their
-   * number of fields.
+   * Whether the encoding of a two-variant `either` shape starts with a tag. Otherwise the variants
+   * are distinguished by their number of fields.
    */
   readonly tagsVariants: boolean;
   /**
    * Reads a nested list.
-   * @param countMax The maximum length, for a list that is not a record.
+   * @param countMax The maximum number of items. Omitted if the list holds the fields of a record.
    */
   readonly list: (reader: R, what: string, countMax?: number) => R;
   readonly lists: (reader: R, what: string, countMax: number) => readonly R[];
@@ -82,8 +83,9 @@ interface NamedItem<R> extends Item<R> {
 }
 
 /**
- * The codec of an `added` field. Such fields come last, and trailing ones without a value are
- * omitted. A record that uses none of them therefore has the same bytes as in earlier versions.
+ * The codec of a field declared with `added(…)`. Such fields are encoded last, and absent ones at
+ * the end are omitted. A record that sets none of them therefore has the same bytes as in earlier
+ * versions.
  */
 interface LaterItem<R> extends NamedItem<R> {
   readonly since: number;
@@ -116,8 +118,8 @@ function laterItem<R extends ListReader>(
     name,
     since,
     missing,
-    // Fields from the first release (level 0) are also omitted when they have their default value,
-    // as that release does.
+    // Whether the field must be written. A level 0 field is omitted even when it is set to its
+    // default value, to match the encoding of the first release.
     says: (value) => value !== undefined && (since > 0 || !isMissing(value)),
     write: (value) => write(value === undefined ? missing : value),
     read,
@@ -208,8 +210,8 @@ class Compiler<R extends ListReader> {
       if (field.kind !== 'added') base.push(item);
       else later.push(laterItem(this.#form, field, item, what));
     }
-    // Sort by level, because a record may include the fields of another record that gains fields
-    // later.
+    // Order the added fields by protocol level, not by declaration. A struct may embed another
+    // struct's fields, and that struct may gain new fields later.
     later.sort((a, b) => a.since - b.since);
     return {
       fields: (value: Record<string, unknown>) => {
@@ -235,8 +237,8 @@ class Compiler<R extends ListReader> {
   }
 
   /**
-   * Encodes a struct with a spread union: the union's tag, then the other fields, then the union's
-   * fields.
+   * Encodes a struct whose union field is flattened into it (see `StructShape.spread`). The union's
+   * tag comes first, then the struct's other fields, then the union's fields.
    */
   #spread({ fields }: StructShape, name: string, what: string): Positional<any, R> {
     const { [name]: inner, ...others } = fields;

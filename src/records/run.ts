@@ -1,7 +1,7 @@
 /**
- * Declares the run-level fields that follow the name, parameters, environment, modules and bundles
- * on the wire and in snapshots. To add a field, append it with `added(…)`. Finished runs keep these
- * fields.
+ * Declares the run-level settings: policy, origin and concurrency. On the wire and in snapshots,
+ * they follow the run's name, parameters, environment, modules and bundles. To add a field, append
+ * it with `added(…)`. Finished runs keep these fields.
  */
 import * as limits from './limits.ts';
 import { atLevel, changed } from './level.ts';
@@ -37,9 +37,14 @@ const name = text(limits.NAME_LENGTH_MAX, 1);
 const origin = struct({
   /** The file name without its directory. */
   file: name,
-  /** The name of the bundle that holds the file's text. No module uses this bundle. */
+  /**
+   * The name of the bundle that stores the text of the pipeline file. No module executes this
+   * bundle.
+   */
   bundle: name,
-  /** The original spelling of parameters whose numbers JavaScript would print differently. */
+  /**
+   * The original text of numeric parameters that JavaScript would print differently, such as 3.10.
+   */
   written: textMap(text(limits.NAME_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX),
 });
 
@@ -96,8 +101,8 @@ export function specAtLevel<S extends RunRest & { readonly modules: readonly Mod
 }
 
 /**
- * Downgrades `foreach` items for level 0, which cannot carry both a number and its spelling.
- * Commands get the spelling, and functions get the number.
+ * Downgrades `foreach` items for protocol level 0, which cannot store both a number (3.1) and its
+ * original spelling (3.10). Shell commands get the spelling, and functions get the number.
  */
 function withTextItems(module: ModuleSpec): ModuleSpec {
   const { action, foreach } = module;

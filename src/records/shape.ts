@@ -55,15 +55,15 @@ export interface ChoiceShape<T extends string = string> extends Typed<T> {
 }
 
 /**
- * A list of arbitrary JSON values. It is encoded as canonical JSON text where key order must not
- * matter.
+ * A list of arbitrary JSON values. Encodings that must not depend on key order store it as
+ * canonical JSON text.
  */
 export interface JsonListShape extends Typed<readonly Json[]> {
   readonly kind: 'jsonList';
   readonly countMax: number;
 }
 
-/** A list of values that are not records. */
+/** A list of simple values, such as strings or numbers. Use `ListShape` for a list of records. */
 export interface ValuesShape<T = unknown> extends Typed<readonly T[]> {
   readonly kind: 'values';
   readonly item: ValueShape;
@@ -108,7 +108,10 @@ export interface CustomCodecShape<T = unknown> extends Typed<T> {
 export interface AddedShape<T = unknown> extends Typed<T> {
   readonly kind: 'added';
   readonly shape: AnyShape;
-  /** The value to assume when the field is absent. Without it, the field is optional. */
+  /**
+   * The value to assume when the field is absent. If there is no such default, the field is
+   * optional.
+   */
   readonly missing?: T;
   /**
    * The protocol level that introduced the field (`core/cell/spec/level.ts`). The field is omitted
@@ -117,7 +120,7 @@ export interface AddedShape<T = unknown> extends Typed<T> {
   readonly since: number;
 }
 
-/** A field that has the same name in pipeline files and is passed through unchanged. */
+/** A module field that is copied unchanged from the pipeline file, where it has the same name. */
 export interface PassthroughShape<T = unknown> extends AddedShape<T | undefined> {
   /** The description shown to pipeline authors. */
   readonly help: string;
@@ -266,7 +269,10 @@ export function added<T>(since: number, shape: AnyShape & Typed<T>, missing?: T)
   return { kind: 'added', since, shape, ...(missing === undefined ? {} : { missing }) };
 }
 
-/** Like `added`, for a field that users write in pipeline files under the same name. */
+/**
+ * Declares a new module field that is copied unchanged from the pipeline key of the same name. It
+ * is omitted below protocol level `since` (see `added`).
+ */
 export function passthrough<T>(
   since: number,
   shape: AnyShape & Typed<T>,

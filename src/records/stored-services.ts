@@ -1,10 +1,11 @@
 /**
- * The text that marks a stored command as having services. It is followed by one `skein_service`
- * call per service, whose arguments are what the user wrote.
+ * The shell prelude that marks a stored command as having services. It is followed by one
+ * `skein_service` call per service, with the user's settings as arguments.
  *
  * This is a stored format and must never change: cache keys and request keys are derived from the
- * stored command. The executor replaces it with the script in `core/lib/service-script.ts`, which
- * is the one to edit. Only nodes of level 4 and below run this text itself.
+ * stored command. Before running the command, the executor replaces this prelude with the script in
+ * `core/lib/service-script.ts`, so make changes there. Only nodes at protocol level 4 or below run
+ * this prelude as is.
  */
 export const STORED_SERVICE_PRELUDE = [
   'skein_open() { if [ -n "${BASH_VERSION:-}" ]; then (exec 3<>"/dev/tcp/127.0.0.1/$1") 2> /dev/null; else grep -qs ":$(printf %04X "$1") 0*:0000 0A" /proc/net/tcp /proc/net/tcp6; fi; }',

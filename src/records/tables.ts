@@ -6,15 +6,18 @@ import { struct, text, type StructShape } from './shape.ts';
 
 export interface TableDefinition {
   /**
-   * Decides what a second write to the same key does. For an `object` it edits the row. For a
-   * `flag` it replaces the row with a new one that keeps the first value, so that a concurrent
-   * deletion of the old row does not undo the write.
+   * Determines the effect of writing to a key that already exists. In an `object` table, the write
+   * edits the existing row. In a `flag` table, it creates a new row with the original value, so
+   * that a concurrent deletion of the old row does not undo the write.
    */
   readonly kind: 'flag' | 'object';
   /** Describes the key, for messages and the API reference. */
   readonly key: string;
   readonly value: StructShape;
-  /** Writes beyond this many keys are refused. A merge may exceed it, because it never drops rows. */
+  /**
+   * Maximum number of keys; writes beyond it are refused. A merge may exceed the limit, because
+   * merges never drop rows.
+   */
   readonly keysMax: number;
 }
 
@@ -23,7 +26,7 @@ const PAUSE_REASON_LENGTH_MAX = 240;
 /** Maximum number of nodes that can be drained at the same time. */
 export const DRAINED_NODES_MAX = 10_000;
 
-/** The only key of a table that holds one pause. */
+/** The only key in the `pauses` table. Its row exists while the queue is paused. */
 export const PAUSE_KEY = 'queue';
 
 export const tables = {
