@@ -187,7 +187,8 @@ export function decodeConfig(bytes: Uint8Array): Config {
   } catch (error) {
     throw invalid(`config is not CBOR: ${String(error)}`);
   }
-  if (!Array.isArray(lists) || lists.length !== 4) throw invalid('config is not four lists');
+  if (!Array.isArray(lists) || lists.length !== 4)
+    throw invalid('config must consist of four lists: voters, outgoing, standbys and removed');
   return {
     voters: members(lists[0], CONFIG_MEMBERS_MAX),
     outgoing: members(lists[1], CONFIG_MEMBERS_MAX),

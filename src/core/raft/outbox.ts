@@ -64,13 +64,19 @@ export class Outbox {
   }
 
   snapshot(meta: SnapshotMeta, committed: LogIndex): void {
-    assert(this.#entries.length === 0, 'snapshot and entries in one step');
+    assert(
+      this.#entries.length === 0,
+      'cannot install a snapshot after appending entries in the same step',
+    );
     this.#snapshot = meta;
     this.#lowerTo(committed);
   }
 
   truncate(after: LogIndex): void {
-    assert(this.#entries.length === 0, 'truncation after an append in one step');
+    assert(
+      this.#entries.length === 0,
+      'cannot truncate the log after appending entries in the same step',
+    );
     this.#truncateAfter = after;
     this.#lowerTo(after);
   }
