@@ -54,9 +54,9 @@ export function mayTakeLong(command: Command): command is Long {
 }
 
 /**
- * Like `apply`, but yields between slices of work. `state` changes only in the last slice, so
- * reads, hashes and snapshots taken until then see the previous entry. The caller must not apply
- * another entry in the meantime.
+ * Applies a large command, and yields between slices of work. `state` changes only in the last
+ * slice, so reads, hashes and snapshots taken before then see the previous entry. The caller must
+ * not apply another entry in the meantime.
  */
 export function* applyInSlices(
   state: CellState,
@@ -120,8 +120,8 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
 ]);
 
 /**
- * A closed cell is about to be wiped, so it must not acknowledge writes to replicated tables
- * either.
+ * Whether a closed cell refuses this command. The cell is about to be wiped, so it must accept
+ * neither new work nor writes to replicated tables.
  */
 function isRefusedWhenClosed({ level }: CellState, { type }: Command): boolean {
   const writesRow = type === 'put' || type === 'nodeDrain' || type === 'queuePause';

@@ -17,14 +17,14 @@ export interface Succession {
   readonly cellId: CellId;
   /** The last entry that is known to be committed. */
   readonly agreed: LogIndex;
-  /** The nodes that could lead the old cell, except for the node that has this copy. */
+  /** The nodes that could lead the old cell, excluding the node that is taking over. */
   readonly absent: readonly NodeId[];
   /** Whether the successor leaves the existing runs to the old cell instead of running them. */
   readonly yields: boolean;
   /** The level of the founding node, which is the only member. */
   readonly level: number;
   /**
-   * The cell that imported the old one, and the nodes that could lead it.
+   * The cell that the old cell merged into, and the nodes that could lead that merge target.
    * @default the target of the `close` command in the log
    */
   readonly mergedInto?: { readonly cell: CellId; readonly absent: readonly NodeId[] };
@@ -45,8 +45,8 @@ export function succeed(state: CellState, succession: Succession): void {
   lineage.mergingInto = '';
   leapFences(state);
   advanceEvents(state, 0);
-  // A successor that leaves the runs to the old cell must later merge into it. Otherwise the
-  // successor becomes the merge target.
+  // Decide which cell will be the target of a later merge. If the successor leaves the runs to the
+  // old cell, it must rank lower and merge into that cell. Otherwise it must rank higher.
   if (succession.yields) state.createdAt = state.now + 1;
   else lineage.generation += 1;
   lineage.divergedCells.set(before, {
@@ -59,7 +59,8 @@ export function succeed(state: CellState, succession: Succession): void {
     yields: succession.yields,
     over: false,
   });
-  // The cell that imported the old one may be running the same modules.
+  // If the old cell has merged into another cell, that merge target may be running the same
+  // modules.
   const target = succession.mergedInto?.cell ?? closedFor;
   if (target !== '' && !mutant(state.hooks, 'merge-target-forgotten')) {
     const rival = addAbsent(state, target, succession.mergedInto?.absent ?? []);

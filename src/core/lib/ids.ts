@@ -13,7 +13,7 @@ export type NodeId = string & { readonly brand: 'NodeId' };
  * new member. See docs/internals/raft.md.
  */
 export type MemberId = string & { readonly brand: 'MemberId' };
-/** A random 128-bit cell ID as 32 hex digits, assigned by the cell's Genesis entry. */
+/** A random 128-bit cell ID as 32 hex digits, assigned by the cell's `genesis` entry. */
 export type CellId = string & { readonly brand: 'CellId' };
 /** A run ID of the form `<short>-<cellId>`, where `short` is unique within the cell. */
 export type RunId = string & { readonly brand: 'RunId' };
@@ -22,11 +22,11 @@ export type Cid = string & { readonly brand: 'Cid' };
 
 /** A Raft term, starting at 1. */
 export type Term = number & { readonly brand?: 'Term' };
-/** A position in the log, starting at 1 (the Genesis entry). */
+/** A position in the log, starting at 1 (the `genesis` entry). */
 export type LogIndex = number & { readonly brand?: 'LogIndex' };
-/** Session id: the log index of its SessionOpen entry. */
+/** A session ID: the log index of the `sessionOpen` entry that opened the session. */
 export type SessionId = number & { readonly brand?: 'SessionId' };
-/** Run number inside its cell: the log index of its Submit entry. */
+/** A run's number within its cell: the log index of the entry that created the run. */
 export type RunNumber = number & { readonly brand?: 'RunNumber' };
 /**
  * A fencing token, computed as `claimBatchIndex * CLAIMS_PER_BATCH_MAX + position`. It strictly
@@ -34,7 +34,7 @@ export type RunNumber = number & { readonly brand?: 'RunNumber' };
  */
 export type Fence = number & { readonly brand?: 'Fence' };
 
-/** Maximum number of claims in one ClaimBatch entry. */
+/** The maximum number of claims in one `claimBatch` entry. */
 export const CLAIMS_PER_BATCH_MAX = 4096;
 
 export function nodeId(text: string): NodeId {
@@ -58,12 +58,12 @@ export function isMemberOf(member: MemberId, node: NodeId): boolean {
   return member.lastIndexOf('/') === node.length && member.startsWith(node);
 }
 
-/** Returns the ID of the session opened by the SessionOpen entry at this index. */
+/** Returns the ID of the session opened by the `sessionOpen` entry at this index. */
 export function sessionOfEntry(index: LogIndex): SessionId {
   return index as number;
 }
 
-/** Returns the number of the run created by the Submit or Rerun entry at this index. */
+/** Returns the number of the run created by the `submit` or `rerun` entry at this index. */
 export function runOfEntry(index: LogIndex): RunNumber {
   return index as number;
 }

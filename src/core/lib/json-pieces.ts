@@ -4,7 +4,7 @@
  */
 import type { Slice } from './slice.ts';
 
-/** Number of list items serialised at once. */
+/** The number of list items serialised in one batch. */
 const BATCH_ITEMS = 50;
 /** Number of characters serialised per `Slice` step. */
 const LENGTH_PER_STEP = 10;

@@ -45,7 +45,8 @@ export function combinationsOf(
     throw new MatrixProblem(`has ${count} combinations, at most ${combinationsMax} are allowed`);
   const left = listOf(exclude, 'exclude', evaluate).map((each) => [...fieldsOf(each, 'exclude')]);
   const isSame = sameValueTest();
-  // The count is NaN if an empty list follows more combinations than a number can hold.
+  // `count` is NaN if the product of the list lengths overflowed to Infinity and was then
+  // multiplied by an empty list's length.
   const size = count || 0;
   onWork?.(size * lists.length, size * left.reduce((sum, away) => sum + away.length, 0));
   const made = product(lists, size).filter(
@@ -111,7 +112,10 @@ function product(
   });
 }
 
-/** Each value is compared with many others, so the test serialises it only once. */
+/**
+ * Returns a function that compares two values for equality. It serialises each value only once,
+ * because each is compared with many others.
+ */
 function sameValueTest(): (one: SpelledValue | undefined, other: SpelledValue) => boolean {
   const byText = new Map<string, number>();
   const byValue = new Map<SpelledValue, number>();

@@ -8,7 +8,9 @@ export interface MemoryFigures {
   readonly memoryAsked?: number;
 }
 
-/** Over-requesting by less than this many bytes does not trigger advice. */
+/**
+ * Users are advised to request less memory only if at least this many requested bytes went unused.
+ */
 const SPARE_BYTES_MIN = 512 * 1024 * 1024;
 
 /**

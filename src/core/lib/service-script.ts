@@ -1,6 +1,7 @@
 /**
- * The shell functions that start a module's services and wait until they are ready. They are put
- * into the command when it runs, so changing them affects neither cache keys nor request keys.
+ * The shell functions that start a module's services and wait until they are ready. They are
+ * inserted into the command only at run time, so changing them affects neither cache keys nor
+ * request keys.
  */
 import { STORED_SERVICE_PRELUDE } from '../../records/stored-services.ts';
 
@@ -13,7 +14,10 @@ export const serviceMessages = {
     `service ${name} was not ready within ${seconds} s`,
 } as const;
 
-/** This is POSIX shell, because small systems have no bash, and one line, to keep line numbers. */
+/**
+ * The script uses only POSIX shell, because small systems have no bash. It is joined into one line,
+ * so that it does not shift the line numbers of the user's command.
+ */
 const SERVICE_SCRIPT = [
   // Without bash's /dev/tcp, listening ports are read from Linux's /proc.
   'skein_open() { if [ -n "${BASH_VERSION:-}" ]; then (exec 3<>"/dev/tcp/127.0.0.1/$1") 2> /dev/null; else grep -qs ":$(printf %04X "$1") 0*:0000 0A" /proc/net/tcp /proc/net/tcp6; fi; }',

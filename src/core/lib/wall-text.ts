@@ -7,7 +7,10 @@ const DAYS_PER_ERA = 146_097;
  */
 const DAYS_TO_1970 = 719_468;
 
-/** @param ms Non-negative milliseconds since 1970. */
+/**
+ * Formats a time as `2026-01-31 09:05:00 UTC`.
+ * @param ms Non-negative milliseconds since 1970.
+ */
 export function wallText(ms: number): string {
   const days = Math.floor(ms / DAY_MS) + DAYS_TO_1970;
   const era = Math.floor(days / DAYS_PER_ERA);

@@ -12,7 +12,10 @@ import { isCancelledAsDuplicate } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** The duplicate with the lower rank is cancelled. A user's cancel applies to both duplicates. */
+/**
+ * The progress ranks of duplicate runs. The duplicate with the lower rank is cancelled. If a user
+ * cancelled one duplicate, the cancel applies to both.
+ */
 const ranks = {
   lost: 0,
   queued: 1,
@@ -38,8 +41,8 @@ function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number 
 }
 
 /**
- * Cancels the losers among a run and its duplicates.
- * @param run Was just imported, or just succeeded through a merge. It loses a tie.
+ * Compares a run with each of its duplicates, and cancels the one that made less progress.
+ * @param run A run that was just imported, or that just succeeded through a merge. It loses a tie.
  */
 export function settleDuplicates(state: CellState, run: RunRecord, events: CellEvent[]): void {
   for (const other of state.runs.values()) {
@@ -52,7 +55,8 @@ export function settleDuplicates(state: CellState, run: RunRecord, events: CellE
     if (rankOf(state, winner, loser) === ranks.lost) continue;
     const isUnwanted = rankOf(state, winner, loser) === ranks.cancelled;
     if (!isUnwanted && !isRunFinal(winner.phase)) mergeRunPauses(state, winner, loser, events);
-    // A clean-up such as a rollback would undo the work of a duplicate that is still wanted.
+    // Clean up only if a user cancelled the request. Otherwise a clean-up such as a rollback would
+    // undo the work of the winning duplicate.
     const cleansUp = isUnwanted && loser.startedAt !== 0;
     const hadKey = answeredRun(state, run.requestKey) === loser;
     cancelRun(state, loser, sentence('duplicate', { run: winner.shortId }), events, cleansUp);
@@ -61,8 +65,8 @@ export function settleDuplicates(state: CellState, run: RunRecord, events: CellE
 }
 
 /**
- * After an interrupted merge, a run that was cancelled here as a duplicate is still live in the
- * other cell. If a user cancelled it there, the cancel applies to the duplicate that continues.
+ * Passes a user's cancel on to the surviving duplicate. After an interrupted merge, a run that this
+ * cell cancelled as a duplicate is still live in the other cell, where a user may cancel it.
  */
 export function passOnCancel(
   state: CellState,

@@ -7,13 +7,13 @@ import { mutant } from '../../lib/mutants.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 
 /**
- * The number of entries that the predecessor cell can still append before its fences collide with
- * the successor's.
+ * How far a takeover advances the fences, in log entries. The old cell can append this many entries
+ * before its fences collide with those of the new cell.
  */
 const FENCE_GAP = 2 ** 28;
 const SPREAD_LEVEL = 4;
 
-/** Moves the fences of a new successor cell far ahead of its predecessor's. */
+/** Moves the fences of a cell created by a takeover far ahead of the old cell's fences. */
 export function leapFences(state: CellState): void {
   state.lineage.fenceShift += FENCE_GAP + spreadOf(state);
 }

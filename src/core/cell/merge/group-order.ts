@@ -1,7 +1,8 @@
 /**
- * Orders the runs of a concurrency group after a merge. They take their turns in the order of
- * submission, whichever side accepted them. An older run that a newer one has overtaken is
- * cancelled, because it would overwrite newer work. See docs/internals/merges.md.
+ * Orders the runs of a concurrency group after a merge. They run in order of submission, whichever
+ * side accepted them. A run is "overtaken" if a newer run of its group has already made progress.
+ * An overtaken run is cancelled, because it would overwrite newer work. See
+ * docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
@@ -13,7 +14,10 @@ import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/st
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** Moves an imported run from the end of its group to its place. A run in progress here keeps its turn. */
+/**
+ * Moves an imported run from the end of its concurrency group's queue to its position by submission
+ * order. It never moves ahead of a run that is already in progress in this cell.
+ */
 export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { group } = run;
   if (group === null || mutant(state.hooks, 'imported-run-goes-last')) return;
@@ -26,7 +30,10 @@ export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent
   events.push({ type: 'rivals', at: state.now });
 }
 
-/** Cancels the runs that this run has overtaken, and this run if another one has overtaken it. */
+/**
+ * Cancels the older runs of the concurrency group if `run` has made progress. Cancels `run` itself
+ * if a newer run of the group has made progress.
+ */
 export function cancelOvertaken(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { concurrency } = run.spec;
   if (concurrency === undefined || mutant(state.hooks, 'overtaken-run-continues')) return;
@@ -53,7 +60,10 @@ function cancelIfOvertaken(
   cancelRun(state, run, reason, events, run.startedAt !== 0);
 }
 
-/** Any module that succeeded may have published something, even if it is not marked `effectful`. */
+/**
+ * Whether a run may already have changed something. Any succeeded module may have published
+ * something, even if it is not marked `effectful`.
+ */
 function hasProgress(run: RunRecord): boolean {
   if (run.startedAt === 0) return false;
   if (countOf(run, 'succeeded') > 0 || run.deferred !== null) return true;
@@ -65,8 +75,8 @@ function holdsTurn(run: RunRecord): boolean {
 }
 
 /**
- * Whether `run` was submitted before `other`. Timestamps are compared only if no single log has
- * ordered the two runs.
+ * Whether `run` was submitted before `other`. Runs from the same log are compared by log order, and
+ * all others by timestamp.
  */
 export function isOlder(state: CellState, run: RunRecord, other: RunRecord): boolean {
   const later = run.number > other.number ? run : other;

@@ -59,8 +59,8 @@ import { readTables, encodeTables } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, encodeWrites } from '../state/writes.ts';
 
 /**
- * From this level on, when both cells track the same diverged cell, their lists of its absent nodes
- * are combined.
+ * From this level on, if both merging cells track the same diverged cell, the merge combines their
+ * lists of the nodes that could lead it (`absent`).
  */
 const MERGED_ABSENT_LEVEL = 5;
 
@@ -91,7 +91,9 @@ export interface Sender {
   readonly now: number;
   /** The log time at which the source cell split from its predecessor, or 0 if it never did. */
   readonly partedAt: number;
-  /** The level of the sending cell. Versions before `TABLES_LEVEL` do not send it, and ignore it. */
+  /**
+   * The level of the source cell. Versions below `TABLES_LEVEL` neither send nor read this field.
+   */
   readonly level: number;
 }
 
@@ -125,7 +127,8 @@ export function encodeMergeHeader(sender: Sender, header: MergeHeader): EncodedV
 
 /**
  * Encodes one run as a merge chunk.
- * @param homes All origins of the run, starting with the one that determines its id.
+ * @param homes The run's origins (pairs of cell and run number). The first one determines the run
+ * id.
  * @param plain The run's snapshot section.
  */
 export function runChunk(
@@ -198,8 +201,8 @@ function unpack(state: CellState, cell: CellId, reader: EncodedReader, events: C
 }
 
 /**
- * A cell without tables sends its drains and its pause in the merge header, and does not record
- * deletions.
+ * Imports the drained nodes and the queue pause from a merge header. A cell below `TABLES_LEVEL`
+ * sends them there instead of in tables, and does not record undrains or resumes.
  */
 function takeLegacyFlags(
   state: CellState,
@@ -218,7 +221,10 @@ function takeLegacyFlags(
   events.push(...queuePause(state, command).events);
 }
 
-/** Keeps event sequence numbers within the range of safe integers. */
+/**
+ * The highest event position accepted from another cell. It keeps event sequence numbers within the
+ * range of safe integers.
+ */
 const POSITION_MAX = 2 ** 32;
 
 function readSender(reader: EncodedReader): Sender {
@@ -234,8 +240,8 @@ function readSender(reader: EncodedReader): Sender {
 }
 
 /**
- * Whether a pause began after the partition. An older one is already known here, and may have been
- * lifted since.
+ * Whether a pause began after the partition started. This cell already has any older pause, and may
+ * have lifted it since.
  */
 function isNews(state: CellState, sender: Sender, pause: Pause | null): pause is Pause {
   return pause !== null && pause.at > (sender.partedAt || partedAt(state));
@@ -279,7 +285,8 @@ function importMergeHeader(
   events: CellEvent[],
 ): void {
   const known = state.lineage.divergedCells.get(cell);
-  // A session may predate the partition, so its node could be leading the other cell by now.
+  // Keep waiting for these nodes even if they have a session here. The session may predate the
+  // partition, so the node could be leading the other cell by now.
   const awaited = new Set(absentNodes(state));
   // The source cell may have copies of this cell's runs if the two share a history.
   const names = namesOf(state);
@@ -294,8 +301,8 @@ function importMergeHeader(
       absent: [...new Set([...(known?.absent ?? []), ...gone])],
       vouched: new Map(),
       exclusive: known?.exclusive === true || (exclusive && isRelated),
-      // Neither cell claims the imported runs during the merge, because the source cell resumes
-      // them if it is aborted.
+      // Neither cell starts modules of the imported runs during the merge, because the source cell
+      // resumes those runs if the merge is aborted.
       yields: known?.yields ?? true,
       over: false,
     }),
@@ -311,7 +318,8 @@ function importMergeHeader(
           absent: rival.absent.filter(isAbsent),
         }),
       );
-    // A cell that continues from a previous log may know only some nodes of the cell that it was joining.
+    // Combine the node lists. A cell that resumed its own log after an aborted merge may have
+    // recorded only some nodes of its merge target.
     else if (state.level >= MERGED_ABSENT_LEVEL && state.lineage.divergedCells.has(rival.cell))
       addAbsent(state, rival.cell, rival.absent.filter(isAbsent));
   for (const request of requests) if (!request.isKept) endForgotten(state, request, events);
@@ -319,8 +327,8 @@ function importMergeHeader(
     isDuplicateKey(state, key) ? 'twins' : 'keys',
   );
   rememberForeignKeys(state, keys, requestHorizon);
-  // A level-3 cell mistakes a duplicate's marker key for a request key, and may have continued that
-  // run.
+  // Keep only the markers of removed duplicates. A level-3 cell mistakes such a marker for a
+  // request key, and may have continued the run.
   rememberDuplicates(
     state,
     twins.filter(({ isKept }) => !isKept),
@@ -330,8 +338,8 @@ function importMergeHeader(
 }
 
 /**
- * Whether a cell is new to this one: not this cell, a predecessor or a known diverged cell. For
- * those, local knowledge wins.
+ * Whether `cell` is neither this cell, nor one of its predecessors, nor a diverged cell that it
+ * already tracks. For those cells, the local record takes precedence over an imported one.
  */
 function isUnknown({ cellId, lineage }: CellState, cell: CellId): boolean {
   return (
@@ -342,8 +350,9 @@ function isUnknown({ cellId, lineage }: CellState, cell: CellId): boolean {
 }
 
 /**
- * Cancels a run that finished in the source cell and was removed there, if it still has open
- * effectful modules. They either ran there or are no longer wanted.
+ * Cancels the local copy of a run that the source cell has finished and removed, if that copy has
+ * unfinished effectful modules. Those modules either ran in the source cell or are no longer
+ * wanted.
  */
 function endForgotten(state: CellState, request: ForeignRequest, events: CellEvent[]): void {
   const own = state.runs.get(numberOf(state, request) ?? 0);
@@ -387,14 +396,14 @@ function takeRun(
   state.established = true;
 
   /**
-   * Whether an origin may point to the imported run. The primary origin always does; an alias only
-   * if no other run uses it.
+   * Whether an origin (a cell and run number) may be mapped to the imported run. The first origin
+   * always may. Any other origin may only if no local run uses it.
    */
   function isFree(one: Origin): boolean {
     const other = numberOf(state, one);
     if (one === home || other === undefined) return true;
-    // In this cell, the same log entry may have held another command, so check that no run or
-    // request key uses the number.
+    // This cell may have had a different command at that log index. The number is free if no run or
+    // request key uses it.
     return (
       !state.runs.has(other) && [...state.requests.values()].every((entry) => entry.run !== other)
     );
@@ -402,9 +411,8 @@ function takeRun(
 }
 
 /**
- * Returns the local number of an imported run that this cell has or once had. After their last
- * common entry, two cells may have given one id to different runs, so the request keys must match
- * too.
+ * Returns the local number of an imported run if this cell has or once had that run. The request
+ * keys must match too, because after a split two cells may give the same id to different runs.
  */
 function knownAs(
   state: CellState,

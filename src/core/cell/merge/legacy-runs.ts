@@ -1,6 +1,7 @@
 /**
- * The rules by which cells below `TABLES_LEVEL` merge runs. Logs of released versions must replay to the same state, so
- * these rules never change. `runs.ts` has the current ones.
+ * Imports a run into a cell below `TABLES_LEVEL`. The merge rules in this file never change,
+ * because logs of released versions must replay to the same state. The current rules are in
+ * `runs.ts`.
  */
 import { cancelledFor } from '../state/accessors.ts';
 import { raiseFences } from './fences.ts';
@@ -80,8 +81,8 @@ export function mergeLegacyRun(
 }
 
 /**
- * Adds the other cell's results and cancel to a run.
- * @param other The other cell's record of the run, which is not part of the state.
+ * Applies the other cell's module results to a run, and cancels the run if the other cell did.
+ * @param other The other cell's record of the run. It is not part of the state.
  */
 function combineLegacy(
   state: CellState,
@@ -95,8 +96,8 @@ function combineLegacy(
     isCancelledAsDuplicate(state, other) && isPreferred(state, own)
       ? undefined
       : cancelledFor(other);
-  // A cancel on either side stands, but is applied only once, because a second cancel would stop
-  // the clean-up.
+  // If either side cancelled the run, it is cancelled. Cancel it only once, because a second cancel
+  // would stop its clean-up modules.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
     cancelRun(state, own, reason, events);
     takeResults(state, own, other, events);
@@ -110,7 +111,7 @@ function noteRanTwice(state: CellState, own: RunRecord, other: RunRecord): void 
       noteModuleRanTwice(state, module, theirs);
 }
 
-/** Cancels a run at once, skipping its clean-up modules. */
+/** Cancels a run immediately, skipping its clean-up modules. */
 export function endNow(
   state: CellState,
   run: RunRecord,

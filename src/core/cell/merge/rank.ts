@@ -17,9 +17,9 @@ export interface CellRank {
 }
 
 /**
- * Whether `b` should merge into `a`. An established cell wins first. Next comes the higher
- * generation, so that returning nodes join the side that continued; then the older cell; then the
- * lower id. Returns false if both are the same cell.
+ * Whether cell `b` should merge into cell `a`. The criteria, in order, are: having accepted a run
+ * or a table row, the higher generation (so that returning nodes join the side that continued), the
+ * earlier creation time, and the lower id. Returns false if both are the same cell.
  */
 export function outranks(a: CellRank, b: CellRank): boolean {
   if (a.established !== b.established) return a.established;

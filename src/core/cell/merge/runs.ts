@@ -94,8 +94,8 @@ export function mergeRun(
 }
 
 /**
- * Whether the run was cancelled here before it started, but did start in the other cell and so
- * still has to clean up.
+ * Whether the run was cancelled in this cell before it started, but did start in the other cell.
+ * Its clean-up modules must then still run.
  */
 function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolean {
   if (own.phase !== 'cancelled' || own.startedAt !== 0 || isCancelledAsDuplicate(state, own))
@@ -125,7 +125,8 @@ function replace(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   Object.assign(other, { number: own.number, rerunOf: own.rerunOf, rerunOfId: own.rerunOfId });
   insertRun(state, other);
   keepResults(state, other, own, []);
-  // A module changes its final phase only with a new generation.
+  // If the other cell's record changes a module's final phase, raise the module's generation. A
+  // final phase never changes within one generation.
   for (const module of other.modules) {
     const { template, item } = module;
     const { first = 0, count = 0 } = own.expansions.get(template) ?? {};
@@ -139,8 +140,8 @@ function replace(state: CellState, own: RunRecord, other: RunRecord, events: Cel
 }
 
 /**
- * Keeps this cell's record of a run, and adds the results, cancel and pauses from the other cell's
- * record.
+ * Keeps this cell's record of a run, and applies the results, pauses and any cancellation from the
+ * other cell's record.
  */
 function combine(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
   if (own.startedAt === 0 && other.startedAt !== 0) {
@@ -151,7 +152,8 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
   const gaveWay = isCancelledAsDuplicate(state, other);
   const reason = gaveWay && isPreferred(state, own) ? undefined : cancelledFor(other);
-  // A cancel on each side counts as one, because a second one would stop the clean-up.
+  // If both sides cancelled the run, cancel it only once. A second cancel would stop its clean-up
+  // modules.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
     cancelRun(state, own, reason, events, !(gaveWay && isRunFinal(other.phase)));
     if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
@@ -161,7 +163,10 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   maybeEndRun(state, own, events);
 }
 
-/** Keeps every success of `other` that `own` lacks, and the history of executions that `other` had. */
+/**
+ * Copies the successful results that only `other` has into `own`, along with the execution history
+ * from `other`.
+ */
 function keepResults(
   state: CellState,
   own: RunRecord,

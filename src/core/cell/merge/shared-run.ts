@@ -84,8 +84,8 @@ function takeItems(
 }
 
 /**
- * Whether the local items must run because the other cell's results are for a different list.
- * Effectful items are exempt, since they cannot be repeated.
+ * Whether this cell must run its own `foreach` items, because the other cell's results are for a
+ * different list. Always false for effectful items, which must not be repeated.
  */
 function mustRunOwnItems(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
   const isExpanded = template.run.expansions.has(template.index);
@@ -108,8 +108,9 @@ function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord
 }
 
 /**
- * Returns the effectful modules that started in the other cell and are still open here, with all
- * their dependencies. These must not run again, even if their inputs differed.
+ * Returns the effectful modules that started in the other cell and are unfinished in this one, plus
+ * all their dependencies. These modules must not run again, even if their inputs differed between
+ * the cells.
  */
 function settledThere(
   own: RunRecord,
@@ -136,7 +137,8 @@ function hasEnded({ phase }: ModuleRecord): boolean {
 }
 
 /**
- * Yields the matching records of a module in both runs, or those of its items if it has `foreach`.
+ * Yields a module's record in `own` paired with its record in `other`. For a `foreach` module,
+ * yields one pair per item.
  */
 export function* pairs(
   own: RunRecord,
@@ -235,8 +237,7 @@ function takeClaim(
 const elsewhere = sentence('ranElsewhere');
 
 /**
- * Notes that a module succeeded on both sides of a partition. The result recorded in this cell
- * stands.
+ * Adds a note to a module that succeeded on both sides of a partition. This cell's result is kept.
  */
 export function noteModuleRanTwice(
   state: CellState,

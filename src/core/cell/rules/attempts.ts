@@ -73,7 +73,7 @@ function isLost({ code }: EarlierExecution): boolean {
 }
 
 /**
- * Requeues a module at once, without counting an attempt or a loss.
+ * Requeues a module immediately, without counting an attempt or a node loss.
  * @param outcome The outcome that its node reported, if any.
  */
 export function requeueClaim(
@@ -160,7 +160,10 @@ export function loseClaim(
   maybeEndRun(state, module.run, events);
 }
 
-/** Undoes the loss counted for the last claim, because its execution turned out to be alive. */
+/**
+ * Takes back the node loss that was counted against a module's last claim, because the execution
+ * turned out to be alive.
+ */
 export function undoLoss(state: CellState, module: ModuleRecord): void {
   if (module.lostFence === 0 || module.lostFence !== module.fence) return;
   const writable = editModule(state, module);

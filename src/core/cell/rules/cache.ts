@@ -133,9 +133,9 @@ export function cachedFor(
 }
 
 /**
- * Adds a succeeded module's result to the cache. It is skipped if the node has left, because its
- * platform is then unknown. It is also skipped while an input is being rebuilt, because the new
- * input may differ from the one that was used.
+ * Adds a succeeded module's result to the cache. Does nothing if the node has left, because its
+ * platform is then unknown. Also does nothing while an input is being rebuilt, because the new
+ * input may differ from the one that the module used.
  */
 export function rememberResult(state: CellState, module: ModuleRecord): void {
   const own = specOf(module);

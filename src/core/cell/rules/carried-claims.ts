@@ -1,7 +1,8 @@
 /**
- * Handles executions that a node carries over from a cell that was merged into this one. The runs
- * have different numbers here, so the node first requests the new numbers. It then lists the claims
- * when it opens its session, like any reconnecting node. See docs/internals/merges.md.
+ * Handles carried claims: executions that a node started in another cell and keeps running after
+ * that cell has merged into this one. The runs have different numbers here, so the node first
+ * requests the new numbers. It then lists the claims when it opens its session, like any
+ * reconnecting node. See docs/internals/merges.md.
  */
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -14,8 +15,8 @@ import type { RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
 /**
- * How long an imported execution is reserved for its node to open a session here. That normally
- * takes half a second.
+ * How long a module that was running during a merge stays reserved, so that its node can open a
+ * session in this cell. Opening the session normally takes half a second.
  */
 const CARRIED_WAIT_MS = 5000;
 
@@ -49,16 +50,16 @@ export function placeClaims(
 }
 
 /**
- * Whether a run's carried executions may continue. If two runs of a concurrency group started on
- * different sides, the later one stops.
+ * Whether a run's executions from before a merge may continue. If two runs of a concurrency group
+ * started on different sides of a partition, the later run stops.
  */
 function mayContinue(state: CellState, run: RunRecord): boolean {
   return run.shared && aheadOf(state, run) === undefined;
 }
 
 /**
- * Whether a module's last claim has no session, but has neither reported a result nor been replaced
- * by a new claim.
+ * Whether a module's last execution may still be running without a session: it has not reported a
+ * result, and no new claim has replaced it.
  */
 export function isLeftOpen({ phase, session, fence, countedFence }: ModuleRecord): boolean {
   return !isFinal(phase) && session === 0 && fence !== 0 && fence !== countedFence;

@@ -15,8 +15,8 @@ import { moduleAt, type CellState, type Checkpoint, type ModuleRecord } from '..
 import type { Command, FilesRef } from '../spec/types.ts';
 
 /**
- * Records a checkpoint. One from a superseded execution is ignored, because the current execution
- * may be further ahead.
+ * Records a checkpoint. Checkpoints from superseded executions are ignored, because the current
+ * execution may be further ahead.
  */
 export function checkpoint(
   state: CellState,

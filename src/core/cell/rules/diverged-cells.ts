@@ -27,8 +27,8 @@ export function setDivergedCell(state: CellState, rival: DivergedCell): CellEven
 }
 
 /**
- * Adds nodes that could lead another cell. If that cell is not tracked yet, it is added without
- * blocking any modules.
+ * Records nodes that could lead the diverged cell `cell`. If `cell` is not tracked yet, its new
+ * record blocks no modules.
  */
 export function addAbsent(state: CellState, cell: CellId, nodes: readonly NodeId[]): DivergedCell {
   const known: DivergedCell = state.lineage.divergedCells.get(cell) ?? {
@@ -109,7 +109,8 @@ export function recoverRuns(state: CellState): Applied {
   state.lineage.generation += 1;
   return {
     reply: ok,
-    // A cell that was being imported may also still be alive and running exclusive modules.
+    // Set `exclusive`, because even a cell whose import was interrupted may still be alive and
+    // running exclusive modules.
     events: yielding.flatMap((rival) =>
       setDivergedCell(state, { ...rival, yields: false, exclusive: true }),
     ),
@@ -117,9 +118,9 @@ export function recoverRuns(state: CellState): Applied {
 }
 
 /**
- * Ends the wait for a diverged cell in two steps. `over` means that the cell has closed. `gone`
- * means that its executions have ended too; before proposing that, the leader waits as long as an
- * execution can outlive its lease.
+ * Ends the wait for a diverged cell, in two steps. `over` means that the cell has closed. `gone`
+ * means that its executions have ended too. Before the leader proposes `gone`, it waits for the
+ * longest time that an execution can outlive its lease.
  */
 export function endDivergedCell(
   state: CellState,

@@ -1,7 +1,8 @@
 /**
- * Tracks duplicate runs. Both sides of a partition may create a run for the same request; after the
- * merge, the request key points to only one of them. Other cells learn from its key that a removed
- * run has ended (`import.ts`), so a removed duplicate leaves a marker key of its own.
+ * Tracks duplicate runs. Both sides of a partition may create a run for the same request, but after
+ * the merge the request key points to only one of them. A merge uses request keys to detect that a
+ * removed run has ended (`import.ts`). A removed duplicate therefore leaves a marker among the
+ * request keys.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor } from '../state/accessors.ts';
@@ -24,8 +25,8 @@ export function isDuplicateKey({ level }: CellState, key: string): boolean {
 }
 
 /**
- * Leaves marker keys for a run if it is a duplicate. Call it before the run is removed, while its
- * origins are still known.
+ * If a run is a duplicate, adds markers for it to the request keys, so that later merges detect
+ * that it has ended. Call this before the run is removed, while its origins are still known.
  */
 export function rememberIfDuplicate(state: CellState, { number, requestKey }: RunRecord): void {
   const request = state.requests.get(requestKey);
@@ -56,8 +57,8 @@ export function isForgottenDuplicate(
 }
 
 /**
- * Whether a run was cancelled in favour of its duplicate. Such a run must never cause its duplicate
- * to be cancelled.
+ * Whether a run was cancelled in favour of its duplicate. The cancelled run must never cause the
+ * surviving run to be cancelled too.
  */
 export function isCancelledAsDuplicate({ level, hooks }: CellState, run: RunRecord): boolean {
   if (level < DUPLICATES_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;

@@ -65,8 +65,8 @@ export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
 }
 
 /**
- * Moves an open module to a final phase, and updates its dependants. The caller must have dropped
- * the claim.
+ * Moves an unfinished module to a final phase, and updates its dependants. The caller must have
+ * dropped the claim.
  */
 export function endModule(
   state: CellState,
@@ -84,7 +84,10 @@ export function endModule(
   releaseWaves(state, module.run, events);
 }
 
-/** Unblocks the dependants and later waves of a module that `begin` ended at once. */
+/**
+ * Unblocks the dependants and later waves after `begin` has ended a module immediately, for example
+ * by skipping it.
+ */
 export function releaseBehind(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   releaseChildren(state, module, events);
   releaseWaves(state, module.run, events);
@@ -114,8 +117,8 @@ function closeModule(
 }
 
 /**
- * Starts the next wave if the current one has ended. It loops, because a wave of empty `foreach`
- * lists ends at once.
+ * Starts the next wave if the current one has ended. This is a loop, because a wave that has only
+ * empty `foreach` lists ends immediately.
  */
 function releaseWaves(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { waves } = run;
@@ -143,14 +146,14 @@ function releaseWave(
 }
 
 /**
- * Starts the dependants of `parent` that have no other open dependency. In a run with a wave
+ * Starts the dependants of `parent` that have no other unfinished dependency. In a run with a wave
  * barrier they start with their wave instead.
  */
 function releaseChildren(state: CellState, parent: ModuleRecord, events: CellEvent[]): void {
   const { childStart, childList, modules } = parent.run;
   const barrier = parent.run.waves !== null && !mutant(state.hooks, 'barrier-ignored');
-  // A module with an empty list ends at once, and so may its dependants. Such chains can be long,
-  // so use a loop instead of recursion.
+  // A module with an empty `foreach` list ends immediately, and so may its dependants. Such chains
+  // can be long, so use a loop instead of recursion.
   const ended = [parent.index];
   for (const at of ended) {
     for (let c = childStart[at]!; c < childStart[at + 1]!; c++) {
@@ -226,7 +229,7 @@ function dependencyNote(need: ModuleRecord): string {
   return sentence('dependencyEnded', { module, phase });
 }
 
-/** The reason of a run that was cancelled without one. */
+/** The default reason for a cancelled run. */
 const NO_REASON = sentence('cancelled');
 
 function endingNote({ phase, reason, cancelled }: Ending): string {
@@ -239,7 +242,7 @@ function endingNote({ phase, reason, cancelled }: Ending): string {
 /**
  * Starts a module whose dependencies have ended. The module becomes ready, expands its `foreach`,
  * is skipped, or waits for the leader to evaluate its condition.
- * @returns Whether it ended at once.
+ * @returns Whether the module ended immediately.
  */
 export function begin(
   state: CellState,
@@ -264,14 +267,14 @@ export function begin(
 }
 
 /**
- * Calls `begin` for the modules of a new run or rerun that have no open dependencies but are not
- * ready yet.
+ * Starts the first modules of a new run or rerun: those that are still `waiting` although they have
+ * no unfinished dependencies.
  */
 export function expandFirst(state: CellState, run: RunRecord, events: CellEvent[]): void {
   for (let index = 0; index < run.spec.modules.length; index++) {
     const module = run.modules[index]!;
-    // In a rerun, a module of a later wave may already have all its dependencies, but must still
-    // wait for its wave.
+    // In a rerun, all dependencies of a module in a later wave may already have finished. The
+    // module must still wait for its wave.
     const later = run.waves !== null && run.waves.of[index]! > run.waves.current;
     if (module.phase !== 'waiting' || module.waitingOn > 0 || later) continue;
     if (begin(state, module, events)) releaseChildren(state, module, events);
@@ -284,7 +287,7 @@ export function expandFirst(state: CellState, run: RunRecord, events: CellEvent[
  * Adds the items of a `foreach` module to the run. The module fails if its list is invalid or too
  * long.
  * @param itemsUnder The result of the condition for each item, if the condition reads the item.
- * @returns Whether the module ended at once.
+ * @returns Whether the module ended immediately.
  */
 function expand(
   state: CellState,
@@ -292,7 +295,8 @@ function expand(
   events: CellEvent[],
   itemsUnder?: Uint8Array,
 ): boolean {
-  // Only a mutant gets here before the dependencies have produced the list.
+  // The dependencies have not produced the list yet. This happens only with a test mutant
+  // (`mutants.ts`).
   if (template.waitingOn > 0) return false;
   const { run } = template;
   const count = countItems(run, specOf(template).foreach!);
@@ -339,8 +343,8 @@ function addItems(
 }
 
 /**
- * Gives a `foreach` module the items that it had in another cell, where at least one of them ran.
- * They wait for the module's dependencies, as if those were being rebuilt.
+ * Gives a `foreach` module the items that it had in another cell, where at least one item ran. The
+ * items wait until the module's dependencies have finished in this cell.
  * @param skipped For each item, whether its condition was false.
  */
 export function expandAs(
@@ -381,8 +385,8 @@ function skipItems(
 }
 
 /**
- * Returns why `count` more modules do not fit, or ''. A run larger than the retention limit would
- * be removed as soon as it finished.
+ * Returns why `count` more modules would exceed a limit, or ''. The retention limit applies too,
+ * because a larger run would be removed as soon as it finished.
  */
 function capacityProblem(
   { liveModules }: CellState,
@@ -442,7 +446,9 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
   endModule(state, template, 'failed', message, events);
 }
 
-/** Names the first of `count` failed modules with its error code, and counts the others. */
+/**
+ * Describes `count` failed modules: the name and error code of the first, and the number of others.
+ */
 function failuresText(state: CellState, failed: ModuleRecord, count: number): string {
   const module = titleInLog(state, failed);
   const code = failed.outcome?.error?.code ?? '';
@@ -452,8 +458,8 @@ function failuresText(state: CellState, failed: ModuleRecord, count: number): st
 }
 
 /**
- * Resumes the items of a `foreach` module after its list was rebuilt or an earlier wave ended
- * again. The module fails if the length of the list changed, because old and new items can no
+ * Resumes the items of a `foreach` module after a dependency, or a module of an earlier wave, has
+ * run again. The module fails if the length of its list changed, because old and new items can no
  * longer be matched.
  */
 function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
@@ -501,7 +507,7 @@ export function failList(
   releaseWaves(state, template.run, events);
 }
 
-/** Stops and ends the open items of a `foreach` module that is ending early. */
+/** Stops and ends the unfinished items of a `foreach` module that is ending early. */
 function endItems(
   state: CellState,
   template: ModuleRecord,
@@ -571,15 +577,15 @@ function skipDescendants(state: CellState, failed: ModuleRecord, events: CellEve
 }
 
 /**
- * Finishes a run if it has no work left. Call this after every change that may have been the run's
- * last.
+ * Finishes a run if it has no work left. Call this after every change that may have completed the
+ * run's remaining work.
  */
 export function maybeEndRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (isRunFinal(run.phase) || !isDone(run)) return;
   const ending = run.flow?.ending ?? null;
   if (ending !== null) return endRun(state, run, ending.phase, ending.reason, events);
   if (!hasFault(run)) return endRun(state, run, 'succeeded', '', events);
-  // Count the failed items of a `foreach` module, but not the module itself as well.
+  // If a `foreach` module has failed items, count only the items and not the module itself.
   const all = run.modules.filter(
     (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
   );
@@ -625,10 +631,10 @@ function forgetFlow(run: RunRecord): void {
 }
 
 /**
- * Cancels a run. Every open module is cancelled, except for clean-up modules, whose condition holds
- * after a cancel. A second cancel stops those too. A run that is still waiting for its turn in a
- * concurrency group has done nothing, so it skips the clean-up.
- * @param cleansUp If false, the run ends at once without its clean-up.
+ * Cancels a run and its unfinished modules. Clean-up modules, whose condition is true after a
+ * cancel, still run; a second cancel stops them too. A run that is still waiting in a concurrency
+ * group has done nothing, so it skips the clean-up.
+ * @param cleansUp If false, the run ends immediately without its clean-up.
  */
 export function cancelRun(
   state: CellState,
@@ -656,7 +662,7 @@ export function cancelRun(
 }
 
 /**
- * Fails a run that can no longer succeed, whatever its open modules do.
+ * Fails a run that can no longer succeed, whatever the results of its unfinished modules.
  * @param reason Begins with an error code.
  */
 export function failRun(
@@ -687,8 +693,9 @@ function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellE
   if (run.pauses !== null) deleteRows(run.pauses, PAUSE_KEY);
   writable.phase = run.startedAt === 0 ? 'queued' : 'running';
   for (const module of run.modules) {
-    // Waiting modules are judged once their dependencies have ended. An item is stopped with its
-    // `foreach` module, or alone if only its own condition is false.
+    // Leave waiting modules alone: their conditions are checked once their dependencies have ended.
+    // An item stops together with its `foreach` module, or by itself if only the item's condition
+    // is false.
     if (isFinal(module.phase) || module.phase === 'waiting' || judge(module) !== 'skip') continue;
     if (module.item === -1) {
       stopAndSkip(state, module, events);
@@ -705,7 +712,7 @@ function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellE
   maybeEndRun(state, run, events);
 }
 
-/** Cancels all open modules of a run, without starting any dependants. */
+/** Cancels all unfinished modules of a run, without starting any dependants. */
 function endOpen(state: CellState, run: RunRecord, note: string, events: CellEvent[]): void {
   for (const module of run.modules) {
     if (isFinal(module.phase)) continue;

@@ -31,7 +31,10 @@ import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-/** The code of a successful execution in the history of a module that has another result. */
+/**
+ * The code that marks a successful execution in a module's history when a different result was
+ * recorded for the module.
+ */
 const SUPERSEDED = 'RESULT_SUPERSEDED';
 
 export function resultKey({ template, item }: Pick<ForeignResult, 'template' | 'item'>): string {
@@ -61,9 +64,9 @@ export function resultOf(module: ModuleRecord, sameInputs: boolean): ForeignResu
 }
 
 /**
- * Records a result now if its module has ended here. Otherwise the result is deferred, and recorded
- * when the run ends unless the module has succeeded by then.
- * @returns the module if it was changed.
+ * Records a result from another cell now if its module has ended in this cell. Otherwise the result
+ * is deferred until the run ends, and is recorded then unless the module has succeeded.
+ * @returns The module if it was changed.
  */
 export function keepResult(
   state: CellState,
@@ -92,9 +95,9 @@ export function recordDeferred(state: CellState, run: RunRecord): boolean {
 }
 
 /**
- * Whether a module of a live run may take an imported result now. A failure must stay until the run
- * ends, because it decides the run's phase. So must a module that a `foreach` iterates over,
- * because more results would shift the items.
+ * Whether an imported result may be recorded now for a module of a live run. A failed module must
+ * stay unchanged until the run ends, because it decides the run's phase. A module whose output a
+ * `foreach` iterates over must also stay unchanged, because more results would shift the items.
  */
 function mayChange({ run, template, phase }: ModuleRecord): boolean {
   if (!isFinal(phase) || phase === 'failed') return false;
@@ -155,14 +158,14 @@ function record(state: CellState, run: RunRecord, result: ForeignResult): Module
 }
 
 /**
- * Whether a module's result was computed from other inputs than its run has now. A rerun does not
- * reuse such a result.
+ * Whether a module's inputs have changed since its result was computed. A rerun does not reuse such
+ * a result.
  */
 export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean {
   return acceptedFence !== 0 && acceptedFence <= staleFence;
 }
 
-/** Adds the items of a module that ended here before its list was known. */
+/** Adds the items of a `foreach` module that ended in this cell before its list was known. */
 function addEndedItems(state: CellState, template: ModuleRecord, count: number): void {
   const { run } = template;
   const expansion = appendItems(run, template, count);
@@ -177,7 +180,9 @@ function addEndedItems(state: CellState, template: ModuleRecord, count: number):
   forgetDerived(state, template);
 }
 
-/** Moves the execution that failed or was stopped here into the history. */
+/**
+ * Moves this cell's failed or stopped execution of a module into the module's execution history.
+ */
 function retireOwnExecution(state: CellState, module: ModuleRecord, accepted: Fence): void {
   const { fence, acceptedFence, outcome } = module;
   if (acceptedFence !== 0 && outcome !== null) {
@@ -196,7 +201,10 @@ function replaceOutcome(state: CellState, module: ModuleRecord, outcome: Outcome
     state.finishedBytes += run.valuesBytes + run.tailsLength - before;
 }
 
-/** Resets what was computed from the old outcome, as restoring a snapshot would. */
+/**
+ * Resets the fields that were derived from a module's previous outcome, so that the state matches
+ * one restored from a snapshot.
+ */
 function forgetDerived(state: CellState, module: ModuleRecord): void {
   const { run } = module;
   const template = run.modules[module.template]!;
@@ -216,7 +224,8 @@ function forgetDerived(state: CellState, module: ModuleRecord): void {
 /** Adds the executions that a module had in the other cell to its history here, with their logs. */
 export function keepHistory(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
   const known = new Set(executionsOf(module).map(({ fence }) => fence)).add(module.fence);
-  // An execution that is still in progress there is stopped when its node joins this cell.
+  // Treat an execution that is still running in the other cell as ended now. It is stopped when its
+  // node joins this cell.
   const ended = theirs.finishedAt === 0 ? { ...theirs, finishedAt: state.now } : theirs;
   const more = executionsOf(ended).filter(({ fence }) => !known.has(fence));
   if (more.length === 0) return;

@@ -1,9 +1,9 @@
 /**
  * Hedging. A module that takes much longer than predicted gets a second execution, the hedge, on
- * another node and with its own fence. The first accepted result ends both. If one execution fails
- * while the other is running, that counts as neither an attempt nor a loss, unless `retry.never`
- * lists the failure, in which case both end. The end of the last execution counts as usual. Each
- * claim has at most one hedge.
+ * another node and with its own fence. The first accepted result ends both executions. If one
+ * execution fails while the other is running, no attempt or node loss is counted. The exception is
+ * a failure listed in `retry.never`, which ends both. When the last execution ends, it is counted
+ * as usual. Each claim has at most one hedge.
  */
 import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex, type SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';

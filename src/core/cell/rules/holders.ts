@@ -32,8 +32,8 @@ export function holders(
 }
 
 /**
- * Records that the files of a reused result exist. That may be the last thing that the run was
- * waiting for.
+ * Records that the files of a reused result still exist. This may finish the run, which waits for
+ * all such confirmations.
  */
 function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEvent[]): void {
   if (!run.unconfirmed.has(index)) return;
@@ -42,8 +42,8 @@ function confirm(state: CellState, { run, index }: ModuleRecord, events: CellEve
 }
 
 /**
- * Adds or removes a holder. If the list is full, a new holder replaces the oldest one without a
- * session.
+ * Adds or removes a holder. If the list is full, a new holder replaces the oldest holder that has
+ * no session.
  */
 function changeHolder(state: CellState, module: ModuleRecord, { node, on }: HolderItem): void {
   const { holders: before } = module;

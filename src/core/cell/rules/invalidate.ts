@@ -145,8 +145,8 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
 }
 
 /**
- * Reopens an item whose outputs were lost. Its `foreach` module reopens too, so the dependants wait
- * again.
+ * Queues a `foreach` item again because its outputs were lost. Its `foreach` module becomes
+ * unfinished too, so the module's dependants wait again.
  */
 function reopenItem(state: CellState, item: ModuleRecord, loss: string, events: CellEvent[]): void {
   const { run } = item;

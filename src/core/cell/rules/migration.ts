@@ -34,7 +34,10 @@ export function migratedTables(drained: Iterable<NodeId>, queuePaused: Pause | n
   return { ...emptyTables(), drains, pauses: pauseTable(queuePaused) };
 }
 
-/** Migrates a live run. It keeps its old idempotency keys, which contain its id. */
+/**
+ * Converts a live run to `TABLES_LEVEL`. The run keeps its old idempotency keys, which contain the
+ * run id.
+ */
 export function migrateRun(run: Writable<RunRecord>): void {
   run.legacyKeyPrefix = run.runId;
   run.pauses = run.paused === null ? null : pauseTable(run.paused);

@@ -75,7 +75,10 @@ function keptError(error: ModuleError | null): ModuleError | null {
       };
 }
 
-/** Returns the reported digests of the outputs in `due`, which are the ones that this run needs. */
+/**
+ * Returns the file digests to store: only those of the outputs in `due`, which a `foreach` of this
+ * run iterates over.
+ */
 function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['digests'] {
   const kept = due.flatMap((output): [string, Uint8Array][] => {
     const given = own(digests, output);
@@ -84,7 +87,7 @@ function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['dig
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }
 
-/** Returns the start-up times to store. They are omitted if the execution started at once. */
+/** Returns the start-up times to store. They are omitted if the execution started immediately. */
 function keptBeginning(beginning: Beginning | undefined): Pick<Outcome, 'beginning'> {
   if (beginning === undefined) return {};
   const filesMs = within(beginning.filesMs, DURATION_MS_MAX);
@@ -179,7 +182,10 @@ export function logOfOutcome({ tail, log }: Outcome): Pick<EarlierExecution, 'ta
   };
 }
 
-/** Returns a failed outcome that the reducer raises itself, rather than a worker. */
+/**
+ * Returns the outcome for a failure that the reducer detects itself, as opposed to one that a
+ * worker reports.
+ */
 export function ownFailure(code: string, message: string): Outcome {
   return {
     ok: false,

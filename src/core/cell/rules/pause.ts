@@ -1,6 +1,7 @@
 /**
- * Pauses a run or the whole queue, and drains a node. Nothing new is claimed then, but existing claims continue and their
- * results count. From `TABLES_LEVEL` on, each of these is a row in a replicated table, so that a merge keeps a resume.
+ * Pauses a run or the whole queue, and drains a node. No new modules are claimed, but existing
+ * claims continue and their results count. From `TABLES_LEVEL` on, each pause or drain is a row in
+ * a replicated table, so that a merge does not undo a resume.
  */
 import { PAUSE_KEY, tables } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -52,7 +53,10 @@ export function runPause(
   return { reply: ok, events: setPaused(state, run, pauseOf(table)) };
 }
 
-/** Applies the pauses and resumes of another record of the same request to a live run. */
+/**
+ * Copies the pauses and resumes of `other` to a live run. `other` is a duplicate of the run, or
+ * another cell's record of it.
+ */
 export function mergeRunPauses(
   state: CellState,
   run: RunRecord,
@@ -62,7 +66,8 @@ export function mergeRunPauses(
   if (other.pauses === null || mutant(state.hooks, 'run-pauses-not-merged')) return;
   const table = (editRun(state, run).pauses ??= emptyTable());
   mergeTable(table, other.pauses);
-  // A pause made on a side that had not seen the cancel must not block the clean-up.
+  // If the other side paused the run without having seen its cancellation, drop that pause. It
+  // would block the clean-up modules.
   if (cancelledFor(run) !== undefined && cancelledFor(other) === undefined)
     for (const { id } of other.pauses.rows.get(PAUSE_KEY) ?? []) deleteRows(table, PAUSE_KEY, id);
   events.push(...setPaused(state, run, pauseOf(table)));

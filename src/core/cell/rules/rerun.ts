@@ -31,10 +31,10 @@ import { nextWave, restPhase } from '../state/waves.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
 
-/** The `Slice` steps charged for each module whose result may be reused. */
+/** Considering one module's result for reuse costs this many `Slice` steps. */
 const MODULE_STEPS = 20;
 
-/** Builds the record of a rerun without changing the state, like `prepareSubmit`. */
+/** Builds the record of a rerun without changing the state. */
 export function* prepareRerun(
   state: CellState,
   index: LogIndex,
@@ -90,8 +90,8 @@ export function* prepareRerun(
 }
 
 /**
- * Below this level, a rerun does not copy the results of run-time conditions, so the items of such
- * a module wait forever.
+ * From this level on, a rerun copies the results of conditions that the leader evaluated. Below it,
+ * the items of a `foreach` module with such a condition wait forever.
  */
 const ANSWERS_KEPT_LEVEL = 3;
 
@@ -156,8 +156,9 @@ function oldOf(
 }
 
 /**
- * Whether a module's condition would still let it run in the rerun. It must be judged again if it
- * does not run after a success, or if it was evaluated at run time and the run was cancelled.
+ * Whether a module's condition is certain to let it run in the rerun too. It is not certain if the
+ * condition is false when all dependencies succeed, or if the leader evaluated it and the previous
+ * run was cancelled.
  */
 function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
   if (condition === undefined || condition.under === SUCCESS) return true;
@@ -170,7 +171,8 @@ function holdsAgain({ condition }: ModuleSpec, before: RunRecord): boolean {
  */
 function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSpec): boolean {
   const { phase, outcome, holders } = module;
-  // An outdated item may belong to a different list, so its work still has to be done.
+  // An item with outdated inputs may belong to a different list, so it runs again even if it is
+  // effectful.
   const mayRepeat = !effectful || module.item !== -1;
   if (state.level >= TABLES_LEVEL && mayRepeat && isOutdated(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
@@ -193,8 +195,8 @@ function takeItems(
   if (countItems(run, run.spec.modules[template]!.foreach!) !== old.count) return 'some';
   const expansion = appendItems(run, run.modules[template]!, old.count);
   run.counts[phaseOrdinal.ready]! += old.count;
-  // The leader does not evaluate the condition of an expanded module. With the same dependencies it
-  // has the same result, so copy that.
+  // Copy the condition's result from the previous run, because the leader does not evaluate the
+  // condition of an expanded module. The dependencies are the same, so the result is too.
   const { condition } = run.spec.modules[template]!;
   const isAnswered = condition?.open === true && state.level >= ANSWERS_KEPT_LEVEL;
   if (isAnswered) run.flow!.answers.set(template, condition.under);

@@ -85,7 +85,10 @@ function endedBefore(state: CellState, module: ModuleRecord, item: ResultItem): 
   return recordAgain(state, module, item) ? 'accepted' : 'duplicate';
 }
 
-/** Overwrites a recorded result, which only a mutant does. Otherwise the first result stands. */
+/**
+ * Overwrites a recorded result, but only under a test mutant (`mutants.ts`). Normally the first
+ * result is kept.
+ */
 function recordAgain(state: CellState, module: ModuleRecord, item: ResultItem): boolean {
   if (!mutant(state.hooks, 'result-recorded-twice')) return false;
   setOutcome(state, module, item.outcome, 0);
@@ -130,7 +133,7 @@ function underLastFence(
     }
     stopOtherOfTwo(state, module, item.fence, events);
   }
-  // The reporting execution now holds the only live claim, if any.
+  // Any claim that is still live belongs to the execution that reported this result.
   for (const fence of liveFences(module)) dropClaim(state, module, fence, true);
   if (kept.outcome.ok) {
     undoLoss(state, module);
@@ -140,16 +143,16 @@ function underLastFence(
 }
 
 /**
- * Whether a failure ends both executions. One that `retry.never` lists would happen to the other
- * execution too.
+ * Whether a failure ends both executions of a hedged module. A failure listed in `retry.never`
+ * does, because the other execution would fail in the same way.
  */
 function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome): boolean {
   return level >= NEVER_ENDS_BOTH_LEVEL && isNeverRetried(specOf(module).retry, outcome);
 }
 
 /**
- * Returns the outcome to record. A success counts while an input is still being rebuilt, as if it
- * had arrived earlier. It becomes a failure if the rebuilt input has been recorded and differs,
+ * Returns the outcome to record. A success is accepted while one of the module's inputs is still
+ * being rebuilt. It becomes a failure if the rebuilt input has already been recorded and differs,
  * because dependants would see inconsistent data. An effectful module always keeps its result,
  * since its effects have happened.
  */
@@ -185,7 +188,8 @@ function failed(
 ): void {
   const code = kept.outcome.error?.code ?? '';
   if (requeueCodes.has(code)) {
-    // MODULE_FENCED confirms that the node lost contact, so a loss that was already counted stands.
+    // MODULE_FENCED confirms that the node lost contact with the leader, so do not undo a node loss
+    // that was already counted.
     if (code !== 'MODULE_FENCED') undoLoss(state, module);
     keepExecutionLog(state, module, item.fence, kept.outcome);
     editModule(state, module).countedFence = item.fence;

@@ -33,8 +33,8 @@ export function isWorthRetry(retry: RetrySpec, outcome: Outcome): boolean {
 }
 
 /**
- * Whether an out-of-memory error thrown by a function matches MODULE_THREW in `retry.only`. With
- * `retry.memory`, such an error is reported as MODULE_MEMORY.
+ * Whether a function threw an out-of-memory error and `retry.only` lists MODULE_THREW. With
+ * `retry.memory`, such an error is reported as MODULE_MEMORY, but it must still match MODULE_THREW.
  */
 function hasThrown({ only, memoryFactor }: RetrySpec, { error, exitCode }: Outcome): boolean {
   return (
@@ -57,8 +57,8 @@ function isAmong(ends: readonly string[], { error, exitCode }: Outcome): boolean
   const code = error?.code ?? '';
   // An out-of-memory kill also matches MODULE_SIGNAL or MODULE_EXIT, like any other kill.
   const end = code !== 'MODULE_MEMORY' ? code : exitCode === null ? 'MODULE_SIGNAL' : 'MODULE_EXIT';
-  // A stopped execution can have an exit code too, but it is meaningless, so exit codes match only
-  // for MODULE_EXIT.
+  // Match exit codes only for MODULE_EXIT. An execution that was stopped can have an exit code too,
+  // but that code is meaningless.
   return (
     ends.includes(code) ||
     ends.includes(end) ||

@@ -34,7 +34,10 @@ function textFits(text: string, max: number): boolean {
   return text.length <= max && text.isWellFormed();
 }
 
-/** Whether a node's reported capabilities are within the limits of the state. */
+/**
+ * Whether a node's reported capabilities are within the size limits for storing them in the cell's
+ * state.
+ */
 export const capabilitiesFit = fitOf(nodeCapabilities);
 
 export function sessionOpen(state: CellState, index: LogIndex, command: SessionOpen): Applied {
@@ -141,8 +144,8 @@ function maybeClaimAgain(
     moveClaim(state, record, fence, session);
     setPhase(state, record, 'claimed', sentence('reconnected'));
   } else {
-    // Another claim may have taken the permit. By then this node has killed the execution; if not,
-    // the leader stops it.
+    // Another claim may have taken the module's `limit` or `mutex` permit. In that case this node
+    // has already killed its execution, or the leader will stop it.
     if (!mayTake(state, record)) return;
     undoLoss(state, record);
     setClaim(state, record, session, fence, sentence('reconnected'));
@@ -153,8 +156,8 @@ function maybeClaimAgain(
 
 /**
  * Closes a session and requeues its modules.
- * @param claims `lost` counts a loss for each module. `returned` counts nothing, because the node
- * is alive and no longer runs them.
+ * @param claims With `lost`, a node loss is counted against each module. With `returned` nothing is
+ * counted, because the node is alive and no longer runs the modules.
  */
 function closeSession(
   state: CellState,
@@ -167,7 +170,8 @@ function closeSession(
   const held = [...session.claims].sort(([a], [b]) => a - b);
   const note = sentence(claims === 'lost' ? 'nodeLost' : 'notRunning', { node: session.name });
   for (const [fence, module] of held) {
-    // Losing an earlier claim may have failed a module with POISON, which can end this claim too.
+    // Skip a claim that has ended during this loop. An earlier iteration may have failed a module
+    // with POISON, which can end other claims.
     if (!session.claims.has(fence)) continue;
     if (isOneOfTwo(module, fence)) {
       endOneOfTwo(state, module, fence, claims === 'lost', note, events);

@@ -39,8 +39,8 @@ function refused(reply: Reply): Applied {
 }
 
 /**
- * Does the work for entry `index` that does not change the state. `state` must stay unchanged until
- * the entry is applied.
+ * Builds the run that log entry `index` creates, without changing the state. `state` must stay
+ * unchanged until the entry is applied.
  * @returns undefined if the entry creates no run, or can be refused without decoding it.
  */
 export function* prepareSubmit(
@@ -114,8 +114,8 @@ function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefine
 }
 
 /**
- * Adds a prepared run to the state. Its number is the index of this entry. The key of a refused
- * request may be used again.
+ * Adds a prepared run to the state. The run's number is the index of this log entry. The key of a
+ * refused request may be used again.
  */
 export function submit(
   state: CellState,
@@ -173,9 +173,9 @@ export function submit(
 }
 
 /**
- * Cancels the runs that a new run replaces in its concurrency group: the waiting ones, and with
- * `cancel-in-progress` the running one, which still cleans up. The newest is cancelled first, so
- * that no run gets its turn only to be cancelled.
+ * Cancels the runs that a new run replaces in its concurrency group. These are the waiting runs
+ * and, with `cancel-in-progress`, the running one, whose clean-up modules still run. The newest run
+ * is cancelled first, so that no run starts only to be cancelled.
  */
 function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { concurrency } = run.spec;

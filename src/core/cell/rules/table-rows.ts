@@ -96,14 +96,18 @@ export function pauseOf(table: Table | null): Pause | null {
 
 function changed(state: CellState, name: TableName, keys: Iterable<string>): CellEvent[] {
   state.sharedRevision = state.appliedIndex;
-  // A cell with rows or tombstones has something to lose, so it merges instead of being wiped.
+  // A cell with rows or tombstones has data that must survive, so mark it as established. It then
+  // merges into another cell instead of being wiped.
   if (!mutant(state.hooks, 'rows-do-not-establish')) state.established = true;
   return views[name]?.(state, [...keys]) ?? [];
 }
 
 type View = (state: CellState, keys: readonly string[]) => CellEvent[];
 
-/** Updates the fields of the state that mirror a table, for the code that reads them on every claim. */
+/**
+ * For each table, the function that updates the state fields which mirror it. The mirrors exist for
+ * code that runs on every claim.
+ */
 const views: Partial<Record<TableName, View>> = {
   drains(state, keys) {
     const events: CellEvent[] = [];

@@ -1,4 +1,4 @@
-/** The encoded form of the fields of a live run that exist for merges and upgrades. */
+/** Encodes and decodes the run fields that only merges and upgrades use. */
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';

@@ -105,7 +105,7 @@ export function fromSections(
 
 /**
  * Restores a cell from a snapshot's header alone, without runs.
- * @throws SkeinError like `fromSections`.
+ * @throws SkeinError LOG_DAMAGED or LOG_NEWER.
  */
 export function headerOf(header: EncodedValue, hooks: CellHooks): CellState {
   const state = createCell(hooks);
@@ -116,7 +116,7 @@ export function headerOf(header: EncodedValue, hooks: CellHooks): CellState {
 /**
  * Salvages a partly damaged snapshot, keeping every run that is consistent with the rest. Claims of
  * unknown sessions are dropped.
- * @throws SkeinError like `fromSections`, if the header cannot be read.
+ * @throws SkeinError LOG_DAMAGED or LOG_NEWER, if the header cannot be read.
  */
 export function fromPieces(
   header: EncodedValue,
@@ -179,7 +179,8 @@ function* each(list: readonly EncodedValue[], what: string): Generator<EncodedRe
 
 /**
  * Reads a snapshot's header into `state`.
- * @param of `pieces` skips claims that refer to runs, since those may be lost.
+ * @param of With `pieces`, the claims in the header are skipped, because the runs that they refer
+ * to may be lost.
  * @returns The number of runs in the snapshot.
  */
 function readHeader(
@@ -673,8 +674,8 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
       throw damaged(`${where} has a cache key without a result, or shares its cache key`);
     state.cache.set(module.cacheKey, module);
   }
-  // Claimed modules are exempt, because they keep running when a dependency or an earlier wave
-  // reopens.
+  // Check only waiting and ready modules. A claimed module keeps running when a dependency, or a
+  // module of an earlier wave, has to run again.
   if (
     (module.phase === 'waiting' || module.phase === 'ready') &&
     module.phase !== restPhase(module)

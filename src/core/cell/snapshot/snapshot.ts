@@ -35,8 +35,8 @@ export { fromPieces, fromSections } from './restore.ts';
 export interface RunSection {
   readonly run: RunNumber;
   /**
-   * While the revision is unchanged, so is the section, and its previously encoded bytes can be
-   * reused.
+   * The index of the last log entry that changed the run. As long as it stays the same, the
+   * section's previously encoded bytes can be reused.
    */
   readonly revision: LogIndex;
   /**
@@ -44,7 +44,10 @@ export interface RunSection {
    * match the header.
    */
   readonly encode: () => EncodedValue;
-  /** Like `plain`, but in slices. All slices must run before the next `apply`. */
+  /**
+   * Encodes the section, yielding between slices of work. All slices must run before the next
+   * `apply`.
+   */
   readonly encodeInSlices: (slice: Slice) => Generator<undefined, EncodedValue>;
 }
 
@@ -121,8 +124,8 @@ function encodeHeader(state: CellState): EncodedValue {
 }
 
 /**
- * Encodes the fields that later levels appended. A cell that uses none of them is encoded exactly
- * as in older versions.
+ * Encodes the header fields that were added after the first release. A cell that uses none of them
+ * is encoded exactly as in older versions.
  */
 function optionalPlain(state: CellState): EncodedValue[] {
   const lineage = encodeLineage(state);
@@ -139,7 +142,7 @@ function pausePlain(pause: Pause | null): EncodedValue {
   return pause === null ? null : [pause.reason, pause.at];
 }
 
-/** The `Slice` steps charged for encoding one module. */
+/** Encoding one module costs this many `Slice` steps. */
 const MODULE_STEPS = 10;
 
 function* encodeRun(run: RunRecord, slice: Slice): Generator<undefined, EncodedValue> {
@@ -191,8 +194,8 @@ function flowPlain({ statuses: standings, answers, ending }: Flow): EncodedValue
 }
 
 /**
- * Encodes a module. One that is still untouched, with no checkpoint from a previous run, is encoded
- * as just its phase.
+ * Encodes a module. A module that has never started and has no checkpoint from a previous run is
+ * encoded as just its phase.
  */
 function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number): EncodedValue {
   const phase = phaseOrdinal[module.phase];
@@ -248,8 +251,8 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
 }
 
 /**
- * Encodes the optional trailing fields of a module. So that older versions can read the snapshot,
- * there are none below level 2, and no `memoryRaised` below level 3.
+ * Encodes the optional trailing fields of a module. They are all absent below level 2, and
+ * `memoryRaised` is absent below level 3, so that older versions can read the snapshot.
  */
 function restPlain({ readyAt, past, memoryRaised }: ModuleRecord): EncodedValue[] {
   if (readyAt === 0 && past.length === 0 && memoryRaised === 0) return [];

@@ -3,11 +3,15 @@
  * needs one is never assigned to an older node.
  */
 
-/** The node can copy a pipeline's source files into the working directory (`source.ts`). */
+/**
+ * The tool that a node advertises if it can copy a pipeline's source files into the working
+ * directory (`source.ts`).
+ */
 export const SOURCE_TOOL = 'skein:source';
 
 /**
- * The node understands the level-3 fields that affect how a module runs (`versioned-fields.ts`).
+ * The tool that a node advertises if it supports the level-3 fields that affect how a module runs
+ * (`versioned-fields.ts`).
  */
 export const LEVEL_3_TOOL = 'skein:level-3';
 

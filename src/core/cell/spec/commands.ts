@@ -44,8 +44,8 @@ const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 /** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
 const write = added(5, name);
 /**
- * Set if the cell has a node of an older version, so that the run gets idempotency keys that such a
- * node can compute.
+ * Set if any node in the cell runs an older version. The run then gets idempotency keys in the old
+ * format, which that node can compute.
  */
 const legacyKeys = added(5, flag);
 
@@ -87,14 +87,17 @@ export interface ResultItem {
   readonly unable?: readonly NodeId[];
 }
 
-/** Identifies a generation of a module whose output files no node has any more. */
+/** Identifies a module, and the generation of it, whose output files are lost on all nodes. */
 export interface LostItem {
   readonly run: RunNumber;
   readonly module: number;
   readonly generation: number;
 }
 
-/** Records that a node has (`on`) or no longer has the files of a generation of a module. */
+/**
+ * Records that a node has (`on`) or no longer has a module's output files from the given
+ * generation.
+ */
 const holderItem = struct({ run, module: count, generation: count, node, on: flag });
 export type HolderItem = Infer<typeof holderItem>;
 
@@ -119,7 +122,10 @@ const decision = (bytes: CustomCodecShape<Uint8Array>) =>
     inputsHash: name,
     /** A bit mask of the dependency statuses under which the module runs (`conditions.ts`). */
     under: count,
-    /** One such mask per item, or empty if all items have the module's mask. */
+    /**
+     * For each `foreach` item, a bit mask of the dependency statuses under which it runs. Empty if
+     * `under` applies to all items.
+     */
     items: bytes,
     /** The error if the condition could not be evaluated, or ''. An error fails the module. */
     problem: reason,
@@ -157,7 +163,9 @@ export function commandShape(parts: CommandParts) {
       bootId: name,
       name,
       capabilities,
-      /** The claims from the same process's previous session that the node is still running. */
+      /**
+       * The claims that this node process received in its previous session and is still running.
+       */
       running,
       write,
     }),
@@ -170,7 +178,7 @@ export function commandShape(parts: CommandParts) {
     /** Creates a run, unless one with this request key exists. */
     submit: struct({ now: time, requestKey: name, spec, legacyKeys }),
     /**
-     * Carries one piece of the encoding of a `submit` that is too large for one entry. The last
+     * Carries one part of an encoded `submit` command that is too large for one log entry. The last
      * part creates the run.
      */
     submitPart: struct({
@@ -208,8 +216,8 @@ export function commandShape(parts: CommandParts) {
        */
       upTo: added(3, count),
       /**
-       * The nodes that could lead the merge target. A node that later continues from this log waits
-       * for them.
+       * The nodes that could lead the merge target. If a node later resumes this cell's log, it
+       * waits for these nodes.
        */
       seniorNodes: added(5, values(node, ITEMS_PER_ENTRY_MAX)),
     }),
@@ -218,16 +226,16 @@ export function commandShape(parts: CommandParts) {
     /** Pauses the queue (`on`), so that no module of any run is claimed, or resumes it. */
     queuePause: struct({ now: time, on: flag, reason, write }),
     /**
-     * Starts a second execution of each claimed module on another node (`hedges.ts`). The reply is
-     * that of `claimBatch`.
+     * Starts a second execution of each claimed module on another node (`hedges.ts`). The reply has
+     * one fence per claim, or 0 for a refused claim.
      */
     hedgeBatch: struct({ now: time, claims }),
     /** Completes ready modules from the result cache, using the platform of the given session. */
     reuse: struct({ now: time, claims }),
     /**
-     * Reruns a finished run as a new run. With `failedOnly`, the results of succeeded modules are
-     * reused. `modules` also reuses them, except for the modules at these positions and their
-     * dependants. The reply is that of `submit`.
+     * Reruns a finished run as a new run. If `failedOnly` is set or `modules` is not empty, the
+     * results of succeeded modules are reused. The modules at the positions in `modules` run again
+     * regardless, as do their dependants. The reply is the same as for `submit`.
      */
     rerun: struct({
       now: time,
@@ -271,8 +279,8 @@ export function commandShape(parts: CommandParts) {
      */
     rival: struct({ now: time, cell, to: choice('over', 'gone'), write }),
     /**
-     * Confirms that a node which could lead a diverged cell is off. `by` names the user or command
-     * that confirmed it.
+     * Confirms that a node is off (manual fencing), so it cannot be leading a diverged cell. `by`
+     * names the user or command that confirmed it.
      */
     vouch: struct({ now: time, node, by: reason, write }),
     /**
@@ -290,7 +298,10 @@ export function commandShape(parts: CommandParts) {
      * chunk.
      */
     adopt: struct({ now: time, cell, key: name, part: count, parts: count, bytes }),
-    /** Writes a row of a replicated table. `row` names one of several rows of the key, and is usually ''. */
+    /**
+     * Writes a row of a replicated table. `row` is usually ''. If a merge has left several rows
+     * under the key, `row` selects one by id.
+     */
     put: struct({
       now: time,
       table: name,

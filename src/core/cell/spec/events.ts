@@ -50,8 +50,8 @@ export type CellEvent =
       readonly note: string;
     }
   /**
-   * A `foreach` module has expanded into the `count` modules from position `first` on. They are
-   * ready, and get no events of their own for that.
+   * A `foreach` module has expanded into `count` items, starting at position `first`. The items are
+   * ready, and no separate `module` events announce that.
    */
   | {
       readonly type: 'expanded';
@@ -79,8 +79,8 @@ export type CellEvent =
       readonly reason: string;
     }
   /**
-   * A run was removed. `asked` is true if a user removed it early; only then does `blobs` list the
-   * files that its modules produced.
+   * A run was removed. `asked` is true if a user removed it early. Only in that case does `blobs`
+   * list the files that the run's modules produced.
    */
   | {
       readonly type: 'runRetired';

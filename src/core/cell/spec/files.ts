@@ -39,7 +39,7 @@ export function filesOf(spec: ModuleSpec): ModuleFiles {
 /** A blob that a run refers to. */
 export interface BlobRef {
   readonly cid: Cid;
-  /** Whether the blob lists files. Each listed file is a blob that the run refers to as well. */
+  /** Whether the blob is a directory listing. If so, the run also refers to each listed file. */
   readonly tree: boolean;
 }
 
@@ -50,8 +50,8 @@ export function* blobsOf({ kind, cid, details }: FilesRef): Generator<BlobRef> {
 }
 
 /**
- * Returns the entries of a tree that must be written to disk. A tree also lists the paths behind
- * directory symlinks, for nodes that cannot create links; those are omitted.
+ * Returns the entries of a tree that must be written to disk, omitting the paths behind directory
+ * symlinks. A tree lists those paths only for nodes that cannot create symlinks.
  */
 export function withoutLinked({ files, folders }: FileTree): FileTree {
   const links = new Set(folders.flatMap(({ path, link }) => (link === undefined ? [] : [path])));
@@ -214,8 +214,8 @@ export function isSoundLog(log: LogRef | undefined): log is LogRef {
 
 /**
  * Returns the outputs for which a worker reports one digest per file. These are the outputs that a
- * `foreach` iterates over, in name order, as far as they fit into one result. Items of other
- * outputs depend on their whole list.
+ * `foreach` iterates over, taken in name order for as long as they fit into one result. For an
+ * output without digests, each item depends on the whole list instead of on its own file.
  */
 export function digestedOutputs(listed: readonly string[], files: Outcome['files']): string[] {
   let sum = 0;
@@ -248,7 +248,7 @@ const FILE_MODE = 0o644;
 
 /**
  * Returns a file's mode, or undefined if it is the default. Only non-default modes affect hashes,
- * so that versions which do not record modes compute the same ones.
+ * so that versions which do not record modes compute the same hashes.
  */
 export function specialMode(executable: boolean, marks: FileMarks | undefined): number | undefined {
   return marks === undefined || marks.mode === (executable ? PROGRAM_MODE : FILE_MODE)

@@ -25,7 +25,7 @@ export const VALUE_BYTES_MAX = 4 * 1024;
 export const VALUES_PER_MODULE_BYTES_MAX = 16 * 1024;
 /** Total size of the output values of one run. @limit results */
 export const VALUES_PER_RUN_BYTES_MAX = 64 * 1024 * 1024;
-/** The number of failure messages that a module receives per dependency. */
+/** The maximum number of failure messages that a module receives about each of its dependencies. */
 export const NEED_FAILURES_MAX = 50;
 export const TAIL_LENGTH_MAX = 2 * 1024;
 export const TAILS_PER_RUN_LENGTH_MAX = 16 * 1024 * 1024;
@@ -41,21 +41,21 @@ export const DECLINED_WAIT_MS = 250;
 export const EARLIER_EXECUTIONS_MAX = 8;
 /** The number of earlier executions per module whose start and end times are kept. */
 export const PAST_EXECUTIONS_MAX = 8;
-/** The number of nodes recorded as storing a module's files. */
+/** The maximum number of nodes recorded as storing a module's files. */
 export const HOLDERS_MAX = 8;
 /** The number of nodes that a result may list as unable to store a copy. */
 export const UNABLE_MAX = 64;
 /**
- * The number of generations of a module. If all copies of its outputs are lost this often, its run
- * fails.
+ * The maximum generation of a module. If all copies of its outputs are lost this many times, its
+ * run fails.
  */
 export const GENERATIONS_MAX = 8;
 /**
- * The delay before a module that lacked an input is claimed again, which gives the leader time to
- * find or rebuild the input.
+ * The delay before a module whose input was unavailable is claimed again. It gives the leader time
+ * to find or rebuild the input.
  */
 export const INPUT_MISSED_WAIT_MS = 2_000;
-/** The number of times that a module can miss an input before it fails. */
+/** A module fails after its inputs have been unavailable this many times. */
 export const INPUTS_MISSED_MAX = 20;
 /** The number of earlier fences per module for which a late result is still accepted. */
 export const EARLIER_CLAIMS_MAX = 16;
@@ -74,14 +74,14 @@ export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
 /** Retention time of a finished run. @limit cluster */
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
 /**
- * The size of the output values kept for one finished run. Values beyond it are dropped, but the
- * rest of the record stays.
+ * The maximum size of the output values kept for one finished run. Further values are dropped, but
+ * the rest of the run's record stays.
  */
 export const SUMMARY_VALUES_BYTES_MAX = 256 * 1024;
 export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;
 /**
- * The total length of the descriptive text kept for the modules of one finished run. A run with
- * more keeps none.
+ * The maximum total length of the descriptive text kept for the modules of one finished run. If a
+ * run exceeds it, none of that text is kept.
  */
 export const SUMMARY_TEXT_LENGTH_MAX = 16 * 1024;
 /** Size of the spec of a finished run that can still be rerun. @limit cluster */
@@ -94,13 +94,13 @@ export const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 /** Number of nodes in one cluster. @limit cluster */
 export const SESSIONS_MAX = 10_000;
 /**
- * The number of stopping claims that may still hold permits. Any further claims release their
- * permits at once.
+ * The maximum number of claims that keep their `limit` or `mutex` permits while their executions
+ * are being stopped. Any further claims release their permits immediately.
  */
 export const ENDING_CLAIMS_MAX = 10_000;
 export const NODE_NAMES_MAX = 10_000;
 /**
- * The number of items in one command, such as the claims of a `sessionOpen`, `release` or
+ * The maximum number of items in one command, such as the claims of a `sessionOpen`, `release` or
  * `results`.
  */
 export const ITEMS_PER_ENTRY_MAX = 10_000;
@@ -136,8 +136,8 @@ export const WRITES_MAX = 10_000;
  */
 export const TOMBSTONES_MAX = 100_000;
 /**
- * The number of earlier versions that a row remembers. A merge reports an older version as a
- * conflict.
+ * The number of earlier versions that a table row remembers. If a merge brings in a version older
+ * than these, it is reported as a conflict.
  */
 export const ROW_HISTORY_MAX = 32;
 /** The length of a row's encoded value, in characters. */

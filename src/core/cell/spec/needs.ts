@@ -1,6 +1,6 @@
 /**
  * The dependency graph of a run, as flat arrays. The algorithms are generators, so that a caller
- * can process a large graph in slices or drain it at once.
+ * can process a large graph in slices or all in one go.
  */
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 
@@ -16,8 +16,8 @@ export interface Children {
 }
 
 /**
- * The number of newly allocated array elements charged as one step. New memory is slow, because
- * each page faults on first use.
+ * Allocating this many array elements costs one `Slice` step. New memory is slow, because each page
+ * faults on first use.
  */
 const NEW_PER_STEP = 8;
 

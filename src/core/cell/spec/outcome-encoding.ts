@@ -19,7 +19,10 @@ export function encodeBeginning(beginning: Beginning | undefined): EncodedValue 
   return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
 }
 
-/** Encodes output values as JSON, or as '' if there are none, as in most modules. */
+/**
+ * Encodes output values as JSON. Returns '' if there are no values, which is the case for most
+ * modules.
+ */
 function valuesText(values: Outcome['values']): string {
   for (const _name in values) return jsonText(values);
   return '';

@@ -66,7 +66,7 @@ export function checkOf<S extends FieldsShape>(shape: S, path = ''): RecordCheck
   return compile(shape, path) as RecordCheck<Infer<S>>;
 }
 
-/** Like `checkOf`, but the returned function only reports whether a record is valid. */
+/** Compiles a function that returns whether a record is valid for a shape, instead of throwing. */
 export function fitOf<S extends FieldsShape>(shape: S): (value: Infer<S>) => boolean {
   const check = checkOf(shape);
   return (value) => {
@@ -81,8 +81,8 @@ export function fitOf<S extends FieldsShape>(shape: S): (value: Infer<S>) => boo
 }
 
 /**
- * The pipeline keys of fields whose names differ from them. '' marks a wrapper field that users
- * never write.
+ * Maps a field name to the key that users write in a pipeline file, where the two differ. '' marks
+ * a wrapper field that users never write.
  */
 const written: Readonly<Record<string, string>> = {
   action: '',

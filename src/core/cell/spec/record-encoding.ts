@@ -65,7 +65,7 @@ function jsonListOf(value: unknown, what: string): readonly unknown[] {
   return value;
 }
 
-/** Encodes a map as JSON, or as '' if it is empty, as most are. */
+/** Encodes a map as JSON. Returns '' for an empty map, which is the common case. */
 export function recordText(record: Readonly<Record<string, unknown>>): string {
   for (const _key in record) return jsonText(record);
   return '';

@@ -7,7 +7,10 @@
 import { Hasher } from '../../lib/hash.ts';
 import type { CellId, RunId, RunNumber } from '../../lib/ids.ts';
 
-/** Omits l, o, 0 and 1, which are easily confused. */
+/**
+ * The digits of a short run id. The characters l, o, 0 and 1 are omitted because they are easily
+ * confused.
+ */
 const alphabet = 'abcdefghijkmnpqrstuvwxyz23456789';
 const DIGITS_MIN = 4;
 const DIGITS_MAX = 10;
@@ -36,8 +39,8 @@ function inverseOf(odd: bigint, mask: bigint): bigint {
 }
 
 /**
- * Each step is a bijection on the numbers up to `mask`: xor with the salt, multiplication by an odd
- * factor, and xor of the upper half into the lower.
+ * Scrambles a run number reversibly. Each step is a bijection on the numbers up to `mask`: xor with
+ * the salt, multiplication by an odd factor, and xor of the upper half into the lower.
  */
 function scramble(value: bigint, salt: bigint, digits: number): bigint {
   const mask = maskOf(digits);

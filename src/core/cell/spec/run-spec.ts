@@ -25,10 +25,7 @@ import { checkOf, Problem, TextCheck } from './record-check.ts';
 import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts';
 import { kindOf } from '../../../records/actions.ts';
 
-/**
- * The `Slice` steps charged for checking a module, and the number of characters that cost one more
- * step.
- */
+/** Checking a module costs 50 `Slice` steps, plus one per 64 characters of text. */
 const MODULE_STEPS = 50;
 const TEXT_PER_STEP = 64;
 
@@ -45,8 +42,8 @@ class SpecCheck extends TextCheck {
   needs = 0;
   readonly #modules: number;
   /**
-   * For each module, one plus the position of the last module seen to depend on it. It detects
-   * repeated dependencies.
+   * Detects a dependency that is listed twice. Entry `i` is 1 plus the position of the last checked
+   * module that depends on module `i`.
    */
   readonly #neededBy: Int32Array;
 
@@ -126,7 +123,7 @@ class SpecCheck extends TextCheck {
 
 /**
  * Checks the rules that involve several fields of one module.
- * @returns The end of an error message, or ''.
+ * @returns The text that follows "module NAME" in the error message, or '' if the module is valid.
  */
 function contradictionIn(module: ModuleSpec): string {
   const { action, policy, effectful, cache, checkpoint, files } = module;

@@ -67,9 +67,9 @@ export type FileMarks = {
 };
 
 /**
- * Refers to the blob with a tree's modes, times, symlinks and directories
- * (`src/protocol/details-codec.ts`). They are stored separately, so that the CID of the file list
- * does not depend on timestamps and older versions can read the list.
+ * Refers to the blob that holds a tree's metadata: modes, times, symlinks and directories
+ * (`src/protocol/details-codec.ts`). The metadata is stored apart from the file list, so that the
+ * list's CID does not depend on timestamps and older versions can read the list.
  */
 export type TreeDetails = {
   readonly cid: Cid;
@@ -108,7 +108,7 @@ export interface FileTree {
   readonly folders: readonly BlobFolder[];
 }
 
-/** Refers to the full log of an execution that printed more than fits into its tail. */
+/** Refers to the full log of an execution that printed more than fits into `Outcome.tail`. */
 export interface LogRef {
   readonly cid: Cid;
   /** The size of the blob in bytes, including the line that marks a truncation. */
@@ -175,7 +175,7 @@ export interface Outcome {
   readonly names?: Readonly<Record<string, string>>;
   /**
    * The start-up times.
-   * @default the execution started at once
+   * @default the execution started immediately
    */
   readonly beginning?: Beginning;
   /**

@@ -9,7 +9,7 @@
  * `{error}`) holds another sentence of that kind, which is translated too.
  */
 
-/** Notes of modules: why a module is in its phase. */
+/** Module notes, which explain why a module is in its current phase. */
 export const notes = {
   declined: {
     stored: 'the node had no room for it',
@@ -107,7 +107,7 @@ export const notes = {
   },
 } as const;
 
-/** Reasons of runs: why a run failed or was cancelled. */
+/** The reasons why a run failed or was cancelled. */
 export const reasons = {
   cancelled: { stored: 'cancelled' },
   replaced: { stored: 'replaced by run {run} of group {group}' },

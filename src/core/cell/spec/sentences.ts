@@ -59,8 +59,8 @@ export function sentence<Code extends SentenceCode>(
 }
 
 /**
- * Whether `text` begins with the words before the first placeholder of a sentence. The reducer
- * decides by this test, so it must stay as lenient as it is in released versions.
+ * Whether `text` starts with the part of a sentence that precedes its first placeholder. Reducer
+ * decisions depend on this test, so it must stay as lenient as it is in released versions.
  * @param form `shown` if the text has already been translated for display.
  */
 export function beginsAs(
@@ -71,12 +71,18 @@ export function beginsAs(
   return text.startsWith(sentences[code][form].literals[0]!.trimEnd());
 }
 
-/** Returns the values of the placeholders in stored text, or undefined if it is another sentence. */
+/**
+ * Extracts the placeholder values from stored text. Returns undefined if the text does not match
+ * the sentence `code`.
+ */
 export function valuesIn(text: string, code: SentenceCode): Record<string, string> | undefined {
   return match(sentences[code].stored, text);
 }
 
-/** Takes the first occurrence of each literal and never backtracks, so it runs in linear time. */
+/**
+ * Matches text against a template, and returns the placeholder values. It takes the first
+ * occurrence of each literal and never backtracks, so it runs in linear time.
+ */
 function match({ literals, names }: Template, text: string): Record<string, string> | undefined {
   const [first, last] = [literals[0]!, literals.at(-1)!];
   if (names.length === 0) return text === first ? {} : undefined;
@@ -93,7 +99,10 @@ function match({ literals, names }: Template, text: string): Record<string, stri
   return values;
 }
 
-/** Orders sentences so that the most specific one is tried first: longest opening, then most words. */
+/**
+ * Orders sentences so that the most specific one is tried first: by the length of the text before
+ * the first placeholder, then by the length of all fixed text.
+ */
 function candidates(rows: object): readonly Sentence[] {
   const opening = ({ stored }: Sentence): number => stored.literals[0]!.length;
   const length = ({ stored }: Sentence): number => stored.literals.join('').length;
@@ -109,7 +118,10 @@ const byKind: ReadonlyMap<string, readonly Sentence[]> = new Map([
   ['error', candidates(errors)],
 ]);
 
-/** How many levels of quoted sentences are translated. The bound keeps the time linear. */
+/**
+ * The maximum depth to which sentences nested in other sentences are translated. The limit keeps
+ * the running time linear.
+ */
 const DEPTH_MAX = 8;
 
 function translate(text: string, kind: string, depth = 0): string {
@@ -133,7 +145,10 @@ export function shownReason(reason: string): string {
   return translate(reason, 'reason');
 }
 
-/** The codes of the errors whose message the reducer may have reworded. Others may quote user code. */
+/**
+ * The error codes whose messages may come from the sentence table and are translated for display.
+ * Messages with other codes may quote user code, and are shown unchanged.
+ */
 const translatedCodes: ReadonlySet<string> = new Set([
   'INPUT_MISSING',
   'MODULE_CONDITION',

@@ -14,7 +14,7 @@ const template = recordCodecOf(moduleTemplate, 'module spec');
 const summaryPlain = recordCodecOf(moduleSummary, 'module summary');
 const restPlain = recordCodecOf(runRest, 'spec');
 
-/** The `Slice` steps charged for encoding one module. */
+/** Encoding one module costs this many `Slice` steps. */
 const MODULE_STEPS = 20;
 
 /**

@@ -41,8 +41,8 @@ export function summaryModule(
 }
 
 /**
- * Returns a function that selects the descriptive fields to keep for a module. If they exceed the
- * run's budget, none are kept.
+ * Returns a function that selects a module's descriptive fields for the summary of a finished run.
+ * If the run's descriptive fields total more than `SUMMARY_TEXT_LENGTH_MAX`, none are kept.
  */
 function keptDescriptions(
   modules: readonly ModuleSpec[],
@@ -55,8 +55,9 @@ function keptDescriptions(
 }
 
 /**
- * Returns a function that selects a module's `if` and `continue-on-error`, which views of a
- * finished run show. If the conditions exceed the run's budget, none are kept.
+ * Returns a function that selects a module's `if` and `continue-on-error`, so that they can be
+ * shown after the run has finished. If the run's conditions total more than
+ * `SUMMARY_TEXT_LENGTH_MAX`, no `if` is kept.
  */
 export function keptConditions({ modules }: RunSpec): (position: number) => ModuleSummary {
   const length = modules.reduce(

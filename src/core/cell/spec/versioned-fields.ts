@@ -1,7 +1,7 @@
 /**
- * A pipeline feature that versions below some level would run differently. A cluster with such a
- * version refuses the run instead of dropping the feature, so two specs that differ in the feature
- * are different requests.
+ * A pipeline feature that older versions of Skein would not run correctly. A cluster that has such
+ * a version refuses the run instead of dropping the feature. Two specs that differ in the feature
+ * therefore count as different requests.
  */
 import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
@@ -102,8 +102,8 @@ export function needsLevel3(module: ModuleSpec): boolean {
 }
 
 /**
- * Turns a test of one module into a test of a spec, which lists each module that uses the feature
- * with its value.
+ * Extends a per-module `usage` function to a whole spec. The new function returns the name and
+ * value of each module that uses the feature, or undefined if none does.
  */
 function ofModules(usage: (module: ModuleSpec) => unknown): VersionedFeature['usage'] {
   return ({ modules }) => {
@@ -158,8 +158,8 @@ function withoutReusable(spec: RunSpec): RunSpec {
  */
 export function versionedFingerprint(spec: RunSpec): string {
   const own = withoutReusable(spec);
-  // Subfields added after a feature's own level may have been dropped on submission, so ignore
-  // them.
+  // Ignore subfields that were added at a later level than the feature itself, because they may
+  // have been dropped when the run was submitted.
   return jsonText(
     features.map(({ since, usage }) => (usage(specAtLevel(own, since)) ?? null) as never),
   );

@@ -13,8 +13,8 @@ type Params = RunSpec['params'];
 interface Seen {
   readonly byModule: Map<number, Params>;
   /**
-   * The visible parameters, keyed by the hidden names, so that modules which see the same ones
-   * share an object.
+   * The visible parameters, keyed by the list of hidden parameter names. Modules that see the same
+   * parameters thus share one object.
    */
   readonly byHidden: Map<string, Params>;
 }
@@ -55,7 +55,7 @@ function hiddenNames(
   );
   if (module.foreach?.source.type === 'param') taken.add(module.foreach.source.param);
   const text = [command, ...Object.values(module.env), ...Object.values(common)].join('\n');
-  // The module may read any parameter if it uses all of them or a computed name: `toJSON(params)`,
+  // Hide nothing if the module may read any parameter, for example through `toJSON(params)` or
   // `params['a']`.
   if (/\bparams\b(?!\s*\.\s*[A-Za-z_])|SKEIN_PARAMS_FILE/.test(text)) return [];
   return files.filter((name) => !taken.has(name) && !text.includes(name)).sort();

@@ -48,8 +48,8 @@ export function findRun(state: CellState, text: string): RunRecord | undefined {
 }
 
 /**
- * Returns the runs with exactly this short id. There is at most one for each cell that runs
- * originate from.
+ * Returns the runs with exactly this short id. Short ids are unique per cell, so several runs can
+ * match only if they were submitted to different cells.
  */
 function wholeIds(state: CellState, short: string, cell: string): RunRecord[] {
   const runs: RunRecord[] = [];
@@ -74,8 +74,8 @@ export function moduleName(module: ModuleRecord): string {
 }
 
 /**
- * Counts the dependencies that a module is still waiting for. An item has those of its `foreach`
- * module.
+ * Counts the dependencies that a module is still waiting for. An item uses the count of its
+ * `foreach` module.
  */
 export function openNeeds({ run, template }: ModuleRecord): number {
   return run.modules[template]!.waitingOn;

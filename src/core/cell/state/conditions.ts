@@ -3,11 +3,12 @@
  * explanations all use these rules.
  *
  * In most runs, a module waits for all its dependencies to succeed, and is skipped as soon as that
- * is impossible. A run that uses `if` or `continue-on-error` has a `Flow` instead. There, a module
- * waits until all its dependencies have ended, and is then judged. The dependencies have one of
- * four statuses, as in GitHub Actions, and a condition lists the statuses under which the module
- * runs. A condition that also reads results or outputs is called open. The leader evaluates it
- * once, for all four statuses, and the log records the result. See DESIGN.md.
+ * is impossible. A run that uses `if` or `continue-on-error` has a `Flow` instead. In such a run, a
+ * module waits until all its dependencies have ended, and then its condition is checked. The
+ * dependencies have one of four statuses, as in GitHub Actions, and a condition lists the statuses
+ * under which the module runs. A condition that also reads results or outputs has the flag `open`.
+ * The leader evaluates such a condition once, for all four statuses, and the log records the
+ * result. See DESIGN.md.
  */
 import { specOf } from './accessors.ts';
 import {
@@ -21,8 +22,8 @@ import {
 import type { Condition, ModuleSpec } from '../spec/types.ts';
 
 /**
- * The status of a module or of its dependencies. It includes all ancestors, so that a failure is
- * visible at any distance. Statuses are bits, because a condition can list several.
+ * The statuses of a module or of its dependencies. A status covers indirect dependencies too, so a
+ * failure affects all modules downstream. Statuses are bits, because a condition can list several.
  */
 export const SUCCESS = 1;
 export const FAILURE = 2;
@@ -30,7 +31,10 @@ export const SKIPPED = 4;
 /** The run was cancelled, which overrides every other status. */
 export const CANCELLED = 8;
 
-/** Whether a run with these modules has a `Flow`. */
+/**
+ * Whether any module uses a condition, `continue-on-error`, `after` or `together`. Such a run needs
+ * a `Flow`.
+ */
 export function hasConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
     ({ condition, continueOnError, excusedItems, after, together }) =>
@@ -43,8 +47,8 @@ export function hasConditions(modules: readonly ModuleSpec[]): boolean {
 }
 
 /**
- * Returns the dependencies whose results matter to a module, without those that only order it
- * (`after`).
+ * Returns the dependencies whose results matter to a module. Dependencies in `after` are omitted,
+ * because they only affect the order.
  */
 export function countingNeeds({ needs, after }: ModuleSpec): readonly number[] {
   return after === undefined ? needs : needs.filter((need) => !after.includes(need));
@@ -67,7 +71,7 @@ export interface ConditionFields {
   readonly continueOnError?: boolean;
 }
 
-/** Returns the `Terms` of a module, which are empty for most modules. */
+/** Returns a module's `if` and `continue-on-error` for display. Most modules have neither. */
 export function conditionFieldsOf(
   module: ModuleSpec,
   mayFail = module.continueOnError === true,
@@ -87,8 +91,8 @@ export function isFault(module: ModuleRecord): boolean {
 const excusedSets = new WeakMap<readonly number[], ReadonlySet<number>>();
 
 /**
- * Whether `continue-on-error` allows a module to fail. If it applies only to some items, the
- * `foreach` module is excused when no other item has failed.
+ * Whether `continue-on-error` allows a module to fail. If the setting covers only some items, the
+ * `foreach` module may fail only if all its failed items are covered.
  */
 export function isExcused(module: ModuleRecord): boolean {
   const { continueOnError, excusedItems } = specOf(module);
@@ -156,8 +160,8 @@ export function judge(module: ModuleRecord): 'run' | 'skip' | 'ask' {
 }
 
 /**
- * Whether a module has an open condition that the leader has not evaluated yet. An item follows its
- * `foreach` module.
+ * Whether a module's condition still awaits the leader's evaluation. Items use their `foreach`
+ * module's result.
  */
 export function isUnanswered({ run, template }: ModuleRecord): boolean {
   return (
@@ -182,7 +186,7 @@ export function isDone(run: RunRecord): boolean {
   return run.unconfirmed.size === 0 || (run.flow?.ending ?? null) !== null || hasFault(run);
 }
 
-/** Whether a run has a failure that `continue-on-error` does not excuse. */
+/** Whether a run has a failure that `continue-on-error` does not cover. */
 export function hasFault(run: RunRecord): boolean {
   return countOf(run, 'failed') > 0 && (run.flow === null || run.modules.some(isFault));
 }

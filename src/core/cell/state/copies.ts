@@ -74,7 +74,9 @@ export function isRecorded({ runs }: CellState, { run, phase, outcome }: ModuleR
   return outcome?.files !== undefined && phase === 'succeeded' && runs.get(run.number) === run;
 }
 
-/** Returns the reference to a module's current generation that commands use. */
+/**
+ * Returns the run number, position and current generation by which log commands identify a module.
+ */
 export function itemOf({ run, index, generation }: ModuleRecord): LostItem {
   return { run: run.number, module: index, generation };
 }
@@ -116,7 +118,8 @@ function hasConsumers({ run, template }: ModuleRecord, idle: boolean): boolean {
     const child = run.modules[run.childList[at]!]!;
     if (isFinal(child.phase) || (idle && child.phase === 'claimed')) continue;
     const expansion = child.phase === 'expanded' ? run.expansions.get(child.index)! : undefined;
-    // Use the counters instead of scanning, because there may be 10,000 items and as many calls.
+    // Use the counters instead of scanning the items. There may be 10,000 items, and this function
+    // may be called once for each.
     if (expansion !== undefined && expansion.open - (idle ? expansion.claimed : 0) === 0) continue;
     if (consumedFiles(specOf(child)).some((input) => input.module === template)) return true;
   }
@@ -149,17 +152,17 @@ export function areFilesWanted(module: ModuleRecord): boolean {
 }
 
 /**
- * Whether a module's lost files stay lost. Modules that clean up or continue after a failure run
- * with the files that are left.
+ * Whether a module is never run again to replace its lost files. Modules that clean up or continue
+ * after a failure run with the files that remain.
  */
 export function isNeverRebuilt(module: ModuleRecord): boolean {
   return isLeftOver(module) || (module.run.flow?.ending ?? null) !== null;
 }
 
 /**
- * Whether a module must run again if its files are lost. That is so if they are final artifacts, if
- * they belong to an unconfirmed reused result, or if a consumer has not started. A running consumer
- * may already have them, and reports it if not.
+ * Whether a module must run again if its files are lost. It must if the files are final artifacts,
+ * belong to an unconfirmed reused result, or have a consumer that has not started. A running
+ * consumer may already have fetched the files, and reports an error if it cannot.
  */
 export function mustRebuildIfLost(module: ModuleRecord): boolean {
   const { run, index, template } = module;

@@ -26,8 +26,8 @@ export interface NeedEnd {
 export const succeededNeed: NeedEnd = { result: 'success', outcome: 'success', failures: [] };
 
 /**
- * Surrounds a module's title in the entry of `NeedEnd.failures` that reports lost artifacts. The
- * leader sends the entry and workers of every version match it, so the wording must not change.
+ * The text before and after a module's title in the `NeedEnd.failures` entry for lost artifacts.
+ * Workers of every version match this text, so the wording must not change.
  */
 export const LOST_FILES_TEXT = { prefix: 'the files of ', suffix: ' are lost' } as const;
 
@@ -57,7 +57,7 @@ function failureText(module: ModuleRecord): string {
   return isNamed ? error.message : `${moduleName(module)}: ${error.message}`;
 }
 
-/** Whether a module may begin though something that it needs did not succeed. */
+/** Whether a module may start even though one of its dependencies did not succeed. */
 export function mayLackNeeds(module: ModuleRecord): boolean {
   return (
     module.run.flow !== null &&

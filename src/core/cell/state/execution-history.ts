@@ -82,8 +82,8 @@ export interface ExecutionTimes extends Omit<PastExecution, 'end'> {
 export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
   const { past, fence, acceptedFence, hedge, outcome, finishedAt, session, reusedFrom } = module;
   const known = new Map<Fence, ExecutionTimes>();
-  // Cells of every level keep the logs of earlier executions, which give at least the node and the
-  // attempt.
+  // Start with the stored logs of earlier executions. Cells of every level keep these, and they
+  // give at least the node and the attempt.
   for (const { fence: earlier, attempt, nodeId, code } of module.executions)
     known.set(earlier, {
       fence: earlier,
@@ -129,8 +129,8 @@ export function executionsOf(module: ModuleRecord): readonly ExecutionTimes[] {
 }
 
 /**
- * Returns the times of the execution whose result was recorded, which need not be the last claim.
- * Without a result, returns those of the last claim.
+ * Returns the times of the execution whose result was recorded. That is not always the module's
+ * last execution. If there is no result, returns the times of the last execution.
  */
 export function countingTimes(module: ModuleRecord): ClaimTimes {
   const { past, fence, acceptedFence } = module;

@@ -1,7 +1,7 @@
 /**
  * Run-time fan-out. A module with `foreach` is a single module in the spec, called the template.
  * Once its dependencies have succeeded, its list is known, and each item becomes a module of the
- * run with its own claim, retries and result. The template stays open until all items have ended,
+ * run with its own claim, retries and result. The template finishes only when all items have ended,
  * and its dependants wait for the template.
  */
 import { assert } from '../../lib/assert.ts';
@@ -61,8 +61,8 @@ export function itemsOf(
 const contributorsByOutcome = new WeakMap<Outcome, readonly ModuleRecord[]>();
 
 /**
- * Like `producersOf`, but without failed, skipped and cancelled modules, which contribute no
- * outputs.
+ * Returns the modules that contribute a dependency's outputs: the module itself, or its items.
+ * Failed, skipped and cancelled modules are omitted.
  */
 function contributorsOf(run: RunRecord, position: number): readonly ModuleRecord[] {
   if (run.flow === null) return producersOf(run, position);
@@ -136,8 +136,8 @@ export function forgetGathered(template: ModuleRecord): void {
 }
 
 /**
- * Returns the output values that an item receives from a dependency, without the list that the item
- * comes from.
+ * Returns the output values that a `foreach` item receives from a dependency. The list that the
+ * `foreach` iterates over is omitted.
  */
 export function valuesForItem(item: ModuleRecord, position: number): Outcome['values'] {
   const values = valuesOfNeed(item.run, position);
@@ -219,8 +219,8 @@ function fileAt(run: RunRecord, source: FilesSource, item: number): ListedFile |
   }
   const starts = startsOf(run, source);
   if (item >= starts.at(-1)!) return undefined;
-  // Find the last producer that starts at or before the item. Earlier ones with the same offset
-  // produced no files.
+  // Binary-search for the last producer whose files start at or before the item's index. Earlier
+  // producers with the same offset have no files.
   let [from, to] = [0, starts.length - 1];
   while (to - from > 1) {
     const middle = (from + to) >> 1;
@@ -359,7 +359,8 @@ export function itemsAhead(run: RunRecord, foreach: ForeachSpec): readonly ItemS
 function valueAt({ values, written }: NotedList, position: number): ItemSource {
   const value = values[position] ?? null;
   const text = written?.[position] ?? value;
-  // Most items contain no number whose written form differs from its value, such as `3.10`.
+  // Include `written` only if the item has a number whose spelling differs from its value, such as
+  // `3.10`. Most items have none.
   return written === undefined || jsonText(text) === jsonText(value)
     ? { type: 'value', value }
     : { type: 'value', value, written: text };
@@ -409,8 +410,8 @@ export function hashItem(hasher: Hasher, item: ModuleRecord): void {
 }
 
 /**
- * Whether the items use this output of a dependency only as their `foreach` list, so each depends
- * on just its own entry.
+ * Whether a module uses this output of a dependency only as its `foreach` list. Each item then
+ * depends on just its own entry of the list.
  */
 export function isOnlyList(spec: ModuleSpec, need: number, output: string): boolean {
   const { foreach, files } = spec;
@@ -509,8 +510,8 @@ export function expansionOf(item: ModuleRecord): Expansion {
 }
 
 /**
- * Returns the number of modules shown to users. A `foreach` module counts as one until it has
- * items, and is then replaced by them.
+ * Returns the number of modules shown to users. A `foreach` module counts as one until it expands.
+ * After that, its items are counted instead.
  */
 export function shownTotal({ modules, expansions }: RunRecord): number {
   let total = modules.length;

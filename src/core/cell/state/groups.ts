@@ -1,8 +1,8 @@
 /**
- * Concurrency groups. Of the runs that name the same group, at most one is in progress. The others
- * wait in order of submission, which a merge may change (`turn`). Groups are derived from the live
- * runs. As with limits (`permits.ts`), an execution that is being stopped counts until it has
- * ended, so the next run never overlaps it.
+ * Concurrency groups. Runs that name the same group run one at a time. They wait in order of
+ * submission, although a merge may reorder them (`turn`). Groups are derived from the live runs. An
+ * execution that is being stopped blocks its group until it has ended, so the next run never
+ * overlaps it. Limits work the same way (`permits.ts`).
  */
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -13,7 +13,10 @@ import type { CellEvent, Concurrency } from '../spec/types.ts';
 /** The run that another run of the same group is waiting for. */
 export interface Ahead {
   readonly run: RunNumber;
-  /** Set if that run has ended, but this execution of it has not stopped yet. */
+  /**
+   * Set if the blocking run has ended but one of its executions is still stopping. This is that
+   * execution's permit.
+   */
   readonly seat?: Permit;
 }
 
@@ -36,7 +39,7 @@ export function joinGroup({ groups }: CellState, run: RunRecord): void {
   (run as { group: Group | null }).group = group;
 }
 
-/** Puts the runs of a group in the order of their turns. */
+/** Sorts the runs of a concurrency group by `turn`, then by run number. */
 export function sortGroup({ runs }: Group): void {
   const sorted = [...runs].sort((a, b) => a.turn - b.turn || a.number - b.number);
   runs.clear();
@@ -83,8 +86,9 @@ export function aheadOf(state: CellState, { group, number }: RunRecord): Ahead |
 }
 
 /**
- * Whether a run has not started and is waiting for its turn. After a merge, a started run can also
- * be behind another one. It is not included here, because it still has to clean up if cancelled.
+ * Whether a run has not started and is waiting behind another run of its concurrency group. After a
+ * merge, a started run can also be waiting. This function returns false for such a run, because it
+ * still has to clean up if cancelled.
  */
 export function waitsForTurn(state: CellState, run: RunRecord): boolean {
   return run.startedAt === 0 && aheadOf(state, run) !== undefined;
@@ -97,8 +101,8 @@ export function waitsForTurn(state: CellState, run: RunRecord): boolean {
 export function announceTurn(state: CellState, key: string, events: CellEvent[]): void {
   const group = state.groups.get(key);
   const next = group === undefined ? undefined : firstOf(group);
-  // A started run needs the event only if it started in another cell, since it may have had to wait
-  // here.
+  // Skip a run that has already started, unless it is shared with another cell. A run that started
+  // in the other cell may have been waiting in this one.
   if (next === undefined || (next.startedAt !== 0 && !next.shared)) return;
   if (aheadOf(state, next) !== undefined) return;
   events.push({ type: 'runTurn', run: next.number, runId: next.runId, at: state.now });

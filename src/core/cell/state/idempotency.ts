@@ -1,6 +1,6 @@
 /**
- * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key is therefore the same
- * after a takeover, and in the duplicate runs that two sides of a partition made of one request.
+ * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
+ * same after a takeover, and when both sides of a partition create a run for the same request.
  */
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
@@ -26,7 +26,8 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   if (run.legacyKeyPrefix !== '')
     return legacyKey(run.legacyKeyPrefix, name, inputsHashOfModule(state, module));
   if (module.item === -1) return `${requestDigest(run)}/${name}`;
-  // Two sides may have computed different lists, and a service must not mistake one item for another.
+  // Include the item's content in the key. Two sides of a partition may have computed different
+  // lists, and an external service must not mistake one item for another.
   const hasher = new Hasher().text(requestDigest(run));
   hashItem(hasher, module);
   return `${hasher.hex()}/${name}`;

@@ -63,8 +63,8 @@ function gatheredDigest(state: CellState, items: readonly ModuleRecord[]): reado
 }
 
 /**
- * Returns the digest of a dependency's outputs without the `foreach` list, so that a changed file
- * changes the hash of only one item.
+ * Returns the digest of a dependency's outputs, omitting the list that the module's `foreach`
+ * iterates over. A changed list entry then changes the hash of only one item.
  */
 function digestBesideList(
   state: CellState,
@@ -120,7 +120,7 @@ function remember(_state: CellState, module: ModuleRecord, digest: readonly numb
 
 /**
  * Returns the hash of a module's dependency results and submitted files as 32 hex digits, or ''
- * while a dependency is still open. An item's hash also covers its value or file.
+ * while a dependency is unfinished. An item's hash also covers its value or file.
  */
 export function inputsHashOfModule(state: CellState, module: ModuleRecord): string {
   if (module.inputsHash !== '') return module.inputsHash;
@@ -153,8 +153,8 @@ function itemHash(state: CellState, item: ModuleRecord): string {
 }
 
 /**
- * Like `inputsHashOfModule`, but looks the module up.
- * @returns '' if it is unknown or has open dependencies.
+ * Returns the inputs hash of the module at a position in a run.
+ * @returns '' if the module does not exist or has unfinished dependencies.
  */
 export function inputsHashOf(state: CellState, run: RunNumber, module: number): string {
   const record = moduleAt(state, run, module);

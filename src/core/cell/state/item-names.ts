@@ -89,8 +89,8 @@ function titleOf(module: ModuleRecord, name: string): string {
 }
 
 /**
- * Like `moduleTitle`, but for text that is stored in the state. It bypasses the memo, which could
- * differ between replicas.
+ * Returns a module's title for text that is stored in the state. It recomputes the item names,
+ * because the memoised names could differ between replicas.
  */
 export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
   const { run, template, item } = module;

@@ -1,7 +1,10 @@
 /** The state that records how a cell relates to other cells. `lineage.ts` reads and changes it. */
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
 
-/** A predecessor of this cell. The runs with numbers up to `last` were submitted under its id. */
+/**
+ * A predecessor: a cell that this cell continued from after a takeover. Runs with numbers up to
+ * `last` were submitted under the predecessor's id.
+ */
 export interface FormerCell {
   readonly id: CellId;
   readonly last: LogIndex;
@@ -25,8 +28,8 @@ export interface Origin {
 export interface DivergedCell {
   readonly cell: CellId;
   /**
-   * For a cell that is being imported, the index of its merge header; only runs with higher numbers
-   * came from it. 0 means that it may have any run.
+   * The diverged cell has copies of only the runs with numbers above this one. For a cell that is
+   * being imported, this is the log index of its merge header. 0 means that it may have any run.
    */
   readonly after: LogIndex;
   /** The log time at which this cell started tracking the diverged cell, in ms. */
@@ -40,8 +43,8 @@ export interface DivergedCell {
    */
   readonly exclusive: boolean;
   /**
-   * Whether the shared runs are left to the diverged cell, so that none of their modules is claimed
-   * here.
+   * Whether this cell leaves the runs that both cells have to the diverged cell. If so, this cell
+   * claims none of their modules.
    */
   readonly yields: boolean;
   /**
@@ -74,7 +77,9 @@ export interface Lineage {
    * origin determines the run's id, and the others are aliases.
    */
   readonly origins: Map<RunNumber, readonly Origin[]>;
-  /** Derived: run numbers by each of their origins (`keyOf`). */
+  /**
+   * Derived: maps each origin, in the form that `keyOf` returns, to its run number in this cell.
+   */
   readonly byOrigin: Map<string, RunNumber>;
   readonly divergedCells: Map<CellId, DivergedCell>;
   /** The cell that this one is merging into, or ''. No new work starts during the merge. */

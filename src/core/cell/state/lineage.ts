@@ -18,7 +18,10 @@ export function fenceAt({ lineage }: CellState, index: LogIndex, position: numbe
   return fenceOf(index + lineage.fenceShift, position);
 }
 
-/** The number of entries that another cell may have appended beyond the last one known here. */
+/**
+ * The safety margin by which the event sequence is advanced, in log entries. Another cell may have
+ * appended this many entries beyond the last one that this cell has seen.
+ */
 const EVENT_GAP = 2 ** 16;
 
 /** Returns the current position of the event sequence, in log entries. */
@@ -92,15 +95,15 @@ export function numberOf(state: CellState, home: Origin): RunNumber | undefined 
   if (own !== undefined) return own;
   const { cell, number } = home;
   if (lineage.origins.has(number) || originOf(state, number).cell !== cell) return undefined;
-  // After the last committed entry, the predecessor may have had a different entry at the same
-  // index.
+  // Trust a predecessor's run numbers only up to its last known committed entry. Beyond that, it
+  // may have had a different entry at the same index.
   const agreed = lineage.former.find(({ id }) => id === cell)?.agreed ?? 0;
   return cell === cellId || number <= agreed ? number : undefined;
 }
 
 /**
- * Gives new ids to the runs whose submit the predecessor may not have committed, since it could use
- * those ids for other runs. The old ids remain valid as aliases.
+ * Gives a new id to each run whose submit may not have been committed in the predecessor cell. The
+ * predecessor could assign the old ids to other runs. The old ids remain valid here as aliases.
  */
 export function renameUncertain(state: CellState, successor: CellId, agreed: LogIndex): void {
   const numbers = new Set(state.runs.keys());
@@ -141,8 +144,8 @@ export function namesOf({ cellId, lineage }: CellState): ReadonlySet<CellId> {
 // ── Encoded form ──────────────────────────────────────────────────────────────────────────────
 
 /**
- * Encodes the lineage. It is empty for a cell that never split or merged, which is the format of
- * older versions.
+ * Encodes the lineage. The result is empty for a cell that never split or merged, so its snapshot
+ * matches the format of older versions.
  */
 export function encodeLineage({ lineage }: CellState): EncodedValue[] {
   const {

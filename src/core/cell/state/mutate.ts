@@ -276,8 +276,8 @@ export function setOutcome(
 }
 
 /**
- * Keeps the log of an execution whose result does not count. It replaces the entry of the same
- * execution if that was presumed lost.
+ * Keeps the log of an execution whose result does not count. If the execution is already listed as
+ * lost, its entry is replaced.
  */
 export function keepExecution(
   state: CellState,

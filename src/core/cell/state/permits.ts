@@ -17,8 +17,8 @@ import type { CellState, EndingClaim, ModuleRecord, Permit } from './state.ts';
 import type { CellEvent, Limit, RunningClaim } from '../spec/types.ts';
 
 /**
- * The pseudo-limit on effectful modules that a diverged cell may be running. It admits either none
- * of them or all.
+ * An internal limit on the effectful modules of runs that another cell also has. It blocks all of
+ * them while a diverged cell may be running exclusive modules, and otherwise blocks none.
  */
 const remoteLimit: Limit = { key: REMOTE_KEY, max: Number.MAX_SAFE_INTEGER };
 
@@ -104,8 +104,9 @@ export function releasePermits(
 }
 
 /**
- * Returns the keys that a stopping execution keeps. `max-parallel` is not among them, because a
- * brief overlap of items harms nothing outside the run.
+ * Returns the keys of the permits that an execution keeps while it is being stopped. The
+ * `max-parallel` permit is not kept, because a brief overlap of items harms nothing outside the
+ * run.
  */
 function keptKeys({ hooks }: CellState, module: ModuleRecord): string[] {
   const { group } = module.run;
@@ -116,7 +117,10 @@ function keptKeys({ hooks }: CellState, module: ModuleRecord): string[] {
   ];
 }
 
-/** Returns the stopping claim that matches this run, module and fence, or undefined. */
+/**
+ * Returns the claim with this run, module and fence if its execution is being stopped, and
+ * otherwise undefined.
+ */
 export function endingClaim(
   state: CellState,
   { run, module, fence }: RunningClaim,
@@ -141,8 +145,8 @@ export function endingIsOver(state: CellState, claim: RunningClaim, events: Cell
 }
 
 /**
- * Moves a stopping claim to the new session of its node, which has reconnected and is still running
- * it.
+ * Moves a claim whose execution is being stopped to its node's new session. The node has
+ * reconnected and is still running the execution.
  */
 export function moveEnding(
   state: CellState,

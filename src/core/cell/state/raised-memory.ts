@@ -52,9 +52,9 @@ export function raiseMemory(module: ModuleRecord, memory: number): void {
 }
 
 /**
- * Lowers a raised memory request to what the remaining nodes have, so that the module does not wait
- * for a node that left or was drained. If no node has even the amount in the spec, the module waits
- * like any other.
+ * Lowers a memory request that a retry has raised, so that it fits the largest remaining node. The
+ * module then does not wait for a node that left or was drained. The request is unchanged if no
+ * node has even the amount in the spec.
  * @returns Whether the request was lowered.
  */
 export function lowerMemory(state: CellState, module: ModuleRecord): boolean {

@@ -5,7 +5,7 @@ import { isExclusive } from '../spec/policy.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 
 /**
- * The permit key that every effectful module of a shared run holds in addition to its own. A spec
+ * The key of an extra permit that effectful modules hold if another cell also has their run. A spec
  * cannot use this key.
  */
 export const REMOTE_KEY = '\0abroad';
@@ -20,7 +20,10 @@ export function hasExclusiveDivergedCell({ lineage, hooks }: CellState): boolean
   return false;
 }
 
-/** Returns why a run is left to a diverged cell for now, or ''. */
+/**
+ * Returns a reason if this cell must not claim a run's modules because a diverged cell is
+ * responsible for the run, and otherwise ''.
+ */
 export function yieldProblem(state: CellState, run: RunRecord): string {
   if (!run.shared) return '';
   for (const { yields, cell, after } of state.lineage.divergedCells.values())

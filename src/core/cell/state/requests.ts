@@ -73,8 +73,8 @@ export interface ForeignRequest extends Origin {
 }
 
 /**
- * Imports the request keys of another cell. A key that is already known keeps its run. The key of a
- * run that is still to be imported is added together with that run.
+ * Imports the request keys of another cell. A key that this cell already has keeps pointing to its
+ * current run. If a key's run has not been imported yet, the key is added later with that run.
  */
 export function rememberForeignKeys(
   state: CellState,
@@ -128,10 +128,11 @@ export function answeredRun(state: CellState, key: string): RunRecord | undefine
 }
 
 /**
- * Evicts the keys with the oldest timestamps while the table is over its limit, and moves the
- * horizon past them. An evicted key is then always refused, however wrong any clock was. A key from
- * a clock that is ahead stays in the table instead of locking out other clients. The key of a live
- * run is never evicted, because its client may still retry.
+ * Evicts the request keys with the oldest timestamps while the table is over its limit, and
+ * advances `requestHorizon` past them. An evicted key is then always refused, however wrong any
+ * clock was. A key with a future timestamp stays in the table, because advancing the horizon that
+ * far would lock out other clients. The key of a live run is never evicted, because its client may
+ * still retry.
  */
 export function forgetKeys(state: CellState): void {
   const { requests } = state;
@@ -167,8 +168,8 @@ function oldestKeys({ requests, runs }: CellState, count: number): string[] {
 }
 
 /**
- * Returns the time by which a key is evicted: its embedded timestamp, or the time of acceptance if
- * it has none.
+ * Returns the time that orders a request key for eviction: the timestamp embedded in the key, or
+ * `acceptedAt` if it has none.
  */
 export function timeOfKey(key: string, acceptedAt: number): number {
   return uuidV7Time(key) ?? acceptedAt;
@@ -192,8 +193,9 @@ export function lastPartOf(
 }
 
 /**
- * Stores one part.
- * @returns `whole` if this was the last part (see `lastPartOf`), and otherwise the reply to it.
+ * Stores one part of a submit or merge chunk.
+ * @returns `whole` if this part completed it (see `lastPartOf`), and otherwise the reply for this
+ * part.
  */
 export function addPart(
   state: CellState,

@@ -17,7 +17,7 @@ import {
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { newWavesInSlices } from './waves.ts';
 
-/** The `Slice` steps charged for building the record of one module. */
+/** Building the record of one module costs this many `Slice` steps. */
 const MODULE_STEPS = 60;
 
 /** Returns the record of a new run, in which every module is waiting or ready. */
@@ -107,8 +107,8 @@ export function* newRunInSlices(
 }
 
 /**
- * Returns a module's initial phase. One with `foreach` or `if` waits even without dependencies,
- * until its list or condition has been examined.
+ * Returns a module's initial phase. A module with `foreach` or `if` starts as `waiting` even if it
+ * has no dependencies, until its list or condition has been evaluated.
  */
 function firstPhase(module: ModuleSpec): 'ready' | 'waiting' {
   return module.needs.length === 0 && !needsEvaluation(module) ? 'ready' : 'waiting';

@@ -97,7 +97,7 @@ export interface HedgeClaim {
  */
 export type ExecutionEnd = 'succeeded' | 'failed' | 'lost' | 'returned' | 'stopped';
 
-/** The times of an execution that ended before its module did. */
+/** The times of an earlier execution of a module, such as a failed attempt before a retry. */
 export interface PastExecution extends MemoryTaken {
   readonly fence: Fence;
   readonly attempt: number;
@@ -124,7 +124,8 @@ export interface Pause {
 }
 
 /**
- * A permit: a claim's hold on a limit, or on its concurrency group while its execution is stopping.
+ * A permit records that a claim counts against a limit. A claim whose execution is being stopped
+ * also holds a permit for its run's concurrency group.
  */
 export interface Permit extends RunningClaim {
   readonly session: SessionId;
@@ -184,7 +185,8 @@ export interface ModuleRecord {
   /** The fence of the last counted failure, so that a repeated report of it is ignored. */
   readonly countedFence: Fence;
   /**
-   * The fence of the last counted loss. The loss is undone if that execution turns out to be alive.
+   * The fence of the last execution that was counted as a node loss. The loss is taken back if that
+   * execution turns out to be alive.
    */
   readonly lostFence: Fence;
   /** The fence of the execution whose result is recorded, or 0. */
@@ -206,22 +208,22 @@ export interface ModuleRecord {
    */
   readonly notBefore: number;
   /**
-   * When the module last became claimable, in wall-clock ms, or 0 if it has been since its
-   * creation. Cells below level 2 do not record it.
+   * When the module last became claimable, in wall-clock ms. 0 means that it has been claimable
+   * since it was created. Cells below level 2 do not record this time.
    */
   readonly readyAt: number;
   /** When the last claim was granted, in wall-clock ms. */
   readonly startedAt: number;
   /** When the module reached a final phase, in wall-clock ms, or 0. */
   readonly finishedAt: number;
-  /** The recorded result, or otherwise the last counted failure, or null. */
+  /**
+   * The recorded result. Until there is one, this is the outcome of the last failed attempt, or
+   * null.
+   */
   readonly outcome: Outcome | null;
   /** The failed and lost executions with their logs, oldest first. Only the newest are kept. */
   readonly executions: readonly EarlierExecution[];
-  /**
-   * The times of executions that ended before the module did, oldest first. Only the newest are
-   * kept.
-   */
+  /** The times of the module's earlier executions, oldest first. Only the newest are kept. */
   readonly past: readonly PastExecution[];
   /** The nodes that store the files of the recorded result, according to the log. */
   readonly holders: readonly NodeId[];
@@ -243,7 +245,7 @@ export interface ModuleRecord {
    * The key under which the result is cached (`cache.ts`), or ''. No two modules have the same key.
    */
   readonly cacheKey: string;
-  /** The run that originally produced this reused result, or 0 if the module ran itself. */
+  /** The run that originally produced the result if the module reused one, and otherwise 0. */
   readonly reusedFrom: RunNumber;
   /** Derived: the hash of the module's inputs. It is computed on first use, and '' until then. */
   readonly inputsHash: string;
@@ -280,11 +282,11 @@ export interface Ending {
 
 /** The extra state of a live run that uses conditions or `continue-on-error` (`conditions.ts`). */
 export interface Flow {
-  /** The status of each module of the spec, by position. It is 0 while the module is open. */
+  /** The status of each module of the spec, by position. It is 0 until the module has ended. */
   readonly statuses: Uint8Array;
   /**
-   * The results of open conditions: the statuses under which the module or item at each position
-   * runs.
+   * The results of the conditions that the leader has evaluated, by module or item position. Each
+   * is a bit mask of the dependency statuses under which the module runs.
    */
   readonly answers: Map<number, number>;
   /** Set while the run cleans up after a cancel or an unrecoverable failure. */
@@ -300,7 +302,7 @@ export interface ForeignResult extends Pick<
   readonly items: number;
   readonly outcome: Outcome;
   readonly fence: Fence;
-  /** Whether its dependencies had the same results as they have here. */
+  /** Whether the module's dependencies had the same results in both cells. */
   readonly sameInputs: boolean;
 }
 
@@ -346,13 +348,16 @@ export interface RunRecord {
    * display.
    */
   readonly reason: string;
-  /** Set exactly while the phase is `paused`. */
+  /** The current pause. It is set if and only if the phase is `paused`. */
   readonly paused: Pause | null;
-  /** The pauses and resumes of a live run as a replicated table, which `paused` mirrors. Null until the first pause. */
+  /**
+   * The pauses and resumes of a live run, stored as a replicated table. `paused` is derived from
+   * this table. Null until the first pause.
+   */
   readonly pauses: Table | null;
   /**
-   * The run id used in the idempotency keys of a live run that an older version could run;
-   * otherwise '' (`idempotency.ts`).
+   * The run id if this live run uses the old format of idempotency keys, because a node of an older
+   * version may run its modules. Otherwise ''. See `idempotency.ts`.
    */
   readonly legacyKeyPrefix: RunId | '';
   /**
@@ -360,13 +365,19 @@ export interface RunRecord {
    * merge has reordered the group.
    */
   readonly turn: number;
-  /** Results from other cells that are recorded when the run ends, unless their modules succeed here. */
+  /**
+   * Results imported from other cells but not recorded yet. Each is recorded when the run ends,
+   * unless its module has succeeded in this cell by then.
+   */
   readonly deferred: Map<string, ForeignResult> | null;
   /** The modules of the spec, followed by the items of each expansion. */
   readonly modules: readonly ModuleRecord[];
   /** The expansions by the position of their `foreach` module, in the order of their creation. */
   readonly expansions: ReadonlyMap<number, Expansion>;
-  /** The positions of modules that reused a result whose files no node has confirmed yet. */
+  /**
+   * The positions of modules that reused a result, until a node confirms that the result's files
+   * still exist.
+   */
   readonly unconfirmed: Set<number>;
   /**
    * Derived: the dependants of module i are `childList[childStart[i]]` up to but excluding
@@ -386,8 +397,8 @@ export interface RunRecord {
   /** Derived: the waves of a live run with `barrier: wave`, or null. */
   readonly waves: Waves | null;
   /**
-   * Derived: how often a module of the run has entered a new generation. Inputs can change during
-   * an execution only if this is not 0.
+   * Derived: how many times modules of the run have entered a new generation. While this is 0, no
+   * module's inputs can have changed during an execution.
    */
   readonly remade: number;
   /** Derived: the number of modules that currently have a hedge. */
@@ -474,7 +485,10 @@ export interface CellState {
    * never decreases.
    */
   level: number;
-  /** Whether a run or a table row was ever accepted. Only a cell that has neither is wiped when it meets another. */
+  /**
+   * Whether the cell has ever accepted a run or a table row. When two cells meet, a cell that has
+   * not may be wiped instead of merged.
+   */
   established: boolean;
   /** The cell that this one merged into when it closed, or ''. */
   closedFor: CellId | '';
@@ -488,13 +502,19 @@ export interface CellState {
   readonly tables: Tables;
   /** The replies to the latest commands that had a write id. */
   readonly writes: Writes;
-  /** The log index at which a client last changed `tables` or `writes`. A merge has to send that state. */
+  /**
+   * The log index at which a client last changed `tables` or `writes`. A merge must transfer all
+   * changes up to this index.
+   */
   sharedRevision: LogIndex;
   /** Nodes that get no new work. It mirrors the table `drains`. */
   readonly drained: Set<NodeId>;
-  /** Set while nothing new is claimed in the whole cell. It mirrors the table `pauses`. */
+  /**
+   * The pause of the whole queue, or null. While it is set, no module is claimed. It mirrors the
+   * table `pauses`.
+   */
   queuePaused: Pause | null;
-  /** The stopping claims that still hold permits, by fence. */
+  /** The claims that still hold permits while their executions are being stopped, by fence. */
   readonly ending: Map<Fence, EndingClaim>;
   /**
    * The live claims whose execution has finished and whose files are being copied to a second node.
@@ -674,9 +694,12 @@ export function createCell(hooks: CellHooks): CellState {
 
 /** The live runs of one concurrency group. */
 export interface Group {
-  /** The permit key that stopping executions of the group hold. */
+  /**
+   * The key of the permit that an execution holds while it is being stopped, so that the group's
+   * next run waits for it.
+   */
   readonly key: string;
-  /** The runs in the order of their turns. */
+  /** The runs in the order in which they will run. */
   readonly runs: Set<RunRecord>;
 }
 
@@ -693,8 +716,8 @@ export interface Waves {
   /** The number of modules in each wave that are not final. */
   readonly open: Int32Array;
   /**
-   * The first wave with open modules, or the number of waves if there is none. Modules of later
-   * waves must wait.
+   * The first wave with unfinished modules, or the number of waves if all have finished. Modules of
+   * later waves must wait.
    */
   current: number;
 }

@@ -24,8 +24,8 @@ export function keepSource(state: CellState, run: RunRecord): void {
 }
 
 /**
- * Returns the run with a stored spec that finished first; the lower run number breaks ties. It
- * scans all of them, because imported runs arrive in any order.
+ * Returns the earliest finished run that has a stored spec. The lower run number breaks ties. All
+ * stored specs are scanned, because imported runs arrive in any order.
  */
 function oldestOf({ sources }: CellState): RunRecord {
   let oldest: RunRecord | undefined;
@@ -42,7 +42,10 @@ export function addSource(state: CellState, run: RunRecord): void {
   state.sourceBytes += run.source?.length ?? 0;
 }
 
-/** Removes a run's spec from the accounting, before the run or the spec is deleted. */
+/**
+ * Removes a run from `sources` and subtracts its spec from `sourceBytes`. Call this before the run
+ * or its spec is deleted.
+ */
 export function dropSource(state: CellState, run: RunRecord): void {
   if (state.sources.delete(run.number)) state.sourceBytes -= run.source?.length ?? 0;
 }

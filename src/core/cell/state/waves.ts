@@ -57,7 +57,7 @@ export function* newWavesInSlices(
 }
 
 /**
- * Advances to the first wave that has open modules.
+ * Advances to the first wave that has unfinished modules.
  * @returns Whether the current wave changed.
  */
 export function nextWave(waves: Waves): boolean {
@@ -73,8 +73,8 @@ function isHeld(module: ModuleRecord): boolean {
 }
 
 /**
- * Returns the phase of an open module without a claim. It is `waiting` while a dependency, its wave
- * or its condition is pending.
+ * Returns the phase that an unfinished, unclaimed module should have. It is `waiting` while a
+ * dependency, its wave or its condition is pending.
  */
 export function restPhase(module: ModuleRecord): 'waiting' | 'ready' {
   return isHeld(module) || isUnanswered(module) ? 'waiting' : 'ready';
@@ -88,8 +88,8 @@ export function awaitsCondition(module: ModuleRecord): boolean {
 }
 
 /**
- * Counts an ended module as open again.
- * @returns Whether a later wave that had already started must now wait for it.
+ * Counts a module as unfinished in its wave, because it has to run again.
+ * @returns Whether a later wave that had already started must now wait for the module.
  */
 export function reopenWave(waves: Waves, module: number): boolean {
   const wave = waves.of[module]!;

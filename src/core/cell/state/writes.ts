@@ -34,7 +34,8 @@ export function applyOnce(state: CellState, command: Command, apply: () => Appli
 }
 
 /**
- * Whether a command comes from a client, which may resend it to the cell that this one merges into.
+ * Whether a command comes from a client. After a merge, a client may resend its command to the
+ * merge target.
  */
 function isClientWrite({ type }: Command): boolean {
   return type !== 'sessionOpen' && type !== 'move' && type !== 'rival';

@@ -1,7 +1,8 @@
 /**
- * The merge rule of replicated tables: a deletion wins; otherwise the version with more writes;
- * otherwise the one with the higher id. Neither clocks nor the rank of cells take part, so the
- * result does not depend on the order of merges, and merging the same copy twice changes nothing.
+ * The merge rule of replicated tables. A deletion always wins. Otherwise the version with more
+ * writes wins, and the higher id breaks ties. The rule ignores clocks and the rank of cells. The
+ * result therefore does not depend on the order of merges, and merging the same copy twice changes
+ * nothing.
  */
 import { trimTombstones, type Row, type Table, type Version } from './table.ts';
 
@@ -38,8 +39,8 @@ function mergeRow(copies: readonly Row[]): Row {
 }
 
 /**
- * Orders versions with the winner first. The value breaks ties, because a write that two cells
- * applied to different rows has one id and two values.
+ * Orders versions with the winner first. The value breaks ties, because two versions can share an
+ * id but differ in value if two cells applied one write to different rows.
  */
 function byPrecedence(a: Version, b: Version): number {
   return b.count - a.count || compare(b.id, a.id) || compare(b.value, a.value);

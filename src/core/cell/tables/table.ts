@@ -19,7 +19,9 @@ export interface Version {
 
 export interface Row {
   readonly id: string;
-  /** Wall ms when the row was created. It is only shown, and never decides a merge. */
+  /**
+   * When the row was created, in wall-clock ms. It is only displayed, and never decides a merge.
+   */
   readonly at: number;
   /** The first version is the current one. Any others are conflicting edits that a merge found. */
   readonly versions: readonly [Version, ...Version[]];
@@ -40,7 +42,10 @@ export function isEmpty({ rows, tombstones }: Table): boolean {
   return rows.size + tombstones.size === 0;
 }
 
-/** Returns 64 bits as text. The same write gives the same id in every cell that applies it. */
+/**
+ * Returns the id of a row version as 16 hex digits. The same write gives the same id in every cell
+ * that applies it.
+ */
 function idOf(write: string, count: number): string {
   return new Hasher().text(write).number(count).hex().slice(0, 16);
 }
@@ -51,8 +56,9 @@ export function newRow(write: string, value: string, at: number): Row {
 }
 
 /**
- * Creates a row in place of the other rows of its key. Its id depends on the rows that it replaces:
- * when a write is resent across a partition, deleting one copy must not take other writes with it.
+ * Creates a row that replaces all existing rows of its key. The new id also depends on the ids of
+ * the replaced rows. A write that is resent across a partition may replace different rows on each
+ * side, and deleting one side's row must not delete the other side's writes too.
  */
 export function createRow(
   table: Table,
