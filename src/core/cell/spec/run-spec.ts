@@ -103,7 +103,7 @@ class SpecCheck extends TextCheck {
     if (needs.length > NEEDS_PER_MODULE_MAX || this.needs > NEEDS_PER_RUN_MAX) {
       throw new Problem(
         'LIMIT_EXCEEDED',
-        `module ${name}: more than ${NEEDS_PER_MODULE_MAX} needs, or ${NEEDS_PER_RUN_MAX} in the run`,
+        `module ${name}: too many dependencies; the limit is ${NEEDS_PER_MODULE_MAX} per module and ${NEEDS_PER_RUN_MAX} per run`,
       );
     }
     let twice = false;
