@@ -214,7 +214,7 @@ export interface CacheDefinition {
    */
   readonly policy?: KeyedCache['policy'];
   /**
-   * The results of the module after which the cache is saved.
+   * Whether the cache is saved after the module succeeds, after it fails, or always.
    * @default 'on_success'
    */
   readonly when?: KeyedCache['when'];
@@ -313,7 +313,7 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly cache?: boolean | CacheDefinition | readonly CacheDefinition[];
   /**
-   * Keeps the artifacts that exist even if the module fails.
+   * Keeps the module's artifacts even if the module fails.
    * @default false
    */
   readonly 'outputs-on-failure'?: boolean;
@@ -336,7 +336,10 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly env?: Readonly<Record<string, string | number | boolean>>;
   /** Files with `NAME=value` lines, relative to the pipeline file. `env` overrides them. */
   readonly 'env-file'?: string | readonly string[];
-  /** An estimate of the running time. The scheduler uses it until it has measured the module. */
+  /**
+   * An estimate of the running time. The scheduler uses this estimate until the module's actual
+   * running time has been measured.
+   */
   readonly duration?: Duration;
   /**
    * The priority of this module, from 1 to 10. Higher priorities start first.
@@ -459,7 +462,7 @@ export interface PipelineDefinition<
    */
   readonly priority?: number;
   /**
-   * The maximum number of modules of one run that run at once.
+   * The maximum number of modules that run concurrently within one run.
    * @default no limit
    */
   readonly 'max-parallel'?: number;

@@ -1,6 +1,6 @@
 /**
- * Limits on the contents of a pipeline. Each is checked before memory is allocated for what it
- * limits.
+ * Limits on the contents of a pipeline. Each limit is checked before the corresponding data is
+ * allocated.
  */
 
 /** Size of a pipeline file. @limit pipeline */
@@ -59,9 +59,9 @@ export const COMMAND_BYTES_MAX = 64 * 1024;
  */
 export const BUNDLE_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * A bundle up to this size is stored in the log, and a larger one as a blob. That fits about a
- * thousand lines of code but no libraries. Embedding so little is faster than fetching it, and 256
- * such bundles are a quarter of the largest submission.
+ * A bundle up to this size is embedded in the replicated log, and a larger one is stored as a blob.
+ * The size fits about a thousand lines of code, but no libraries. Embedding a small bundle is
+ * faster than fetching it, and 256 of them use only a quarter of the maximum submission size.
  */
 export const BUNDLE_IN_LOG_BYTES_MAX = 32 * 1024;
 /** TypeScript files in one run. @limit pipeline */

@@ -56,8 +56,8 @@ async function bundleScript(file: string): Promise<string> {
 }
 
 /**
- * Resolves `skein` to this installation's builder, so that the definition has the same mark. A
- * pipeline file needs nothing else from the library.
+ * Resolves `import … from 'skein'` to this installation's `builder.ts`, so that the loader
+ * recognises the result of `definePipeline`. A pipeline file needs nothing else from the library.
  */
 const builderPlugin: Plugin = {
   name: 'skein-builder',

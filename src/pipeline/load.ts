@@ -75,8 +75,9 @@ export async function loadPipeline(
 }
 
 /**
- * Returns the pipeline with the modules that it has for these parameters. This matters only if a
- * `modules` function or a reusable pipeline depends on them.
+ * Returns the pipeline with its final modules for the given parameters. It differs from the input
+ * only if the parameters affect a `modules` function or the number of copies of a reusable
+ * pipeline.
  */
 export async function expandPipeline(pipeline: Pipeline, params: Params): Promise<Pipeline> {
   if (pipeline.generate === undefined) return expandReusableForParams(pipeline, params);
@@ -178,7 +179,10 @@ async function fromText(text: string, place: Place): Promise<Pipeline> {
   return checked(root, { ...place, text, defaultName: nameOf(place.file) }, problems);
 }
 
-/** Counts the modules that the pipeline would have, and only then loads it with its reusable pipelines. */
+/**
+ * Loads and validates a pipeline with its reusable pipelines. The total module count is checked
+ * first, so that an oversized pipeline is refused before it is expanded.
+ */
 async function checked(
   root: InputNode | undefined,
   source: CheckOptions,
@@ -189,7 +193,10 @@ async function checked(
   return loader.check(root, source, [path.resolve(source.file)], problems);
 }
 
-/** Loads one pipeline. Each reusable pipeline is read and checked once, however many paths lead to it. */
+/**
+ * Loads one pipeline and the reusable pipelines that it includes. Each file is read and validated
+ * only once, even if it is included several times.
+ */
 class Loader {
   readonly #file: string;
   readonly #limit = new WorkLimit();
@@ -200,7 +207,10 @@ class Loader {
     this.#file = file;
   }
 
-  /** Resolves to undefined for a file that cannot be parsed. `check` reports that. */
+  /**
+   * Returns the parsed YAML of a file, or undefined if it is missing or invalid. Those errors are
+   * reported later, by the `check` method.
+   */
   async rootOf(file: string): Promise<InputNode | undefined> {
     if (!(await isFile(file))) return undefined;
     return this.#parse(file).then(
@@ -209,7 +219,10 @@ class Loader {
     );
   }
 
-  /** @param within lists the absolute paths of the files that led here, this one last. */
+  /**
+   * Loads the files that a parsed pipeline refers to, then validates it.
+   * @param within The chain of including files as absolute paths, ending with the current file.
+   */
   async check(
     root: InputNode | undefined,
     source: CheckOptions,

@@ -1,7 +1,7 @@
 /**
- * A checked pipeline, whether it was written in YAML, JSON or TypeScript. All defaults are filled
- * in, every name refers to something, and the modules form no cycle. Parameters have no values
- * until `resolveParams` and `compileRun` supply them.
+ * A validated pipeline, whether it was written in YAML, JSON or TypeScript. All defaults are filled
+ * in, all references are valid, and the modules form no cycle. Parameters have no values until
+ * `resolveParams` and `compileRun` supply them.
  *
  * Most members are declared by the fields in `fields/module` and `fields/pipeline`.
  */
@@ -16,14 +16,15 @@ export type { ParamSpec } from './params/spec.ts';
 export interface PipelineModule extends ValuesOf<typeof moduleFields> {}
 
 export interface Pipeline extends ValuesOf<typeof pipelineFields> {
-  /** The modules in file order. The list is empty until `generate`, if present, has been called. */
+  /** The modules in file order. The list is empty if the modules are computed by `generate`. */
   readonly modules: readonly PipelineModule[];
   readonly origin: Origin;
   /** Set if a function computes the modules from the parameters. `expandPipeline` calls it. */
   readonly generate?: (params: Params) => Promise<Pipeline>;
   /**
-   * Set if the parameters decide how many copies of a reusable pipeline there are. `modules` then
-   * holds the expansion for the default values.
+   * Expands the reusable pipelines for the given parameters. Set only if the number of copies of a
+   * reusable pipeline depends on parameters; `modules` then holds the expansion for the default
+   * values.
    */
   readonly settle?: (known: KnownParams) => Pipeline;
 }

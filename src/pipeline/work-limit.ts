@@ -7,10 +7,16 @@
 import { PIPELINE_STEPS_MAX } from './limits.ts';
 import { NOWHERE, Problems } from './text/problems.ts';
 
-/** Ends the work on a pipeline at once. Other problems are collected, but collecting these would take too long. */
+/**
+ * Thrown to abort processing immediately when a pipeline exceeds a size or work limit. Other
+ * problems are collected and reported together, but continuing after this one would take too long.
+ */
 export class PipelineTooLarge extends Error {}
 
-/** The limit of the `run` call that is on the stack. The work is synchronous, so no other pipeline can be charged to it. */
+/**
+ * The `WorkLimit` whose `run` method is currently executing, if any. The work is synchronous, so
+ * steps of different pipelines cannot be mixed up.
+ */
 let active: WorkLimit | undefined;
 
 export class WorkLimit {
@@ -50,15 +56,18 @@ export class WorkLimit {
 }
 
 /**
- * Charges the pipeline that is being processed, if there is one.
- * @param activity follows "while" in the error message.
+ * Charges steps to the active `WorkLimit`, if there is one.
+ * @param activity A phrase for the error message, such as "expanding its matrices".
  * @throws PipelineTooLarge
  */
 export function chargePipeline(steps: number, activity: string): void {
   active?.charge(steps, activity);
 }
 
-/** The cost of one field of one matrix combination, which also reflects the memory that it keeps. */
+/**
+ * The steps charged for each key of each matrix combination. The value accounts for memory use as
+ * well as time.
+ */
 const STEPS_PER_FIELD = 25;
 
 export function chargeMatrix(fields: number, comparisons: number): void {

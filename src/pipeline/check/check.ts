@@ -35,7 +35,10 @@ import { checkModule, type ModuleDraft } from './module.ts';
 export interface CheckOptions {
   readonly file: string;
   readonly directory: string | null;
-  /** Whether the files that the pipeline names are available even though `directory` is null. */
+  /**
+   * Whether modules may refer to files even if `directory` is null, because those files are
+   * supplied separately.
+   */
   readonly hasFiles?: boolean;
   readonly text: string;
   /** The pipeline's name if it has no `name` key. */
@@ -54,7 +57,7 @@ export interface CheckOptions {
    * @default none
    */
   readonly envFiles?: EnvFiles;
-  /** For a reusable pipeline, the source files of the pipeline that uses it. */
+  /** Set when checking a reusable pipeline: the `source` patterns of the including pipeline. */
   readonly common?: CommonSource;
 }
 

@@ -40,9 +40,9 @@ export function checkGraph(drafts: readonly ModuleDraft[], problems: Problems): 
 }
 
 /**
- * Finds cycles by depth-first search, without recursion because a chain may be 100,000 modules
- * long. A dependency that leads back into the current path closes a cycle. Each module is visited
- * once, so the result has one cycle for each such dependency and not every possible cycle.
+ * Finds dependency cycles by depth-first search. The search is iterative because a chain may be
+ * 100,000 modules long. Each module is visited once, so the result has one cycle for each edge that
+ * leads back into the current path, rather than every possible cycle.
  */
 function findCycles(byName: ReadonlyMap<string, ModuleDraft>): string[][] {
   const cycles: string[][] = [];

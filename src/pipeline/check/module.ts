@@ -1,4 +1,4 @@
-/** Reads one module by running each of its fields. */
+/** Parses one module of a pipeline file by calling the reader of each key (see `fields/module`). */
 import { extractDeferred } from '../fields/module/deferred-values.ts';
 import type { Reading, EnclosingPipeline } from '../fields/module/field.ts';
 import { isModuleName } from '../fields/module/name.ts';
@@ -9,10 +9,10 @@ import type { InputEntry } from '../text/input.ts';
 import { describe, Fields } from '../text/map-reader.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 
-/** A module together with the data that only the checks need. */
+/** A parsed module plus the data that only validation needs, such as positions in the file. */
 export type ModuleDraft = Reading<typeof moduleFields>;
 
-/** Returns undefined if the entry is not a map. */
+/** Parses and validates one entry of `modules`. Returns undefined if its value is not a map. */
 export function checkModule(
   { key: name, keySpan, value }: InputEntry,
   pipeline: EnclosingPipeline,
@@ -51,8 +51,9 @@ function readFields(fields: Fields, problems: Problems, draft: Reading<[]>): Mod
 }
 
 /**
- * Each module starts as a copy of this one. V8 stores an object that gains some twenty members one
- * at a time as a hash table, which nearly doubles the memory of a large pipeline.
+ * A module with default values for all properties. Every parsed module starts as a copy of it. If
+ * its roughly twenty properties were added one by one, V8 would store the object as a hash table,
+ * which nearly doubles the memory use of a large pipeline.
  */
 const BLANK_MODULE = { ...blankModule() };
 

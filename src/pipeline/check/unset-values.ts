@@ -1,7 +1,7 @@
 /**
- * Finds output values that a module reads but its dependency never set. Their names are unknown
- * until the dependency has run, so validation cannot catch a typo and the value would silently be
- * empty.
+ * Finds references such as `needs.build.outputs.x` to an output that the dependency never set.
+ * Output names are unknown until the dependency has run, so validation cannot catch a typo, and the
+ * value would silently be empty.
  */
 import { Grouping, FunctionCall, type Expr } from '@actions/expressions/ast';
 import {
@@ -19,7 +19,10 @@ interface Need {
 
 const REMARKS_MAX = 3;
 const NAMES_SHOWN_MAX = 5;
-/** The functions that pass their arguments through to the result. */
+/**
+ * Expression functions whose result contains their arguments, so an unset argument shows up in the
+ * result.
+ */
 const passing: readonly string[] = ['tojson', 'fromjson', 'format', 'join'];
 
 /**
@@ -57,8 +60,9 @@ function remarkOn(module: string, name: string, { outputs }: Need): string {
 }
 
 /**
- * Returns the module and name of each output that is used directly. An output that is compared, or
- * followed by `||`, is allowed to be missing.
+ * Returns the module name and output name of each dependency output whose value the expression
+ * yields. Outputs used in a comparison or with `||` are skipped, because they may legitimately be
+ * unset.
  */
 function valuesIn(expression: Expr, text: string): (readonly [string, string])[] {
   if (expression instanceof Grouping) return valuesIn(expression.group, text);

@@ -13,8 +13,8 @@ const comparedEnd =
   /\bneeds(?:\.[\w*-]+|\[[^\]]*\])\.(?:result|outcome)\s*(?:[=!]=|,)\s*'([^']*)'/g;
 
 /**
- * Returns the first few warnings, one line each.
- * @param told Warnings from `compileRun` that cannot be derived from the compiled run.
+ * Returns the first few warnings about a compiled run, one line each.
+ * @param told Additional warnings that `compileRun` reported during compilation.
  */
 export function runWarnings(
   { modules }: Pick<RunSpec, 'modules'>,
@@ -32,7 +32,8 @@ export function runWarnings(
 function* doubtsOfModule(module: ModuleSpec): Generator<string> {
   const text = conditionText(module);
   for (const { 0: found, 1: word = '', index } of text.matchAll(comparedEnd)) {
-    // After a comma, the string is compared with the result only if the function is `contains`.
+    // The pattern also matches `f(needs.x.result, 'text')`. That is a comparison only if `f` is
+    // `contains`.
     const isCompared = !/,\s*'[^']*'$/.test(found) || /contains\(\s*$/i.test(text.slice(0, index));
     if (isCompared && !results.some((result) => result.includes(word.toLowerCase())))
       yield `\`if\`: ${quote(word)} is not a module result; the possible results are ${results.join(', ')}`;

@@ -1,4 +1,4 @@
-/** Adds requirements on features of Skein itself to a module. */
+/** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { LEVEL_3_TOOL, SOURCE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
@@ -6,8 +6,9 @@ import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 
 /**
- * Requires the built-in tools that keep the module away from older nodes, which would run it
- * differently.
+ * If the module uses a newer Skein feature, adds the matching built-in tool to its
+ * `requires.tools`. Older nodes lack that tool, so they are not assigned a module that they would
+ * run incorrectly.
  */
 export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
   const { requires, foreach, files } = module;

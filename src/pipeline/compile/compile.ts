@@ -54,8 +54,8 @@ export interface CompileOptions extends FileOptions {
    */
   readonly only?: readonly string[];
   /**
-   * Receives warnings that cannot be derived from the compiled run. It may receive the same warning
-   * twice.
+   * Called with each warning that can be detected only during compilation. The same warning may be
+   * reported twice.
    */
   readonly onDoubt?: (doubt: string) => void;
 }
@@ -65,11 +65,11 @@ export interface CompileOptions extends FileOptions {
  * bundles each file that `uses` names once, and turns the expressions in commands into environment
  * variables.
  *
- * @param given The parameter values, as for `resolveParams`, whose result is also accepted.
- * @param files Where to upload file parameters and bundles over 32 KiB. A run without those needs
- * no such place.
+ * @param given The parameter values, either raw or as returned by `resolveParams`.
+ * @param files Upload options. `place` is required only if the run has files to upload, such as
+ * file parameters or bundles over 32 KiB.
  * @throws SkeinError PARAM_INVALID; BLOB_… if an upload fails; PIPELINE_INVALID if a file or an
- * export is missing; BUNDLE_FAILED, also if a large bundle cannot be uploaded anywhere;
+ * export is missing; BUNDLE_FAILED if bundling fails or a large bundle has no upload destination;
  * REQUEST_TOO_LARGE if a module's bundle is over 64 MiB.
  */
 export async function compileRun(

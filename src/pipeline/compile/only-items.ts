@@ -19,8 +19,8 @@ import { availableNamesHint, type SelectedItems } from './only.ts';
 type List = Extract<ForeachSource, { type: 'list' }>;
 
 /**
- * Returns the module with its list reduced to the selected items.
- * @param wanted Undefined if `--only` names none of the module's items.
+ * Returns the module with its `foreach` list reduced to the items selected by `--only`.
+ * @param wanted The selected items, or undefined if `--only` names no item of this module.
  * @throws SkeinError OPTION_INVALID
  */
 export function withOnlyItems(
@@ -77,7 +77,10 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
   return [...new Set(places)].sort((a, b) => a - b);
 }
 
-/** Returns the names that the items have in a run of the whole list. */
+/**
+ * Returns the display name of every item in the unfiltered list, such as `test (linux, 22)` or
+ * `test[1]`.
+ */
 function titlesOf(module: string, { values, written = values, fields }: List): string[] {
   const names = written.map((value) => valueName(value, ITEM_NAME_LENGTH_MAX, fields));
   return distinct(names).map((name, at) =>
@@ -86,8 +89,9 @@ function titlesOf(module: string, { values, written = values, fields }: List): s
 }
 
 /**
- * Makes each selected item see its index in the whole list. Nodes would number the selected items
- * from 0, which breaks commands that pick a shard by index.
+ * Rewrites the module so that `item.index` and `SKEIN_ITEM_INDEX` give each selected item's index
+ * in the unfiltered list. Nodes would otherwise number the selected items from 0, which breaks
+ * commands that pick a shard by index.
  */
 function withIndexes(
   module: ModuleSpec,
@@ -96,7 +100,8 @@ function withIndexes(
 ): ModuleSpec {
   if (places.every((place, at) => place === at)) return module;
   const { action, env, caches, condition } = module;
-  // An item's own `index` field takes precedence over its position.
+  // If an item is a map with a field named `index`, `item.index` means that field rather than the
+  // item's position.
   const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
   const text = `fromJSON('[${places.join(',')}]')[item.index]`;
   const rename: Rename = (context, [field]) => {
@@ -105,8 +110,8 @@ function withIndexes(
     if (own > 0) throw twoMeanings(module.name);
     return { text, parts: 1 };
   };
-  // The command is part of the result cache key, so leave it unchanged if it does not read the
-  // index.
+  // The command text is part of the result cache key. Leave a cached module's command unchanged
+  // unless the module uses its item index.
   const isPlaceless = module.cache === true && !seesItsPlace(module);
   const inText = (template: string): string => renamedTemplate(template, rename);
   const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;

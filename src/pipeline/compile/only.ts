@@ -11,8 +11,8 @@ type ByName = ReadonlyMap<string, PipelineModule>;
 /** The items of one module that `--only` names. */
 export interface SelectedItems {
   /**
-   * Names such as `test (linux, 22)` or `test[1]`. They cannot be validated until the list is
-   * known.
+   * Item names such as `test (linux, 22)` or `test[1]`. They are validated later, once the
+   * `foreach` list has been computed.
    */
   readonly names: readonly string[];
   /** Whether all items run anyway, because the module itself is selected or is a dependency. */
@@ -52,14 +52,16 @@ export function selectedItems(
 }
 
 /**
- * Returns the pipeline to store with the run, so that it can be rerun with other parameters.
- * Returns undefined if no pipeline file can express the selection.
+ * Returns the pipeline to store with an `--only` run, so that the run can be repeated with other
+ * parameters. Returns undefined if individual items were selected, because a pipeline file cannot
+ * express that.
  */
 export function pipelineToStore(
   pipeline: Pipeline,
   names: readonly string[],
 ): Pipeline | undefined {
-  // Here `modules` reflects the default parameters, so it may not contain the selected names.
+  // If the modules depend on parameters, `pipeline.modules` reflects only the defaults and may lack
+  // the selected names. Return the pipeline unfiltered.
   if (pipeline.settle !== undefined || pipeline.generate !== undefined) return pipeline;
   const isPicked = [...selectedItems(pipeline, names).values()].some(({ isWhole }) => !isWhole);
   return isPicked ? undefined : onlyModules(pipeline, names);

@@ -15,7 +15,7 @@ import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/param-files.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 
-/** The bundles and source files that a run carries from its pipeline's directory. */
+/** The bundles and source files from the pipeline's directory that were submitted with a run. */
 export interface AttachedFiles {
   /** The bundles, by their path as written in `uses`. */
   readonly bundles: Readonly<Record<string, AttachedBundle>>;
@@ -30,9 +30,11 @@ export async function withOrigin(
   place: BlobPlace | undefined,
 ): Promise<RunSpec> {
   const { origin, params, settle } = pipeline;
-  // Other parameters would give other modules, which no self-contained text can express.
+  // `settle` is set if the modules depend on the parameters. Such a pipeline cannot be written as
+  // one self-contained text, so it is not stored.
   if (settle !== undefined) return spec;
-  // Inline the other files so that the text is self-contained. JSON is valid YAML.
+  // If the original text is incomplete (it includes other files, for example), store the expanded
+  // pipeline as JSON, which is valid YAML.
   const text =
     origin.isPartial && origin.text !== ''
       ? JSON.stringify(pipelineToJson(pipeline), null, 2)
@@ -56,7 +58,10 @@ export async function withOrigin(
   };
 }
 
-/** Returns the stored pipeline text, or undefined if the run never had it or no longer has it. */
+/**
+ * Returns the pipeline text stored with the run, or undefined if none was stored or it has since
+ * been dropped.
+ */
 export function textOf({ origin, bundles }: RunSpec): string | FilesRef | undefined {
   return origin === undefined ? undefined : bundles[origin.bundle];
 }

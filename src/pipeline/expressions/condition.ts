@@ -11,12 +11,15 @@ import { functionsOf, parseCondition, referencesOf, statusFunctions } from './sy
 import { ConditionEvaluation, parsingSteps, type ExpressionContext } from './expressions.ts';
 import { CONDITION_STEPS_MAX } from '../limits.ts';
 
-/** The cost of preparing one item for its evaluation. */
+/**
+ * The evaluation steps charged for each `foreach` item, in addition to those of the condition
+ * itself.
+ */
 const STEPS_PER_ITEM = 20;
 
 /**
- * Returns the statuses under which the condition can hold. `success()` is implied if it calls no
- * status function.
+ * Returns the upstream statuses for which the condition must be evaluated. A condition without a
+ * status function such as `failure()` implies `success()`, so only SUCCESS applies.
  */
 function standingsOf(expression: Expr): readonly number[] {
   return functionsOf(expression).some((name) => statusFunctions.includes(name))
@@ -25,7 +28,9 @@ function standingsOf(expression: Expr): readonly number[] {
 }
 
 /**
- * @param params Undefined if the parameter values are not known yet.
+ * Compiles an `if` expression. If it reads nothing but known parameters, it is evaluated
+ * immediately.
+ * @param params The parameter values, or undefined if they are not known yet.
  * @throws Error if the condition cannot be evaluated.
  */
 export function compileCondition(
@@ -53,7 +58,7 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
     try {
       return evaluation.under(standings, item);
     } finally {
-      // An evaluation that fails has used its share of the turn, too.
+      // Charge the steps to the current time slice even if the evaluation threw.
       slice.spent(evaluation.steps - before + STEPS_PER_ITEM);
     }
   };
@@ -70,7 +75,8 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
         `evaluating it for ${list.length} items exceeds the limit of ${CONDITION_STEPS_MAX.toLocaleString('en')} steps; filter the list in a command instead`,
       );
   }
-  // If there are no items, the condition does not decide; the module's handling of its list does.
+  // An empty list has no item to evaluate, so the condition counts as true for every status and
+  // does not skip the module.
   return { under: list.length === 0 ? ALL_STATUSES_MASK : sum([...ofItems]), items: ofItems };
 };
 

@@ -31,9 +31,15 @@ import {
   type Value,
 } from './values.ts';
 
-/** The cost of one operator, name or call, without its data. */
+/**
+ * The evaluation steps charged for each operator, name or call. The size of its value is charged
+ * separately.
+ */
 const STEPS_PER_NODE = 4;
-/** `hashFiles` matches its patterns against every source file. The steps allow some 300 calls for one module. */
+/**
+ * The evaluation steps charged for one `hashFiles` call, which matches its patterns against every
+ * source file.
+ */
 const STEPS_PER_HASH = 10_000;
 /** The size of the parse cache. Usually the same few templates are evaluated repeatedly. */
 const PARSED_MAX = 512;
@@ -80,7 +86,10 @@ export function evaluateEnv(
   return result;
 }
 
-/** Charges every intermediate value by its size, which pays for whichever operator or function reads it next. */
+/**
+ * An evaluator that charges steps for the size of every intermediate value. This covers the work of
+ * the operator or function that consumes the value.
+ */
 class MeteredEvaluator extends Evaluator {
   readonly #meter: Meter;
   #parent: Expr | undefined;
@@ -105,7 +114,10 @@ class MeteredEvaluator extends Evaluator {
   }
 }
 
-/** The names and functions that expressions can use, and the meter that they are charged to. */
+/**
+ * The names and functions available to expressions, and the meter that counts their evaluation
+ * steps.
+ */
 class Scope {
   readonly #meter: Meter;
   readonly #names = new NameTable();
@@ -149,11 +161,13 @@ class EnvEvaluation {
   constructor(env: Readonly<Record<string, string>>, context: ExpressionContext) {
     this.#env = env;
     this.#outer = context.env ?? {};
-    // A module must be able to pass on all of its input, which can be larger than the fixed limits.
+    // The meter's limits grow with the size of the parameters and dependency outputs, so that a
+    // module can always copy all of them into its variables.
     const meter = new Meter(() => JSON.stringify([context.params, context.needs], null, 2).length);
     this.#meter = meter;
     this.#scope = new Scope(meter, context, hashFilesFunction(meter, context));
-    // Variables can only be read by name: `env` as a whole would include the variable that reads it.
+    // `env` lists no keys, so variables can be read only by name. Reading all of `env` would
+    // include the variable that is being evaluated.
     this.#scope.set(
       'env',
       new LazyMap(
@@ -221,7 +235,10 @@ function parsedTemplate(template: string): readonly (string | Expr)[] {
   return parts;
 }
 
-/** Needed modules by name, and all modules of a reusable pipeline as `NAME/*`, of which only `result` is known. */
+/**
+ * Builds the `needs` context, which maps module names to their outputs and result. The special name
+ * `NAME/*` stands for all modules of the reusable pipeline NAME and has only a combined `result`.
+ */
 function needsData(meter: Meter, needs: ExpressionContext['needs']): Value {
   return new LazyMap(
     meter,
@@ -241,7 +258,10 @@ function needsData(meter: Meter, needs: ExpressionContext['needs']): Value {
   );
 }
 
-/** Builds the `item` context. An item's own fields take precedence over `value` and `index`. */
+/**
+ * Builds the `item` context. If the item is a map with fields named `value` or `index`, those
+ * override the built-in properties.
+ */
 function itemData(meter: Meter, item: ExpressionContext['item']): Value {
   if (item === undefined) return new data.Null();
   const { index, value, written = value, path } = item;
@@ -280,12 +300,15 @@ export function evaluateOverParams(
   return spelledValueOf(meter, scope.evaluate(parseExpression(text)));
 }
 
-/** The cost of parsing an expression and setting up its evaluation. */
+/** Returns the evaluation steps charged for parsing an expression: 100, plus 2 per character. */
 export function parsingSteps(text: string): number {
   return 100 + 2 * text.length;
 }
 
-/** Evaluates one condition for any number of items. Data that was converted for one item is reused for the next. */
+/**
+ * Evaluates one `if` condition repeatedly, once per `foreach` item. Parameters and outputs are
+ * converted to expression values only once and reused for all items.
+ */
 export class ConditionEvaluation {
   readonly #expression: Expr;
   readonly #meter = new Meter();
@@ -307,13 +330,14 @@ export class ConditionEvaluation {
     });
   }
 
-  /** The steps of all evaluations so far. */
+  /** The total number of steps that all evaluations have used so far. */
   get steps(): number {
     return this.#meter.steps;
   }
 
   /**
-   * Returns the bits of the given statuses under which the condition holds. See
+   * Evaluates the condition for each upstream status in `standings` (SUCCESS, FAILURE and so on),
+   * and returns a bit mask of the statuses for which it is true. See
    * `core/cell/state/conditions.ts`.
    * @throws Error if the condition cannot be evaluated.
    */
@@ -325,7 +349,8 @@ export class ConditionEvaluation {
     this.#readsStanding = false;
     for (const standing of standings) {
       this.#standing = standing;
-      // A result that did not depend on the status is the same for all statuses.
+      // If the first evaluation called no status function, its result is reused for the other
+      // statuses.
       if (holds === undefined || this.#readsStanding)
         holds = truthy(this.#scope.evaluate(this.#expression));
       if (holds) bits |= standing;

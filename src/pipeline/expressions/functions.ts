@@ -1,4 +1,7 @@
-/** Replaces the library's functions that can build large values or take more than linear time with ones that are metered. */
+/**
+ * Metered replacements for those functions of GitHub's expression library that can build large
+ * values or take more than linear time.
+ */
 import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
@@ -7,20 +10,31 @@ import type { Meter } from './meter.ts';
 import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
 import { FROM_JSON_DEPTH_MAX } from '../limits.ts';
 
-/** The cost of parsing one JSON value with the original text of its number. */
+/**
+ * The evaluation steps charged for each value that `fromJSON` parses. This includes preserving the
+ * spelling of numbers.
+ */
 const STEPS_PER_PARSED_VALUE = 30;
 const STEPS_PER_COMPARISON = 4;
 const STEPS_PER_JOINED_ITEM = 3;
 const STEPS_PER_PLACEHOLDER = 8;
-/** The engine's substring search can take quadratic time for longer patterns. */
+/**
+ * `contains` passes at most this many characters to `indexOf`, which can take quadratic time for
+ * longer search strings.
+ */
 const SEARCH_PREFIX_LENGTH = 128;
 const SHOWN_LENGTH_MAX = 80;
 
 export type Functions = Readonly<Record<string, (...args: Value[]) => Value>>;
 
-/** @param more adds functions by their lower-case names. The parser has already checked the number of arguments. */
+/**
+ * Returns the expression functions, which charge their work to `meter`. The parser has already
+ * checked the number of arguments.
+ * @param more Additional functions, by lower-case name.
+ */
 export function meteredFunctions(meter: Meter, more: Functions): Map<string, FunctionDefinition> {
-  // A condition often parses the same list for each of its items.
+  // Cache the last `fromJSON` result, because a condition often parses the same text for every
+  // item.
   let parsed: { readonly text: string; readonly noted: SpelledValue } | undefined;
   const comparing =
     (name: string) =>
@@ -104,12 +118,16 @@ function parseJson(meter: Meter, text: string): SpelledValue {
   try {
     if (isClosed) return parseSpelled(text);
   } catch {
-    // The error below shows the text, which says more than the parser's message.
+    // Fall through to the "not JSON" error. It quotes the text, which is more helpful than the
+    // parser's message.
   }
   throw new Error(`fromJSON: not JSON: ${shown(text)}`);
 }
 
-/** Charges for the values in JSON text and checks its depth before it is parsed. Returns false if a string is left open. */
+/**
+ * Scans JSON text before it is parsed, charging steps for each value and enforcing the nesting
+ * limit. Returns false if the text has an unterminated string.
+ */
 function chargeJson(meter: Meter, text: string): boolean {
   meter.chargeText(2 * text.length);
   let depth = 0;

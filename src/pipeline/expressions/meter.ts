@@ -11,22 +11,28 @@ export class Meter {
   readonly #measureInput: () => number;
   #inputLength: number | undefined;
 
-  /** @param measureInput returns the length of the input, by which the limits grow. It is called only once a limit is reached. */
+  /**
+   * @param measureInput Returns the length of the evaluation's input. The step and size limits are
+   * raised in proportion to it. It is called only when a base limit is exceeded.
+   */
   constructor(measureInput: () => number = () => 0) {
     this.#measureInput = measureInput;
   }
 
-  /** The steps of all evaluations so far. */
+  /** The total number of steps that all evaluations have used so far. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** Starts another evaluation, which may use the whole limit again. */
+  /** Starts a new evaluation with a full step budget. */
   restart(): void {
     this.#stepsAtStart = this.#steps;
   }
 
-  /** @throws Error if the evaluation is over its limit. */
+  /**
+   * Adds `steps` to the current evaluation.
+   * @throws Error if the evaluation exceeds its step limit.
+   */
   charge(steps: number): void {
     this.#steps += steps;
     chargePipeline(steps, 'evaluating its expressions');
@@ -43,7 +49,10 @@ export class Meter {
     this.charge(length / CHARACTERS_PER_STEP);
   }
 
-  /** Call this before building text of that length. @throws Error if it is too long. */
+  /**
+   * Checks a string's length against the size limit. Call it before building the string.
+   * @throws Error if the string would be too long.
+   */
   checkLength(length: number): void {
     if (length <= EXPRESSION_VALUE_LENGTH_MAX) return;
     const limit = EXPRESSION_VALUE_LENGTH_MAX + 2 * this.#input();
@@ -53,7 +62,10 @@ export class Meter {
       );
   }
 
-  /** Joins texts if the result is within the size limit. */
+  /**
+   * Joins the strings.
+   * @throws Error if the result would exceed the size limit.
+   */
   join(texts: readonly string[], separator = ''): string {
     this.charge(texts.length);
     this.checkLength(

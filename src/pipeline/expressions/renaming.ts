@@ -15,13 +15,17 @@ import { chargePipeline } from '../work-limit.ts';
 
 export interface Renamed {
   readonly text: string;
-  /** The number of path segments that `text` replaces. Later segments are kept. */
+  /**
+   * The number of path segments after the context name that `text` replaces. With 1, `params.a.b`
+   * becomes `TEXT.b`.
+   */
   readonly parts: number;
 }
 
 /**
  * Returns the replacement for a reference, or undefined to keep it.
- * @param path The path as in `Reference`, up to the first computed segment.
+ * @param path The property names after the context, such as `['crf']` for `params.crf`. The path
+ * ends before the first computed index.
  */
 export type Rename = (context: string, path: readonly string[]) => Renamed | undefined;
 
@@ -32,7 +36,8 @@ export function renamed(text: string, rename: Rename): string {
   for (const { context, path, start, ends } of namesIn(text)) {
     const found = rename(context, path);
     if (found === undefined) continue;
-    // A value that is substituted twice at each level of nesting doubles each time.
+    // Charge for the inserted text. Nested reusable pipelines that each use a parameter twice would
+    // otherwise grow exponentially.
     chargePipeline(found.text.length, 'substituting values into its expressions');
     result += text.slice(copied, start) + found.text;
     copied = ends[found.parts]!;

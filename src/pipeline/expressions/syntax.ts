@@ -31,7 +31,7 @@ export const contextNames = ['params', 'needs', 'env', 'run', 'item', 'matrix'] 
 const laterNames: readonly string[] = ['inputs', 'secrets'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
-/** Hints for names that users commonly write by mistake. */
+/** Hints for common mistakes, such as `and` instead of `&&`. */
 const slips: ReadonlyMap<string, string> = new Map([
   ...statusFunctions.map((name): [string, string] => [name, `write \`${name}()\``]),
   ['and', 'write `&&`'],
@@ -118,7 +118,7 @@ export function parseExpression(text: string): Expr {
   return parseWith(text, []);
 }
 
-/** Like `parseExpression`, but also accepts the status functions of `if`. */
+/** Parses an `if` condition, which may also call status functions such as `success()`. */
 export function parseCondition(text: string): Expr {
   return parseWith(
     text,
@@ -126,7 +126,7 @@ export function parseCondition(text: string): Expr {
   );
 }
 
-/** Like `parseExpression`, but also accepts `hashFiles`. */
+/** Parses an expression in a cache key, which may also call `hashFiles`. */
 export function parseCacheKey(text: string): Expr {
   return parseWith(text, [HASH_FILES]);
 }
@@ -177,8 +177,9 @@ export function tokensOf(text: string): Token[] {
 }
 
 /**
- * The hidden field that holds the item itself. `item` can be a value of any type, yet it also has
- * fields such as `index`.
+ * The name of a hidden field of `item` that holds the item's value. A bare `item` is rewritten to
+ * read this field, because the `item` context must be a map to offer properties such as
+ * `item.index`.
  */
 export const WHOLE_ITEM = '(item)';
 
@@ -249,8 +250,8 @@ function firstLower(text: string): string {
 }
 
 /**
- * One use of a context. `params.crf` has the path `['crf']`. A computed segment is undefined and
- * ends the path.
+ * A reference to a context such as `params` or `needs`. For example, `params.crf` has the path
+ * `['crf']`. A computed index, as in `params[x]`, appears as undefined.
  */
 export interface Reference {
   readonly context: string;

@@ -1,6 +1,6 @@
 /**
- * Converts between JSON and the values of the expression library. Lists and maps are converted when they are read, so an
- * expression pays only for the data that it touches.
+ * Converts between JSON and the value types of GitHub's expression library. Lists and maps are
+ * converted lazily, so an expression is charged only for the data that it reads.
  */
 import { data } from '@actions/expressions';
 import type { Json } from '../../core/cell/spec/types.ts';
@@ -15,15 +15,21 @@ import type { Meter } from './meter.ts';
 export type Value = data.ExpressionData;
 type JsonMap = Readonly<Record<string, Json>>;
 
-/** The cost of converting one value, in either direction. */
+/** The evaluation steps charged for converting one value to or from JSON. */
 const STEPS_PER_VALUE = 4;
 
-/** Names are matched exactly. The library's own dictionary ignores case and mishandles names such as `constructor`. */
+/**
+ * A map whose values are converted on first access. Keys are matched exactly, whereas the library's
+ * `Dictionary` ignores case and mishandles keys such as `constructor`.
+ */
 export class LazyMap extends data.Dictionary {
   readonly #meter: Meter;
   readonly #names: () => readonly string[];
   readonly #read: (name: string) => Value | undefined;
-  /** Lists and maps are compared by identity, so each is converted once. */
+  /**
+   * Caches converted values. Expressions compare lists and maps by identity, so a key must always
+   * return the same object.
+   */
   readonly #known = new Map<string, Value>();
 
   constructor(
@@ -114,13 +120,19 @@ export function dataOf(
   );
 }
 
-/** The number of characters that an operation on this value may have to read. Lists and maps are charged as they are read. */
+/**
+ * Returns the length of a string or of a number's original text, for charging steps. Returns 0 for
+ * other values: lists and maps are charged when their elements are read.
+ */
 export function lengthOf(value: Value): number {
   if (value instanceof WrittenNumber) return value.text.length;
   return value instanceof data.StringData ? value.value.length : 0;
 }
 
-/** Comparisons ignore case. Converting the case of non-ASCII text is slow, and the library is slower still with a dotless i. */
+/**
+ * Charges extra steps for comparing a non-ASCII string. Comparisons ignore case, and case
+ * conversion is slow for such text, especially if it contains the Turkish dotless i (ı).
+ */
 export function chargeCaseFolding(meter: Meter, value: Value): void {
   if (value instanceof data.StringData && /[^\p{ASCII}]/u.test(value.value))
     meter.charge(value.value.length * (value.value.includes('ı') ? 4 : 1));
@@ -149,7 +161,8 @@ function primitiveOf(value: Value): Json {
 }
 
 export function jsonTextOf(meter: Meter, root: Value, indent = 0): string {
-  // This lower bound on the length stops the conversion before a huge text is built.
+  // A running lower bound on the length of the JSON text. Checking it aborts the conversion before
+  // a huge string is built.
   let length = 0;
   const plain = (value: Value, depth: number, key = ''): unknown => {
     meter.charge(STEPS_PER_VALUE);
@@ -167,7 +180,7 @@ export function jsonTextOf(meter: Meter, root: Value, indent = 0): string {
   return text;
 }
 
-/** Lists and maps become JSON, null becomes empty text. */
+/** Converts a value to a string. Lists and maps become JSON, and null becomes ''. */
 export function textOf(meter: Meter, value: Value): string {
   if (value instanceof WrittenNumber) return value.text;
   if (value instanceof data.NumberData) return String(value.value);

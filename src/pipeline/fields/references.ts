@@ -19,7 +19,10 @@ import type { ParamType } from '../params/spec.ts';
 import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
-/** The names that expressions in one place may use. */
+/**
+ * The parameters, modules and variables that expressions at one location in the pipeline file may
+ * refer to.
+ */
 export interface Scope {
   /** The prefix for messages, such as "module `x`: `run`". */
   readonly label: string;
@@ -30,11 +33,16 @@ export interface Scope {
   /** All module names, to distinguish an undeclared dependency from an unknown module. */
   readonly modules: ReadonlySet<string>;
   readonly env: ReadonlySet<string>;
-  /** The kind of `item` in this scope. It is `none` unless the module has a list. */
+  /**
+   * Whether `item` is a file or a value here, or `none` if the module has no `foreach` or matrix.
+   */
   readonly item: 'none' | 'file' | 'value';
   /** Set if the module has `strategy`. */
   readonly matrix?: MatrixScope;
-  /** The output that this module iterates over, as `MODULE OUTPUT`, or '' for none. */
+  /**
+   * The dependency output that this module's `foreach` iterates over, as the string `MODULE
+   * OUTPUT`, or '' if there is none.
+   */
   readonly list: string;
   /** Every output that is an artifact, as `MODULE OUTPUT`. */
   readonly files: ReadonlySet<string>;
@@ -49,12 +57,15 @@ export interface Scope {
 export interface MatrixScope {
   /** The names of the matrix's lists, or undefined if they are unknown until the run. */
   readonly names: ReadonlySet<string> | undefined;
-  /** The only list of a matrix whose items are plain values and not maps. */
+  /** The matrix's only key, if the items are that key's plain values rather than maps. */
   readonly alone?: string;
 }
 
 export interface CheckContext {
-  /** The label of the scope names the module. It is '' at the top level of the pipeline. */
+  /**
+   * The names that expressions may use. `scope.label` names the module, and is '' at the top level
+   * of the pipeline.
+   */
   readonly scope: Scope;
   /** The text of the pipeline file, or '' for a pipeline that was defined in TypeScript. */
   readonly text: string;
@@ -226,7 +237,7 @@ function checkItem([name]: readonly (string | undefined)[], offset: number, { it
 }
 
 /**
- * The properties that describe how a dependency finished. See
+ * The properties of `needs.NAME` that describe how a dependency finished. See
  * `core/cell/state/dependency-results.ts`.
  */
 const endNames: readonly string[] = ['result', 'outcome', 'failures'];
@@ -235,8 +246,8 @@ function checkNeeds(path: readonly (string | undefined)[], offset: number, scope
   const [name, section] = path;
   if (scope.needs === undefined)
     throw new ExpressionProblem('`needs` is available only inside a module', offset);
-  // `NAME/*` means all modules of a reusable pipeline. It appears when an expanded pipeline is
-  // printed and read again.
+  // `needs['NAME/*'].result` is the combined result of the reusable pipeline NAME. Expansion
+  // generates this form, so it occurs when an expanded pipeline is printed and loaded again.
   if (name?.endsWith('/*') === true && section === 'result') return;
   if (name !== undefined && !scope.needs.has(name)) {
     if (!scope.modules.has(name))

@@ -3,7 +3,7 @@ import { assert } from '../../core/lib/assert.ts';
 import { quote } from '../text/problems.ts';
 import { acceptsExpressions, type Keys } from './value-types.ts';
 
-/** The members that fields of a module and fields of a pipeline have in common. */
+/** The common shape of `ModuleField` and `PipelineField`. */
 export interface AnyField {
   readonly keys: Keys;
   readonly dependsOn?: readonly AnyField[];
@@ -17,12 +17,12 @@ type Intersection<Union> = (Union extends unknown ? (value: Union) => void : nev
   ? All
   : never;
 
-/** The members that these fields contribute to the model. */
+/** The combined type of the properties that the fields' `read` hooks return. */
 export type ValuesOf<List extends readonly AnyField[]> = Intersection<
   ReturnType<NonNullable<List[number]['read']>>
 >;
 
-/** The members that these fields contribute to the draft. */
+/** The combined type of the properties that the fields' `draft` hooks return. */
 export type DraftsOf<List extends readonly AnyField[]> = Intersection<
   ReturnType<NonNullable<List[number]['draft']>>
 >;
@@ -44,7 +44,10 @@ export function expressionKeysText(keys: Keys): string {
     .join(', ');
 }
 
-/** Returns the fields in the given order, except that each one follows those it depends on. */
+/**
+ * Sorts the fields so that each comes after the fields in its `dependsOn`. Otherwise the given
+ * order is kept.
+ */
 export function dependenciesFirst<Field extends AnyField>(
   fields: readonly Field[],
 ): readonly Field[] {

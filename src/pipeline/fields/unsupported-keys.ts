@@ -1,4 +1,7 @@
-/** Keys that Skein refuses with a specific message: planned ones, and those of other tools. */
+/**
+ * Unsupported keys that get a specific error message: keys reserved for later versions, and keys
+ * from other CI systems.
+ */
 
 /**
  * Keys that are reserved for a later version. They are reported as unavailable and not as unknown.

@@ -9,7 +9,7 @@ export interface Key {
   readonly type: ValueType;
   /** Complete sentences in Markdown. Editors and the reference page show them. */
   readonly description: string;
-  /** The behaviour without this key, in Markdown. */
+  /** What applies when the key is omitted, in Markdown. */
   readonly default?: string;
   readonly required?: true;
   /** Whether the value may contain `${{ … }}`. */
@@ -21,7 +21,9 @@ export type Keys<Name extends string = string> = Readonly<Record<Name, Key>>;
 export type JsonSchema = Readonly<Record<string, unknown>>;
 
 export interface ValueType {
-  /** The names of its alternatives on the reference page, such as `string` and `list`. */
+  /**
+   * The type names shown on the reference page. A union has several, such as `string` and `list`.
+   */
   readonly names: readonly string[];
   readonly schema: JsonSchema;
   /** The nested keys, if the value is or contains a map with fixed keys. */

@@ -20,7 +20,10 @@ export interface Bundle {
 
 /** The maximum number of bundler errors in one message. */
 const SHOWN_MAX = 5;
-/** Minifying is assumed to shrink code by at most this factor, so larger bundles are not tried. */
+/**
+ * Minifying is assumed to shrink code by at most this factor. A bundle that exceeds the target size
+ * by more than this factor is not minified.
+ */
 const SHRINKS_AT_MOST = 4;
 
 /**

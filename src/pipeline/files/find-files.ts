@@ -12,11 +12,17 @@ import { isFileName, type FileParamType } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
 
-/** A file's state when it was found. It must be unchanged when the file is read later. */
+/**
+ * A local file and its metadata at the time it was found. The upload fails if the file changes
+ * afterwards.
+ */
 export interface FoundFile {
   /** The absolute path with symlinks resolved, so that a file with two names is read once. */
   readonly file: string;
-  /** The path in the tree, separated by `/`. For a single file, this is its name. */
+  /**
+   * The path relative to the root of the uploaded tree, separated by `/`. For a single file, this
+   * is the file name.
+   */
   readonly path: string;
   readonly executable: boolean;
   readonly size: number;
@@ -99,7 +105,7 @@ class Collection {
     this.#checkCount();
   }
 
-  /** Directories with the same path are merged and keep the metadata of the first. */
+  /** Adds a directory. If its path was already added, the first directory's metadata is kept. */
   addFolder(folder: BlobFolder): void {
     if (!this.#folders.has(folder.path)) this.#folders.set(folder.path, folder);
     this.#checkCount();
@@ -141,8 +147,9 @@ function hasPattern(text: string): boolean {
 }
 
 /**
- * Adds the files that match a pattern. Their paths start at the first segment with a wildcard, so
- * `src/*.c` gives the same paths as `src`, but no directory entries.
+ * Adds the files that match a glob pattern. Their paths are relative to the last directory before
+ * the first wildcard, so `src/*.c` adds `main.c` rather than `src/main.c`. No directory entries are
+ * added.
  */
 async function match(pattern: string, directory: string, found: Collection): Promise<void> {
   const parts = pattern.split('/');
@@ -206,14 +213,15 @@ class FolderWalk {
         throw new FilesProblem(
           `refers to ${quote(file)}, a symlink to one of its own parent directories`,
         );
-      // Directories below a symlink need no entries, because the link covers them.
+      // Do not record directories that were reached through a symlink. The symlink's own entry
+      // covers them.
       if (!isLinked) this.#found.addFolder(foundFolder(file, where, there, link));
       await this.#walk(behind, where, [...above, behind], isLinked || link !== undefined);
     }
   }
 
   /**
-   * Adds a match if it is a file, and returns whether it is.
+   * Adds a glob match to the collection unless it is a directory. Returns whether it was added.
    * @param where The match's path in the tree.
    */
   async fits(where: string): Promise<boolean> {
@@ -234,8 +242,8 @@ class FolderWalk {
     const there = itself?.isSymbolicLink() === true ? await statOf(file) : itself;
     if (there === undefined) throw nothingThere(file);
     const behind = await realpath(file).catch((error: unknown) => refuse(file, error));
-    // A symlink that points outside the directory is replaced with its target, which other nodes
-    // would not have.
+    // A symlink that points outside the directory would be broken on other nodes, so upload its
+    // target's content instead.
     if (itself?.isSymbolicLink() !== true || !isWithin(this.#root, behind))
       return { behind, link: undefined, there };
     return { behind, link: await linkTarget(this.#root, file, behind), there };

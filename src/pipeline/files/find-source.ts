@@ -13,7 +13,7 @@ import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
 import { largestDirectory } from './largest-directory.ts';
 
-/** A file's state when it was found. */
+/** A local source file and its metadata at the time it was found. */
 export interface LocalFile {
   /** The absolute path. */
   readonly file: string;
@@ -37,13 +37,13 @@ export interface FoundSource {
   readonly links: ReadonlyMap<string, string>;
   readonly bytes: number;
   /**
-   * Paths that other nodes could not use: sockets, pipes, and symlinks to files that are not
-   * included.
+   * Paths that were skipped because they cannot be recreated on other nodes: sockets, pipes, and
+   * symlinks to files that are not included.
    */
   readonly leftOut: readonly string[];
   /**
-   * Returns the ignore file that excludes a path, '' if it is only not selected, or undefined if it
-   * is included.
+   * Explains why a path is not among the source files. Returns the name of the ignore file that
+   * excludes it, '' if no ignore file does, or undefined if the path is included.
    * @param where The path relative to `root`.
    */
   readonly excludedBy: (where: string) => string | undefined;
@@ -61,11 +61,11 @@ export class SourceProblem extends Error {
 
 const isWindows = process.platform === 'win32';
 
-/** The search yields to the event loop after this long. */
+/** The file search yields to the event loop every this many milliseconds. */
 const TURN_MS = 10;
 /**
- * Counting continues for this long after a limit is exceeded, so that the error can name the
- * largest directory.
+ * After the source files exceed a limit, the search continues for this long, so that the error can
+ * name the largest directory.
  */
 const COUNTING_MS = 1500;
 /** The maximum number of files that a message lists. */
@@ -157,8 +157,8 @@ class Search {
   }
 
   /**
-   * Converts an absolute path to one relative to `#top`, as ignore rules expect. The top itself is
-   * ''.
+   * Converts an absolute path to one relative to `#top`, as ignore rules expect. Returns '' for
+   * `#top` itself.
    */
   #below(place: string): string {
     return toSlashes(path.relative(this.#top, place));

@@ -7,7 +7,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 
-/** These may contain secrets, so they are ignored unless `source` names them explicitly. */
+/**
+ * Files that are ignored by default because they may contain secrets. They are uploaded only if
+ * `source` names them explicitly.
+ */
 const AWAY = ['.git', '.env'];
 /** Like Git, ignore case on systems whose file systems usually do. */
 const options = { ignorecase: process.platform === 'darwin' || process.platform === 'win32' };
@@ -63,8 +66,8 @@ export class IgnoreRules {
   }
 
   /**
-   * Returns the rules for an ignored directory that is included because `source` names it
-   * explicitly.
+   * Returns the rules to apply inside a directory that is ignored but that `source` names
+   * explicitly. Rules from outer ignore files are dropped.
    */
   below(folder: string): IgnoreRules {
     return new IgnoreRules(

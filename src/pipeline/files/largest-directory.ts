@@ -8,8 +8,8 @@ interface Weighed {
 }
 
 /**
- * Matches directories that tools generate. A message names these and not one of their
- * subdirectories.
+ * Matches a path up to a tool-generated directory such as `node_modules`. The error message names
+ * that directory rather than one of its subdirectories.
  */
 const MADE = /^(?:.*?\/)??(?:node_modules|venv|target|vendor|\.[^/]+)(?=\/|$)/;
 

@@ -1,4 +1,4 @@
-/** Resolves symlinks inside a directory without pointing outside it. */
+/** Helpers for resolving symlinks whose targets must stay inside a root directory. */
 import { readlink, realpath } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -10,9 +10,9 @@ export function isWithin(folder: string, place: string): boolean {
 }
 
 /**
- * Returns a symlink's target relative to `root`, separated by `/`. It uses the direct target, so
- * that chains of links are preserved. If that is outside `root`, it uses the final target,
- * `behind`.
+ * Returns a symlink's target relative to `root`, separated by `/`. The immediate target is
+ * preferred, so that chains of symlinks are preserved.
+ * @param behind The fully resolved target, which is used if the immediate target is outside `root`.
  */
 export async function linkTarget(root: string, file: string, behind: string): Promise<string> {
   const next = path.resolve(await realpath(path.dirname(file)), await readlink(file));

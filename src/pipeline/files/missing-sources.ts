@@ -19,7 +19,7 @@ const interpreters =
 const inline = /^-(?:[a-z]*[cemprs]|-eval|-print|-import|-require|-test)$/i;
 /** Programs that read every file argument. */
 const readers = /^(?:cat|head|tail|wc|sort|sha256sum|md5sum)$/;
-/** Words that can precede the actual program. */
+/** Prefixes that can precede the program in a shell command, such as `sudo` or `NAME=value`. */
 const wrappers = /^(?:exec|time|command|nohup|env|sudo|[A-Za-z_]\w*=.*)$/;
 
 /** @throws SkeinError PIPELINE_INVALID */
@@ -96,7 +96,8 @@ function firstWords(command: string): string[] {
   const line = lines.find((each) => !/^(?:#|set\s|$)/.test(each)) ?? '';
   const simple = /^(?:"[^"]*"|'[^']*'|[^"'\s;&|<>()`]+|[ \t]+)*/.exec(line)?.[0] ?? '';
   const rest = line.slice(simple.length).trimStart();
-  // The rest of the line may supply the file or tolerate its absence.
+  // Skip commands that continue with other shell syntax, which may create the file or tolerate its
+  // absence.
   if (rest !== '' && !/^(?:;|&&|\||\d?>)/.test(rest)) return [];
   if (line.includes('||')) return [];
   if (/^(?:if|while|until|for|case|function|test|!|\[\[?|\{)(?:\s|$)/.test(simple)) return [];

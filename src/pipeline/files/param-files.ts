@@ -1,4 +1,4 @@
-/** The place where the files of a run are uploaded before the run is submitted. */
+/** The interface for uploading a run's files before the run is submitted. */
 import type { BlobFile, FileTree, TreeDetails } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import type { LocalFile } from './find-source.ts';
@@ -16,8 +16,9 @@ export interface BlobPlace {
    */
   putFiles(files: readonly string[]): Promise<readonly NamedBlob[]>;
   /**
-   * Like `putFiles`, for files that are uploaded repeatedly. Unchanged files that the node already
-   * has are neither read nor sent. The result is undefined for a file that has been deleted.
+   * Uploads files that are submitted repeatedly, such as source files. Unchanged files that the
+   * node already has are neither read nor sent. Returns their blobs in order, with undefined for a
+   * file that has been deleted.
    * @param folder The directory that contains the files.
    * @param tell Receives the number of files done so far.
    * @default `putFiles`
@@ -33,8 +34,8 @@ export interface BlobPlace {
    */
   putTree(files: readonly BlobFile[]): Promise<NamedBlob>;
   /**
-   * Stores a tree's metadata, symlinks and directories. Returns undefined if it has none. Without
-   * this method, they are not kept.
+   * Stores a tree's file metadata, symlinks and directories. Returns undefined if the tree has
+   * none. If this optional method is not implemented, those details are lost.
    * @throws SkeinError BLOB_…
    */
   putDetails?(tree: FileTree): Promise<TreeDetails | undefined>;

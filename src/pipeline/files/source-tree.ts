@@ -3,7 +3,7 @@ import type { BlobFile, BlobFolder, FileTree } from '../../core/cell/spec/types.
 import type { FoundSource } from './find-source.ts';
 import type { NamedBlob } from './param-files.ts';
 
-/** A longer chain of symlinks is treated as a loop. */
+/** The maximum number of symlinks to follow. A longer chain is treated as a loop. */
 const STEPS_MAX = 40;
 
 export function isIn(where: string, folder: string): boolean {
@@ -47,8 +47,8 @@ export function sourceTree(
       marks: found.folders.get(target)!,
       ...(link === undefined ? {} : { link }),
     });
-    // Also list the contents for nodes that do not create symlinks. Skip a link to its own
-    // ancestor, which would never end.
+    // Also add the linked directory's files, for nodes that do not create symlinks. Skip this if
+    // the link points to one of its own ancestors, which would recurse forever.
     if (!isIn(path, target))
       for (const from of found.files.keys())
         if (isIn(from, target)) addFile(`${own}${from.slice(target.length)}`, from);

@@ -10,7 +10,9 @@ import { quote } from '../text/problems.ts';
 import type { Bundle } from './bundle.ts';
 import type { BlobPlace } from './param-files.ts';
 
-/** A bundle as a run specification contains it. */
+/**
+ * A bundle in the form stored in a run specification: inline source code, or a reference to a blob.
+ */
 export interface AttachedBundle {
   /** The content's SHA-256 in hex, or the CID of its blob. */
   readonly name: string;

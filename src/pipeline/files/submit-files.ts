@@ -23,7 +23,8 @@ export interface FileOptions {
   /** Where to upload files. Without it, only file references from an earlier run are accepted. */
   readonly place?: BlobPlace;
   /**
-   * The base of relative paths, or null if paths would refer to another machine.
+   * The directory against which relative paths are resolved. Null if the request comes from another
+   * host, in which case paths are refused.
    * @default the current directory
    */
   readonly directory?: string | null;
@@ -162,8 +163,8 @@ export async function putFiles(
 }
 
 /**
- * Returns the encoded file names of one parameter for naming items, or undefined if they are
- * unavailable.
+ * Returns the encoded list of a parameter's file names, which are used to name `foreach` items.
+ * Returns undefined if the names are unavailable.
  */
 export async function namesOfFiles(
   { given }: ParamFiles,
@@ -175,7 +176,8 @@ export async function namesOfFiles(
   }
   if (given.from === 'ref' && given.ref.kind !== 'tree') return fileNames([given.ref.name]);
   const { cid } = given.from === 'ref' ? given.ref : given;
-  // Names are only for display. Without them, items are numbered.
+  // Ignore errors, because file names are only for display. Without them, the items are shown by
+  // number.
   const files = await place?.files(cid).catch(() => undefined);
   return files && fileNames(files.map(({ path: where }) => where));
 }

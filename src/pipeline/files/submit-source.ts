@@ -13,7 +13,8 @@ import { putTree, type SourceProgress } from './submit-files.ts';
 export type { SourceProgress };
 
 /**
- * Returns undefined if no module uses source files.
+ * Finds the local files that the pipeline's `source` selects. Returns undefined if no module uses
+ * source files.
  * @throws SkeinError PIPELINE_INVALID
  */
 export async function foundSource(pipeline: Pipeline): Promise<FoundSource | undefined> {
@@ -36,7 +37,8 @@ function refuse({ origin }: Pipeline, message: string, hint = ''): never {
 }
 
 /**
- * Uploads the source files and returns one parameter for each directory that modules use.
+ * Uploads the source files. Returns internal run parameters that refer to them, one for each source
+ * directory that a module uses.
  * @param pipeline The expanded pipeline.
  * @throws SkeinError PIPELINE_INVALID, or an error from `place`.
  */

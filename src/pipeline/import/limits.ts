@@ -1,18 +1,18 @@
 /** Limits on imported workflows. */
 
 /**
- * The work-limit steps (see `work-limit.ts`) charged each time an included file or local action is
- * read. This allows 10,000 reads.
+ * The steps charged against the pipeline's work limit (see `work-limit.ts`) each time an included
+ * file or local action is read. The limit therefore allows at most 10,000 reads.
  */
 export const STEPS_PER_INCLUDE = 10_000;
 /**
- * The work-limit steps charged for expanding one script line, step or template, not counting its
- * text.
+ * The fixed number of steps charged against the pipeline's work limit for expanding one script
+ * line, workflow step or template. Its text is charged separately.
  */
 export const STEPS_PER_EXPANSION = 400;
 /**
- * The work-limit steps charged per expanded character. This allows more text than fits in a
- * pipeline file.
+ * The steps charged against the pipeline's work limit for each character of expanded text. At this
+ * rate, the limit allows more text than a pipeline file can hold.
  */
 export const STEPS_PER_CHARACTER = 2;
 

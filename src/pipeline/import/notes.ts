@@ -22,7 +22,9 @@ export interface ImportNote {
  */
 export type Hints = Readonly<Record<string, string | ((value: InputNode) => string | undefined)>>;
 
-/** The hint for a key that can be ignored without a note. */
+/**
+ * A `Hints` entry for an unsupported key that is harmless, so the importer drops it without a note.
+ */
 export const noNote = (): undefined => undefined;
 
 /** Returns a hint that produces a note unless the key's value matches `usual`. */
@@ -40,8 +42,8 @@ export class Notes {
   }
 
   /**
-   * Records a note and returns it as the text of a comment. The comment includes `instead` only the
-   * first time that it is suggested.
+   * Records an import note and returns its text for use as a comment in the generated pipeline. The
+   * suggestion `instead` appears only in the first such comment.
    */
   add({ span }: { readonly span: Span }, what: string, instead: string): string {
     const { file, line } = this.#sources.placeOf(span.start);

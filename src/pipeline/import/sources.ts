@@ -21,8 +21,8 @@ const FILES_MAX = 100;
 export class Sources {
   readonly #readBeside: ReadRepositoryFile;
   /**
-   * The files read so far. They share one range of offsets: each file starts at `from`, just after
-   * the previous file ends.
+   * The files read so far. Source positions are offsets into the concatenation of all files, and
+   * `from` is the offset at which a file starts.
    */
   readonly #texts: { readonly from: number; readonly file: string; readonly problems: Problems }[] =
     [];

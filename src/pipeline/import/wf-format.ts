@@ -44,7 +44,10 @@ type Measured = Pick<RecordedTask, 'runtimeSeconds' | 'cores' | 'memoryBytes'>;
 
 interface Draft extends Measured {
   readonly id: string;
-  /** A second name by which edges may refer to this task, provided that no other task has it. */
+  /**
+   * An alternative name that `parents` and `children` lists may use for this task. It is ignored
+   * unless it is unique.
+   */
   readonly alias: string | undefined;
   readonly parents: readonly string[];
   readonly children: readonly string[];

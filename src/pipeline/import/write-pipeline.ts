@@ -18,8 +18,8 @@ export interface WriteOptions {
 }
 
 /**
- * Shorter run times become `true` instead of `sleep`, because starting a process takes longer than
- * that.
+ * A task shorter than this becomes the command `true` instead of `sleep`, because starting a
+ * process already takes longer.
  */
 const SLEEP_STEP_SECONDS = 1e-6;
 

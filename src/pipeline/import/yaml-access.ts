@@ -11,14 +11,14 @@ export interface YamlMap {
 }
 
 /**
- * The keys that have been read; `unread` returns the others. A key is identified by its span, which
- * survives when maps are merged.
+ * The YAML keys that the importer has read. `unread` reports all others. A key is identified by its
+ * `Span` object, which stays the same when maps are merged.
  */
 const asked = new WeakSet<Span>();
 
 /**
  * Returns a map's entries, including those merged in with `<<: [*a, *b]`. Unlike `at` and
- * `namedIn`, it does not mark them as read.
+ * `readEntries`, it does not mark them as read.
  */
 export function entriesOf(node: InputNode | undefined): readonly InputEntry[] {
   if (node?.kind !== 'map') return [];

@@ -15,7 +15,7 @@ export type GivenFiles =
       readonly name: string;
       readonly executable: boolean;
     }
-  /** The reference that an earlier run carries. */
+  /** A reference to already uploaded files, taken from the parameters of an earlier run. */
   | { readonly from: 'ref'; readonly ref: FilesRef };
 
 export function isFileType(type: ParamType): type is FileParamType {
@@ -29,7 +29,10 @@ export function filesForm(type: FileParamType): string {
     : 'a directory, a file or a pattern, a list of them, blob:CID, or {cid: CID}';
 }
 
-/** Returns undefined if the value has the wrong form. It does not look at the file system. */
+/**
+ * Parses the value of a file parameter without accessing the file system. Returns undefined if the
+ * value is malformed.
+ */
 export function readGivenFiles(given: Json, type: FileParamType): GivenFiles | undefined {
   if (typeof given === 'string')
     return given.startsWith('blob:') ? blobOf(given.slice('blob:'.length), type) : pathsOf([given]);

@@ -17,8 +17,9 @@ import type { ParamSpec } from './spec.ts';
 type Texts = ReadonlyMap<string, string>;
 
 /**
- * Returns the text of each number that JavaScript would print differently, by parameter name.
- * @param given The parameter values, as for `resolveParams`.
+ * Returns the original spelling of each number parameter that parsing would change, such as `3.10`,
+ * by parameter name.
+ * @param given The parameter values as the user gave them.
  */
 export function writtenNumbers(
   params: Readonly<Record<string, ParamSpec>>,
@@ -29,13 +30,17 @@ export function writtenNumbers(
     if (type !== 'number') continue;
     const value = (Object.hasOwn(given, name) ? given[name] : undefined) ?? written;
     const text = typeof value === 'string' ? value.trim() : '';
-    // Only plain decimals keep their spelling. Forms such as 1e3 reach commands as digits.
+    // Only plain decimals such as `3.10` keep their spelling. Other forms are normalised, so `1e3`
+    // becomes `1000`.
     if (/^-?(?:0|[1-9]\d*)\.\d+$/.test(text) && !isAsWritten(text)) texts.set(name, text);
   }
   return texts;
 }
 
-/** Substitutes the original text of these numbers into the templates that refer to them. */
+/**
+ * Replaces references to the number parameters in `texts` with their original spelling, such as
+ * `3.10`.
+ */
 export function withWrittenNumbers(
   templates: Readonly<Record<string, string>>,
   texts: Texts,

@@ -13,7 +13,10 @@ export interface ParamSpec {
   readonly description: string;
   /** Whether a run without this parameter is refused. A required parameter has no default. */
   readonly required: boolean;
-  /** For file parameters, this is a path or a pattern relative to the pipeline file. */
+  /**
+   * The default value, or null if there is none. For a file parameter, it is a path or a pattern
+   * relative to the pipeline file.
+   */
   readonly default: ParamValue | null;
   /** The text of a numeric default that JavaScript would print differently, such as `3.10`. */
   readonly written?: string;
@@ -32,15 +35,21 @@ export interface GivenParams {
   readonly onDoubt?: ((doubt: string) => void) | undefined;
 }
 
-/** The parameters of a pipeline at the time when its reusable pipelines are expanded. */
+/** The parameter values that are available when a pipeline's reusable pipelines are expanded. */
 export interface KnownParams extends GivenParams {
   /** Parameters whose value is a module's output, and so is unknown until that module has run. */
   readonly fromOutputs: Readonly<Record<string, Json>>;
-  /** Whether the defaults are in use before submission. Errors that they cause are ignored. */
+  /**
+   * True for the trial expansion with default values that happens when the file is loaded. Errors
+   * caused by those values are ignored.
+   */
   readonly isOnlySeen: boolean;
 }
 
-/** Returns why a value of the right type is not allowed, as the end of a sentence about it. */
+/**
+ * Checks a value against the parameter's `min`, `max` and `enum`. Returns a message fragment such
+ * as "must be at least 1", or undefined if the value is valid.
+ */
 export function paramFault(
   value: ParamValue,
   { min, max, enum: values }: ParamSpec,

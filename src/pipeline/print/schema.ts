@@ -1,13 +1,14 @@
 /**
- * The pipeline format as a JSON Schema, for completion and validation in editors. It describes
- * single values only. The loader checks whatever needs the whole file, such as cycles.
+ * The pipeline format as a JSON Schema, for completion and validation in editors. The schema
+ * validates individual values only. Rules that span the whole file, such as the absence of cycles,
+ * are checked by the loader.
  */
 import { moduleKeys } from '../fields/module/registry.ts';
 import { pipelineKeys } from '../fields/pipeline/registry.ts';
 import type { JsonSchema } from '../fields/value-types.ts';
 import * as types from '../fields/value-types.ts';
 
-/** Returns a schema of draft 7, which editors support best. */
+/** Returns the schema in JSON Schema draft 7, the version that editors support best. */
 export function pipelineSchema(): Record<string, unknown> {
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
@@ -18,7 +19,8 @@ export function pipelineSchema(): Record<string, unknown> {
       module: { ...types.map(moduleKeys).schema, ...exactlyOneOf('run', 'uses', 'call') },
     },
   };
-  // Fields share objects, which a caller must not be able to change and YAML would print as aliases.
+  // Return a deep copy. The schema shares objects between fields, so a caller could otherwise
+  // modify them, and YAML output would contain aliases.
   return JSON.parse(JSON.stringify(schema)) as Record<string, unknown>;
 }
 

@@ -1,15 +1,22 @@
-/** Converts the model to the file format, with all defaults written out. Loading it gives the same model. */
+/**
+ * Converts a parsed pipeline back to the pipeline file format, with all defaults written out.
+ * Loading the result gives the same pipeline.
+ */
 import type { Json } from '../../records/json.ts';
 import { withDeferredExpressions } from '../fields/module/deferred-values.ts';
 import { jsonOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 
-/** A pipeline whose modules are generated must be expanded first. */
+/**
+ * Returns the pipeline as JSON. If a `modules` function generates the modules, call
+ * `expandPipeline` first.
+ */
 export function pipelineToJson(pipeline: Pipeline): Record<string, Json> {
   const json: Record<string, Json> = {};
   for (const field of pipelineFields) Object.assign(json, field.toJson?.(pipeline));
-  // The list form keeps the order. An object would put modules with numeric names first.
+  // Write `modules` as a list to keep their order. A JavaScript object would move numeric names to
+  // the front.
   return { ...json, modules: pipeline.modules.map((module) => moduleToJson(module, pipeline)) };
 }
 

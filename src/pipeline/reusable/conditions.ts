@@ -1,18 +1,17 @@
 /**
- * Rewrites the conditions in a reusable pipeline. Status functions such as `success()` normally
- * cover everything upstream of a module. In a reusable pipeline they cover only its own modules, as
- * in a reusable workflow of GitHub Actions. If the including module is skipped, all of its modules
- * are skipped.
+ * Rewrites the `if` conditions of the modules in a reusable pipeline. Status functions such as
+ * `success()` normally consider all upstream modules. Inside a reusable pipeline they consider only
+ * that pipeline's modules, as in GitHub Actions. If the including module is skipped, the whole
+ * reusable pipeline is skipped.
  */
 import { literal, withCalls } from '../expressions/renaming.ts';
 
 export interface ReusableCondition {
-  /**
-   * The condition of the including module, or null if it runs when its dependencies have succeeded.
-   */
+  /** The `if` of the module that includes the reusable pipeline, or null if it has none. */
   readonly outer: string | null;
   /**
-   * Whether the reusable pipeline can also be skipped because a dependency or another copy fails.
+   * Whether the whole reusable pipeline may be skipped because a dependency of the including
+   * module, or another `foreach` copy, fails.
    */
   readonly mayBeLeftOut: boolean;
   /** The condition of the module inside the reusable pipeline. */
@@ -32,7 +31,10 @@ export function expandedCondition(condition: ReusableCondition): string | null {
   return condition.innerNeeds.length === 0 ? ofFirst(condition) : ofLater(condition);
 }
 
-/** Handles a module without inner dependencies, which inherits those of the including module. */
+/**
+ * Returns the condition of a module that has no dependencies inside the reusable pipeline. Such a
+ * module inherits the dependencies of the including module.
+ */
 function ofFirst({ outer, inner }: ReusableCondition): string | null {
   if (inner === null) return outer;
   const own = withStanding(inner, [], []);
@@ -44,8 +46,8 @@ function ofLater(condition: ReusableCondition): string | null {
   const { outer, mayBeLeftOut, inner, innerNeeds, innerBefore, innerFirst } = condition;
   const isAsked = inner !== null && asksForStanding(inner);
   const isOrdinary = outer === null || calledIn(outer).every((name) => name === 'success');
-  // If the reusable pipeline is skipped, so are this module's dependencies, and that already skips
-  // this module.
+  // The including module's condition need not be repeated here. If it skips the reusable pipeline,
+  // this module's dependencies are skipped, and so is this module.
   if (isOrdinary && (!isAsked || (outer === null && !mayBeLeftOut))) return inner;
   if (!isAsked)
     return [
@@ -75,7 +77,10 @@ function asksForStanding(text: string): boolean {
   return calledIn(text).length > 0;
 }
 
-/** Replaces the status functions with tests of only the given modules. */
+/**
+ * Rewrites `success()` and `failure()` into explicit result checks, so that they consider only the
+ * given modules: `needs` for success and `before` for failure.
+ */
 function withStanding(text: string, needs: readonly string[], before: readonly string[]): string {
   return withCalls(text, (name) => {
     if (name === 'success')

@@ -43,10 +43,16 @@ export interface ReusableCopy extends ReusableUse {
 }
 
 const ITEM_NAME_MAX = 60;
-/** This leaves space for the number that distinguishes items with the same prefix. */
+/**
+ * The shortest length to which an item's name is truncated. It leaves space for a suffix such as `
+ * #2`, which distinguishes names that become equal.
+ */
 const ITEM_NAME_MIN = 12;
 
-/** Returns the parameters to use before submission: defaults, and placeholders for the rest. */
+/**
+ * Returns the parameters for expanding a pipeline before it is submitted: the defaults, and
+ * placeholders for required parameters.
+ */
 export function previewParams(
   pipeline: Pick<Pipeline, 'name' | 'params' | 'generate'>,
 ): KnownParams {
@@ -60,14 +66,20 @@ export function dependsOnParams({ foreach }: PipelineModule, { pipeline }: Reusa
   return type === 'expression' || type === 'matrix' || pipeline.settle !== undefined;
 }
 
-/** The cost of one copy, or of one module or parameter in it, without its text. */
+/**
+ * The steps charged against the pipeline's work limit for each copy of a reusable pipeline, and for
+ * each module and parameter in that copy. Text is charged separately.
+ */
 export const STEPS_PER_COPY = 100;
 
 export function chargeExpansion(steps: number): void {
   chargePipeline(steps, 'expanding its reusable pipelines');
 }
 
-/** Adds up the modules of a pipeline as the copies are chosen, before any of their modules is created. */
+/**
+ * A running total of a pipeline's modules. It enforces the module limit before the modules of
+ * reusable pipelines are created.
+ */
 export class ModuleCount {
   #count = 0;
 
@@ -82,8 +94,8 @@ export class ModuleCount {
 }
 
 /**
- * Returns one copy, or one for each item of the module's list. Reports a problem if the items are
- * unknown at submission.
+ * Returns the copies of the reusable pipeline that a module includes: one per `foreach` item, or a
+ * single copy without `foreach`. Reports a problem if the items are unknown at submission.
  */
 export function copiesOf(
   module: PipelineModule,
@@ -94,7 +106,7 @@ export function copiesOf(
   problems: Problems,
 ): readonly ReusableCopy[] {
   const { name, condition, foreach } = module;
-  // Copies that get the same values share one expansion.
+  // Cache the expansions, so that copies with equal `with` values are expanded only once.
   const expansions = new Map<string, Pipeline>();
   const settled = (copy: ReusableCopy): ReusableCopy => {
     chargeExpansion(STEPS_PER_COPY * (1 + Object.keys(part.pipeline.params).length));
@@ -168,16 +180,16 @@ function itemsOf(
     if (list.type !== 'list') return refuse('file');
     return list.values.map((value, at) => ({ value, written: list.written?.[at] ?? value }));
   } catch (error) {
-    // A default that gives no valid list is not an error, because the submitted value may replace
-    // it.
+    // Before submission, the list is computed from default parameter values. Ignore errors then,
+    // because the submitted values may be valid.
     if (!isSkeinError(error) || !known.isOnlySeen) throw error;
     return [{ value: null }];
   }
 }
 
 /**
- * Names the copies. Users type these names, so they are unique and short enough for the module name
- * limit.
+ * Returns a name such as `deploy (eu)` for each copy of a reusable pipeline. Users type these
+ * names, so they are made unique and short enough for the module name limit.
  */
 function namesOfCopies(
   module: string,
@@ -202,8 +214,8 @@ function namesOfCopies(
 }
 
 /**
- * Replaces references to `item` and its fields with their values. The fields match those in
- * `expressions.ts`.
+ * Returns a `Rename` that replaces `item` and its properties with literal values. The properties
+ * must match those that `itemData` in `expressions.ts` provides.
  */
 function itemAsValue({ value, written = value }: SpelledValue, index: number): Rename {
   const own = typeof value === 'object' && value !== null ? Object.keys(value) : [];
@@ -227,8 +239,8 @@ function itemAsValue({ value, written = value }: SpelledValue, index: number): R
 }
 
 /**
- * Returns the value as an expression.
- * @param isRead Whether a field access follows it.
+ * Returns an expression that evaluates to the value.
+ * @param isRead Whether a property access, such as `.name`, will be appended to the expression.
  */
 function valueText({ value, written = value }: SpelledValue, isRead: boolean): string {
   if (typeof value === 'string' && typeof written === 'string' && !isRead) return literal(value);
@@ -255,7 +267,10 @@ function settledText(template: string): string {
   return asTemplate(evaluateEnv({ text: template }, { params: {}, needs: {} })['text']!);
 }
 
-/** Expands the copy's pipeline for the values of `with`, if its modules depend on them. */
+/**
+ * If the modules of the included pipeline depend on its parameters, expands that pipeline with this
+ * copy's `with` values.
+ */
 function withOwnParams(
   copy: ReusableCopy,
   known: KnownParams,

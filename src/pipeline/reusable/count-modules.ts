@@ -10,7 +10,8 @@ import { quote, type Problems } from '../text/problems.ts';
 import { reusableUsedBy } from './load.ts';
 
 /**
- * @param read parses the file at an absolute path.
+ * Refuses a pipeline that would have too many modules once its reusable pipelines are expanded.
+ * @param read Parses the file at an absolute path.
  * @throws SkeinError PIPELINE_INVALID
  */
 export async function checkModuleCount(
@@ -23,7 +24,8 @@ export async function checkModuleCount(
   const counts = new Map<string, number>();
   const countFile = async (file: string): Promise<number> => {
     if (counts.has(file)) return counts.get(file)!;
-    // A file that uses itself finds this entry. The cycle is reported when the files are loaded.
+    // Store a provisional count, so that a file that includes itself does not recurse forever. The
+    // cycle is reported later, when the files are loaded.
     counts.set(file, 1);
     let count = 0;
     for (const module of modulesOf(await read(file)))
@@ -57,7 +59,10 @@ function modulesOf(root: InputNode | undefined): readonly InputNode[] {
   return root?.kind === 'map' ? modulesIn(root) : [];
 }
 
-/** Returns 0 unless the file itself says how many copies there are. */
+/**
+ * Returns how many times a module includes its reusable pipeline, or 0 if that cannot be counted
+ * from literal lists in the file.
+ */
 function copiesOf(module: InputNode): number {
   const foreach = fieldOf(module, 'foreach');
   if (foreach !== undefined) return lengthOf(foreach);

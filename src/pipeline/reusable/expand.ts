@@ -52,7 +52,10 @@ import {
 } from './results.ts';
 import { rewrittenModule } from './rewrite-module.ts';
 
-/** This stays below the expression library's length limit, with space for surrounding text. */
+/**
+ * The maximum length of a generated expression. It is below the expression library's limit, to
+ * leave space for the expression into which it is inserted.
+ */
 const EXPRESSION_LENGTH_MAX = 18_000;
 
 /** The replacement for a parameter of a reusable pipeline. */
@@ -61,7 +64,10 @@ type Bound =
   | { readonly type: 'value'; readonly text: string }
   /** The parameter refers to a file parameter of the including pipeline. */
   | { readonly type: 'param'; readonly param: string }
-  /** The parameter refers to an artifact, or to one from each copy of a reusable pipeline. */
+  /**
+   * The parameter refers to a module's artifact. If the producer is a reusable pipeline with
+   * `foreach`, `from` has one artifact per copy.
+   */
   | { readonly type: 'output'; readonly from: readonly FilesFrom[] };
 
 interface FilesFrom {
@@ -95,7 +101,11 @@ export function expandReusable(
   return { ...whole, settle };
 }
 
-/** Values of `with` are written into expressions, which can make them too long, too deep or too expensive to evaluate. */
+/**
+ * Expands the reusable pipelines for the given parameters. Substituting `with` values can make an
+ * expression too long, too deeply nested or too expensive to evaluate; such errors are reported as
+ * problems.
+ */
 function assemble(
   pipeline: Pipeline,
   parts: ReadonlyMap<string, ReusableUse>,
@@ -120,7 +130,10 @@ class Assembly {
   /** The copies of each reusable pipeline, by the name of the including module. */
   readonly #parts: ReadonlyMap<string, readonly ReusableCopy[]>;
   readonly #problems: Problems;
-  /** The pipeline's parameters, plus those added for the file parameters of reusable pipelines. */
+  /**
+   * The including pipeline's parameters, plus those that `#ownParam` generates for the file
+   * parameters of reusable pipelines.
+   */
   readonly #params: Record<string, ParamSpec>;
   readonly #bound = new Map<string, ReadonlyMap<string, Bound>>();
   readonly #ends = new Map<string, readonly string[]>();
@@ -193,7 +206,8 @@ class Assembly {
     const inputs = module.files.inputs.flatMap((input) =>
       'param' in input ? [input] : inputsFrom(input.variable, this.#filesOf(input)),
     );
-    // A reusable pipeline with an empty list produces no artifacts, so these inputs are empty.
+    // An input is empty if it comes from a reusable pipeline whose `foreach` list is empty, because
+    // no artifacts are produced.
     const absent = module.files.inputs.filter(
       ({ variable }) => !inputs.some((input) => input.variable === variable),
     );
@@ -255,8 +269,8 @@ class Assembly {
   }
 
   /**
-   * Sets the module's dependencies, including every module that it refers to through values of
-   * `with`.
+   * Returns the module with its final dependencies: `needs`, plus every module that its
+   * expressions, inputs or `foreach` refer to after `with` values are substituted.
    */
   #withNeeds(module: PipelineModule, needs: readonly string[]): PipelineModule {
     const read: string[] = [];
@@ -282,8 +296,9 @@ class Assembly {
   }
 
   /**
-   * Returns all modules of a reusable pipeline. For a nested one it returns none, because they are
-   * already dependencies.
+   * Returns the names of all modules of the reusable pipeline that `part` includes. Returns none if
+   * `part` is nested in another reusable pipeline, because the inner expansion already added those
+   * dependencies.
    */
   #allOf(part: string): readonly string[] {
     return (this.#parts.get(part) ?? []).flatMap(({ name, pipeline }) =>
@@ -292,8 +307,9 @@ class Assembly {
   }
 
   /**
-   * Resolves a dependency on a reusable pipeline to its final modules. When those have finished,
-   * the whole reusable pipeline has finished.
+   * Returns the modules to wait for in place of the dependency `need`. If `need` includes a
+   * reusable pipeline, these are that pipeline's final modules, on which no other module in it
+   * depends.
    */
   #endsOf(need: string): readonly string[] {
     const copies = this.#parts.get(need) ?? [];
@@ -407,8 +423,8 @@ class Assembly {
   }
 
   /**
-   * Adds a parameter to the including pipeline for a file parameter that `with` omits or gives as a
-   * path.
+   * Declares a new parameter on the including pipeline and returns its name. It supplies a file
+   * parameter of the reusable pipeline that `with` omits or sets to a literal path.
    */
   #ownParam(
     { name, pipeline }: ReusableCopy,
@@ -454,7 +470,10 @@ class Assembly {
       : [{ variable, param: bound.type === 'param' ? bound.param : input.param }];
   }
 
-  /** Rebases the path in `uses`, which is relative to the reusable pipeline's file. */
+  /**
+   * Returns the module's action with its `uses` path made relative to the including pipeline's file
+   * instead of the reusable pipeline's file.
+   */
   #actionOf(module: PipelineModule, { pipeline }: ReusableCopy): PipelineModule['action'] {
     const action = fileActionOf(module.action);
     if (action === undefined) return module.action;
@@ -549,7 +568,10 @@ function writtenOf(modules: readonly PipelineModule[]): string {
     : texts.map((text) => (text.includes('||') ? `(${text})` : text)).join(' && ');
 }
 
-/** The files of several modules share one variable, and so one directory. */
+/**
+ * Returns one input per artifact. All inputs use the same environment variable, so their files are
+ * placed in one directory.
+ */
 function inputsFrom(variable: string, from: readonly FilesFrom[]): PipelineInput[] {
   return from.map((files) => ({ variable, ...files }));
 }

@@ -20,9 +20,15 @@ export const NO_REUSABLE_PIPELINES: ReusablePipelines = new Map();
 export interface ReusableLocation {
   /** The source files of the outermost pipeline, if this one is itself a reusable pipeline. */
   readonly common?: CommonSource | undefined;
-  /** Null if only the pipeline's text is available. Validation then refuses `uses` with a file. */
+  /**
+   * The directory of the pipeline file, or null if only its text is available. In that case,
+   * validation refuses any `uses` that names a file.
+   */
   readonly directory: string | null;
-  /** The absolute paths of the files that led here, with this one last. */
+  /**
+   * The chain of including files as absolute paths, ending with the current file. It is used to
+   * detect cycles.
+   */
   readonly within: readonly string[];
 }
 

@@ -1,26 +1,36 @@
 /**
- * Describes an expanded reusable pipeline to the modules around it: its result, its outputs and its
- * final modules.
+ * Computes what other modules see of an expanded reusable pipeline: its result, its outputs and the
+ * modules to wait for.
  */
 import type { PipelineModule } from '../model.ts';
 import { chargeExpansion, type ReusableCopy } from './copies.ts';
 import type { ReusableCondition } from './conditions.ts';
 import { literal } from '../expressions/renaming.ts';
 
-/** An `if` can list about forty modules. Longer results use `NAME/*`, which requires level 3. */
+/**
+ * The maximum length of a result expression that names each module of a reusable pipeline, which is
+ * enough for about forty modules. Beyond that, the shorthand `needs['NAME/*']` is used, which
+ * requires nodes with feature level 3.
+ */
 const NAMED_LENGTH_MAX = 3_000;
-/** The cost of writing the name of one module into an expression. */
+/**
+ * The steps charged against the pipeline's work limit for each module name in a generated
+ * expression.
+ */
 const STEPS_PER_NAME = 10;
 
 const modulesByName = new WeakMap<readonly PipelineModule[], ReadonlyMap<string, PipelineModule>>();
 
-/** Returns the final modules of a copy. Once they have finished, all of its modules have. */
+/**
+ * Returns the final modules of one copy of a reusable pipeline: those on which no other module in
+ * the copy depends. Once they have finished, the whole copy has finished.
+ */
 export function finalModulesOf({ name, pipeline: { modules } }: ReusableCopy): string[] {
   const inner = new Set(modules.flatMap(({ needs, after }) => [...needs, ...after]));
   return modules.filter((each) => !inner.has(each.name)).map((each) => `${name}/${each.name}`);
 }
 
-/** Returns an expression for the combined result of all copies. */
+/** Returns an expression for the combined result of all copies of a reusable pipeline. */
 export function resultOf(copies: readonly ReusableCopy[]): string {
   const results = copies.flatMap(({ name, pipeline }) =>
     pipeline.modules.map((module) => `needs[${literal(`${name}/${module.name}`)}].result`),
@@ -45,7 +55,10 @@ export function listOfValues(values: readonly string[]): string {
     : `fromJSON(format('${form}', ${values.map((value) => `toJSON(${value})`).join(', ')}))`;
 }
 
-/** Returns the modules of a reusable pipeline that are upstream of a module with a condition. */
+/**
+ * Returns the modules upstream of the given module within its reusable pipeline. They are needed
+ * only to rewrite `if`, so the lists are empty for a module without one.
+ */
 export function upstreamModulesOf(
   part: string,
   { needs, condition }: PipelineModule,
@@ -68,8 +81,8 @@ export function upstreamModulesOf(
 }
 
 /**
- * Returns a no-op module that replaces a reusable pipeline with an empty list. It keeps its
- * dependents ordered after its dependencies.
+ * Returns the no-op module that stands in for a reusable pipeline whose `foreach` list is empty.
+ * Downstream modules thus still wait for the including module's dependencies.
  */
 export function withoutItems(module: PipelineModule): PipelineModule {
   return {
@@ -81,8 +94,8 @@ export function withoutItems(module: PipelineModule): PipelineModule {
 }
 
 /**
- * Returns the including module with `fail-fast` and `max-parallel` applied to one copy, as
- * `together` and `after`.
+ * Returns the including module as it applies to the copy at index `at`. `fail-fast` is implemented
+ * as a `together` group, and `max-parallel` as an `after` dependency on an earlier copy.
  */
 export function withCopyLimits(
   module: PipelineModule,

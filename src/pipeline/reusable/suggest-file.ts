@@ -5,7 +5,8 @@ import { didYouMean } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
 /**
- * Returns a hint that keeps the directory as it was written.
+ * Returns a "did you mean" hint with a similarly named file in the same directory, or undefined if
+ * there is none.
  * @param kind Matches the file names that are candidates.
  */
 export async function suggestFile(

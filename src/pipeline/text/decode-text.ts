@@ -3,13 +3,13 @@
 export type Decoded =
   | { readonly text: string }
   | {
-      /** The error, as the rest of a sentence that starts with the file. */
+      /** The error as a phrase to append to the file name, such as "is not valid UTF-16 text". */
       readonly fault: string;
     };
 
 /**
- * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Legacy code pages cannot be told
- * apart, so the error names the first invalid byte.
+ * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Legacy encodings such as Latin-1
+ * cannot be detected reliably, so they give an error that names the first invalid byte.
  */
 export function decodeText(bytes: Uint8Array): Decoded {
   const encoding = encodingOf(bytes);

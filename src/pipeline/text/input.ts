@@ -1,6 +1,7 @@
 /**
- * Parses YAML, JSON and the values of a TypeScript definition into one tree format. Only text has
- * positions. Validation uses only this tree, so every format gets the same rules and messages.
+ * Parses YAML, JSON and the values of a TypeScript definition into one tree format. Validation uses
+ * only this tree, so every format gets the same rules and messages. Trees from TypeScript have no
+ * source positions.
  */
 import {
   isAlias,
@@ -84,7 +85,8 @@ export function readText(
   const unexplained: YAMLError[] = [];
   for (const error of [...document.errors, ...document.warnings]) {
     const [start] = error.pos;
-    // A file that consists only of brackets causes this error at every level, so report it once.
+    // Very deep nesting, as in a file of only `[`, causes this error at every level. Report it
+    // once.
     if (error.code === 'RESOURCE_EXHAUSTION') {
       problems.add({ start, end: start + 1 }, `nested deeper than ${NESTING_MAX} levels`);
       break;
@@ -99,8 +101,8 @@ export function readText(
     }
     if (explained.size === 0) unexplained.push(error);
   }
-  // The parser also reports follow-on errors. Keep only those on lines before the first explained
-  // one.
+  // One mistake often causes follow-on errors. Report the parser's raw errors only for lines before
+  // the first mistake that `explainSyntax` recognised.
   const firstSlip = Math.min(...explained);
   for (const error of unexplained) {
     const [start, end] = error.pos;
@@ -254,8 +256,8 @@ class YamlReader {
   }
 
   /**
-   * Resolves an alias by sharing its target. The size that it would have if expanded counts against
-   * the limits.
+   * Resolves a YAML alias to the anchored node without copying it. The node's full size still
+   * counts towards the limits on alias expansion.
    */
   #alias(node: Alias): InputNode {
     const span = spanOf(node);

@@ -9,12 +9,15 @@ import { didYouMean, NOWHERE, quote, type Problems, type Span } from './problems
 import { suggest } from './suggest.ts';
 import { DURATION_FORM, formatDuration, parseDuration, parseSize, SIZE_FORM } from './units.ts';
 
-/** The keys that a map may have, may have in a later version, or has in other tools. */
+/**
+ * The keys of a map: valid ones (`known`), ones reserved for a later version (`later`), and hints
+ * for keys from other tools (`foreign`).
+ */
 export interface Vocabulary {
   readonly known: readonly string[];
   readonly later?: readonly string[];
   readonly foreign?: Readonly<Record<string, string>>;
-  /** A clause that lists the keys of this map which accept expressions. */
+  /** Text for error messages that lists the keys which accept expressions. */
   readonly expressions?: string;
 }
 
@@ -47,7 +50,10 @@ export class Fields {
     return this.#where;
   }
 
-  /** The end of a message about a value that contains an expression but must be plain text. */
+  /**
+   * The error text, such as "cannot contain an expression", for a key that accepts only literal
+   * values.
+   */
   get expressionFault(): string {
     const { expressions } = this.#vocabulary;
     return expressions === undefined ? NO_EXPRESSION : `${NO_EXPRESSION}; ${expressions}`;
@@ -171,8 +177,8 @@ export class Fields {
   }
 
   /**
-   * Reports `says` at the node, prefixed with the key's label. Returns undefined so that a reader
-   * can return the call.
+   * Reports an invalid value. The message is the key's label followed by `says`. Always returns
+   * undefined, so callers can write `return fields.wrong(…)`.
    */
   wrong(
     node: InputNode,

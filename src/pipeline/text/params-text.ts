@@ -52,7 +52,7 @@ function givenBy(node: InputNode): Json {
       return node.items.map(givenBy);
     case 'scalar':
       if (typeof node.value === 'number') return node.source;
-      // Keep other YAML spellings, such as `True`, as written.
+      // A boolean that is not spelled `true` or `false`, such as `True`, is kept as text.
       return typeof node.value !== 'boolean' || String(node.value) === node.source
         ? node.value
         : node.source;

@@ -34,8 +34,8 @@ export function suggest(
 }
 
 /**
- * Allows one typo for every three characters. A name of two characters allows none, because
- * anything would be close.
+ * Returns the maximum edit distance for a suggestion: one edit per three characters. Names of one
+ * or two characters allow no edits, because almost any short name would match.
  */
 function slipsMax(name: string): number {
   return Math.floor(Math.min(name.length, COMPARED_LENGTH_MAX) / 3);

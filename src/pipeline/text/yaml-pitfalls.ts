@@ -43,7 +43,10 @@ export function explainSyntax(error: YAMLError, text: string): YamlMistake | und
   );
 }
 
-/** Explains the errors whose position the parser reports correctly. */
+/**
+ * Explains those syntax errors for which the parser's reported position points at the actual
+ * mistake.
+ */
 function explainPlace({ code, pos, message }: YAMLError, text: string): YamlMistake | undefined {
   const span = { start: pos[0], end: pos[1] };
   const missing = /end with a (.)$/.exec(message)?.[1];
@@ -69,7 +72,8 @@ function explainPlace({ code, pos, message }: YAMLError, text: string): YamlMist
       message: '`#` starts a comment',
       detail: { hint: 'quote a string that starts with `#`' },
     };
-  // At the end of the file, this error means that an earlier value was not closed as intended.
+  // Skip this explanation at the end of the file, where the real cause is an earlier value that was
+  // not closed properly.
   if (message.startsWith('Implicit map keys need') && pos[0] < text.trimEnd().length)
     return {
       span,
@@ -97,7 +101,10 @@ function endInComment(text: string, before: number, missing: string): YamlMistak
   };
 }
 
-/** Explains `run: echo a: b`, or a line that is indented as if it continued the previous value. */
+/**
+ * Explains two mistakes that YAML parses as a nested map: an unquoted `: ` in a value (`run: echo
+ * a: b`), and a key that is indented too far.
+ */
 function nestedMap(text: string, start: number): YamlMistake | undefined {
   const key = /([^\s{[,"']+|"[^"\n]*"|'[^'\n]*'):[ \t]+$/.exec(
     text.slice(Math.max(0, start - 200), start),

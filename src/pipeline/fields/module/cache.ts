@@ -30,7 +30,9 @@ interface Written {
 }
 
 export interface Caching {
-  /** Whether a stored result of the same work may replace an execution. */
+  /**
+   * Whether the module may reuse the result of an earlier execution with the same code and inputs.
+   */
   readonly cache: boolean;
   /** The dependency caches that are restored before the module runs and saved afterwards. */
   readonly caches: readonly KeyedCache[];
@@ -248,7 +250,7 @@ function checkKey(fields: Fields, span: Span, problems: Problems): Written {
   return { text, span: node.span };
 }
 
-/** Also accepts a key that YAML parses as a number or a boolean. */
+/** Returns a cache `key` as text, even if YAML parsed it as a number or a boolean. */
 function textOf(node: InputNode, fields: Fields): string {
   if (node.kind === 'scalar' && node.value !== null && typeof node.value !== 'string')
     return node.source;

@@ -26,7 +26,10 @@ export interface ConditionDraft {
 export interface If {
   /** The expression of `if`, or null if the module runs when all its dependencies have succeeded. */
   readonly condition: string | null;
-  /** The user's text, if `condition` was rewritten. It is '' if the user wrote no condition. */
+  /**
+   * The `if` as the user wrote it, or '' if there was none. Set only if `condition` has been
+   * rewritten, for a matrix or a reusable pipeline.
+   */
   readonly writtenCondition?: string;
 }
 
@@ -122,7 +125,10 @@ function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined
   return { text, at, written, span };
 }
 
-/** Returns undefined if there are several expressions, or text outside the braces. */
+/**
+ * Returns the text and offset of the single `${{ … }}` in `written`. Returns undefined if there are
+ * several expressions, or text outside the braces.
+ */
 function onlyExpression(written: string): { text: string; at: number } | undefined {
   try {
     const parts = parseTemplate(written).filter(

@@ -1,4 +1,7 @@
-/** Reads the keys that `records/module.ts` declares with `word()`. They reach the run unchanged. */
+/**
+ * Reads the passthrough keys: simple module keys that are declared in `records/module.ts` and
+ * copied unchanged into the run specification.
+ */
 import {
   passthroughFields,
   passthroughFieldsOf,

@@ -22,7 +22,10 @@ import { defineField, type DeferredDraft, type DeferredKey } from './field.ts';
 import type { PipelineForeach } from './items/foreach.ts';
 import { itemsField } from './items/items.ts';
 
-/** The values that replace the expressions while the rest of the module is checked. */
+/**
+ * For each key that accepts an expression, a valid literal that stands in for the expression during
+ * validation.
+ */
 const placeholders: Readonly<Record<DeferredKey, boolean | number>> = {
   'continue-on-error': false,
   'timeout-minutes': 30,
@@ -34,11 +37,17 @@ const MINUTE_MS = 60_000;
 type OpenWords = Readonly<Partial<Record<DeferredKey, string>>>;
 
 export interface Deferred {
-  /** Expressions, without `${{ }}`, whose values replace the placeholders of these keys. */
+  /**
+   * The expression, without `${{ }}`, of each key whose value is computed at submission, such as
+   * `timeout-minutes`. Until then the module holds a placeholder value for that key.
+   */
   readonly open?: OpenWords;
 }
 
-/** This field has no keys of its own. It replaces values that other fields have compiled. */
+/**
+ * Evaluates the expressions in keys such as `continue-on-error`, and overwrites the placeholder
+ * values that other fields compiled for them. It declares no keys of its own.
+ */
 export const deferredField = defineField({
   keys: {},
   dependsOn: [itemsField, withField],
@@ -59,8 +68,9 @@ export const deferredField = defineField({
 });
 
 /**
- * Replaces the expressions in these keys with placeholders, including under `strategy`. Returns the
- * new map and the expressions.
+ * Replaces expressions in `continue-on-error`, `timeout-minutes`, `fail-fast` and `max-parallel`
+ * with placeholder values, including under `strategy`. Returns the new map and the extracted
+ * expressions.
  */
 export function extractDeferred(map: InputMap): {
   plain: InputMap;
@@ -84,7 +94,10 @@ export function extractDeferred(map: InputMap): {
   return open.length === 0 ? { plain: map, open } : { plain: { ...map, entries }, open };
 }
 
-/** Reports each expression that reads something unknown at submission. */
+/**
+ * Reports expressions in deferred keys, such as `timeout-minutes`, that use a value which is not
+ * known at submission.
+ */
 function checkOpenWords(
   {
     module,
@@ -173,8 +186,8 @@ export function withDeferredExpressions(
 }
 
 /**
- * Evaluates `continue-on-error` for each item. If all items agree, it is set on the module, which
- * older nodes also understand.
+ * Evaluates `continue-on-error` for each item and returns the indexes of the items that may fail.
+ * If all may fail, it returns the module-wide flag instead, which older nodes also understand.
  */
 function excuses(
   values: Values,
@@ -191,8 +204,8 @@ function excuses(
 type Item = Parameters<typeof evaluateOverParams>[2];
 
 /**
- * Evaluates the deferred keys of one module. Undefined, as for a missing parameter, means that the
- * key's default applies.
+ * Evaluates the expressions in one module's deferred keys, such as `timeout-minutes`. A method
+ * returns undefined if the key's default applies, for example because a parameter is missing.
  */
 class Values {
   readonly #module: string;

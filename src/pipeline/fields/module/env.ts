@@ -88,7 +88,7 @@ export const envField = defineField({
 });
 
 /**
- * Reads `env` and `env-file`, of which `env` takes precedence.
+ * Returns the variables from `env-file` and `env`. Those in `env` take precedence.
  * @param files The contents of the files that `env-file` names.
  */
 export function checkEnv(fields: Fields, files: EnvFiles, problems: Problems): WrittenValues {
@@ -125,7 +125,10 @@ export function checkEnv(fields: Fields, files: EnvFiles, problems: Problems): W
   return draft;
 }
 
-/** A later file overrides an earlier one. Values are plain text, even if they contain `${{`. */
+/**
+ * Returns the variables from the `env-file` files. A later file overrides an earlier one. Values
+ * are literal text, even if they contain `${{`.
+ */
 function envOfFiles(
   fields: Fields,
   files: EnvFiles,

@@ -1,9 +1,9 @@
 /**
- * A field holds everything about one key of a module, or about a few keys that belong together.
- * To add a key, write a field, list it in `registry.ts` and add the key to `builder.ts`.
+ * A field defines how one module key, or a few related keys, is parsed, validated, compiled and
+ * printed. To add a key, write a field, list it in `registry.ts` and add the key to `builder.ts`.
  *
- * A field's hooks run in the order in which they are declared here. Each one is optional.
- * Export the interfaces that `draft` and `read` return, because the published types name them.
+ * A field's hooks run in the order in which they are declared here. Each one is optional. Export
+ * the interfaces that `draft` and `read` return, because the published types name them.
  */
 import type { ModuleSpec, OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { Json } from '../../../records/json.ts';
@@ -23,11 +23,20 @@ export interface ModuleField<
   Others extends readonly AnyField[] = readonly AnyField[],
 > {
   readonly keys: Keys<Name>;
-  /** The fields whose drafts and values the hooks use. They are read before this one. */
+  /**
+   * Other fields whose `draft` and `read` results this field uses. They are parsed before this
+   * field.
+   */
   readonly dependsOn?: Others;
-  /** Returns data that checks need but the model does not keep, such as positions in the file. */
+  /**
+   * Returns data that is needed only for validation, such as positions in the file. It is not kept
+   * in the parsed pipeline.
+   */
   draft?(fields: Fields, problems: Problems, earlier: NoInfer<Reading<Others>>): Draft;
-  /** Returns this field's members of `PipelineModule`. After a problem it returns a default. */
+  /**
+   * Parses the keys and returns the properties that this field adds to `PipelineModule`. For an
+   * invalid value, it reports a problem and returns a default.
+   */
   read?(fields: Fields, problems: Problems, draft: NoInfer<Reading<Others> & Draft>): Value;
   /** Checks the field's expressions, once all modules have been read. */
   check?(
@@ -37,20 +46,24 @@ export interface ModuleField<
   /** Renames the references in the field's expressions, for matrices and reusable pipelines. */
   rewrite?(module: NoInfer<Value>, rename: Rename): NoInfer<Partial<Value>>;
   /**
-   * Returns the texts whose expressions a node evaluates. A module of a reusable pipeline depends
-   * on every module that they refer to.
+   * Returns the field's strings whose `${{ … }}` expressions are evaluated on the node. When a
+   * reusable pipeline is expanded, every module referenced in these strings is added as a
+   * dependency.
    */
   templates?(module: NoInfer<Value>): readonly string[];
   /**
-   * Returns this field's members of the run specification.
-   * @param spec The members that earlier fields have returned. A field may replace them.
+   * Returns the properties that this field adds to the compiled `ModuleSpec`.
+   * @param spec The properties that earlier fields have returned. This field may overwrite them.
    */
   compile?(
     module: NoInfer<Named & Value & ValuesOf<Others>>,
     context: CompileContext,
     spec: Partial<ModuleSpec>,
   ): Partial<ModuleSpec>;
-  /** Returns the keys as a pipeline file has them. Reading them must give the same value again. */
+  /**
+   * Converts the field back to pipeline file syntax. Parsing the result must give the same value
+   * again.
+   */
   toJson?(
     module: NoInfer<Value & ValuesOf<Others>>,
     pipeline: Pick<EnclosingPipeline, 'source'>,
@@ -70,7 +83,7 @@ interface Named {
   readonly name: string;
 }
 
-/** The state of a module that is being read, as far as the given fields contribute to it. */
+/** A partly parsed module, typed with only the properties that the fields in `List` provide. */
 export type Reading<List extends readonly AnyField[]> = DraftsOf<List> & {
   readonly module: Named & ValuesOf<List>;
   readonly keySpan: Span;
@@ -117,7 +130,10 @@ export interface CompileContext extends GivenParams {
   /** The name of the pipeline file, for messages. */
   readonly file: string;
   readonly paramSpecs: ParamSpecs;
-  /** The text of numeric parameters that JavaScript would print differently, such as `3.10`. */
+  /**
+   * The original spelling of number parameters that would otherwise change, such as `3.10` (printed
+   * as 3.1), by parameter name.
+   */
   readonly numbers: ReadonlyMap<string, string>;
   /** The position of each module in the run, by name. */
   readonly positions: ReadonlyMap<string, number>;
@@ -125,6 +141,9 @@ export interface CompileContext extends GivenParams {
   readonly bundles: ReadonlyMap<string, { readonly name: string }>;
   /** The file names in each parameter that a `foreach` iterates over. */
   readonly fileNames: ReadonlyMap<string, string>;
-  /** Whether this output of the module at this position consists of files and is not a value. */
+  /**
+   * Whether the named output of the module at index `position` is an artifact (files) rather than a
+   * value.
+   */
   isArtifact(position: number, output: string): boolean;
 }

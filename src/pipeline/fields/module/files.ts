@@ -193,8 +193,9 @@ function checkFiles(fields: Fields, problems: Problems): FilesDraft {
 }
 
 /**
- * Returns the key that makes the module a registered function, if any. Such a function runs in the
- * node's process and has no working directory.
+ * Returns the key (`call` or `uses: fn:…`) with which the module calls a registered function, or
+ * undefined if it calls none. Registered functions run in the node's process and have no working
+ * directory.
  */
 function registered(fields: Fields): string | undefined {
   if (fields.get('call') !== undefined) return 'call';
@@ -272,7 +273,7 @@ function patternFault(pattern: string, fields: Fields): string | undefined {
   return pattern.split('/').includes('..') ? 'points outside the working directory' : undefined;
 }
 
-/** Reads one entry of `inputs`. A list gives one input for each item. */
+/** Reads one entry of `inputs`. If its value is a list, returns one input per list element. */
 function readInputs(entry: InputEntry, fields: Fields, problems: Problems): InputDraft[] {
   const { key, value } = entry;
   if (value.kind !== 'list') return [readInput(entry, fields, problems) ?? []].flat();
@@ -320,7 +321,8 @@ function readInput(entry: InputEntry, fields: Fields, problems: Problems): Input
 }
 
 /**
- * Returns undefined unless the text is `${{ needs.MODULE.outputs.NAME }}` or `${{ params.NAME }}`.
+ * Parses an input written as `${{ needs.MODULE.outputs.NAME }}` or `${{ params.NAME }}`. Returns
+ * undefined for any other text.
  */
 function sourceOf(
   text: string,

@@ -38,12 +38,16 @@ export interface HomeCache {
   /** The replacement path, inside the working directory. */
   readonly path: string;
   /**
-   * A shell line that points the tool there. The path is absolute because some tools require that.
+   * An `export` line that makes the tool use `path` as its cache. It uses an absolute path, because
+   * some tools require one.
    */
   readonly setting: string;
 }
 
-/** Returns undefined if no environment variable is known to move this path. */
+/**
+ * Maps a cache path in the home directory, such as `~/.npm`, to a replacement in the working
+ * directory. Returns undefined if the path is not a known tool cache.
+ */
 export function homeCache(path: string): HomeCache | undefined {
   const found = homes.find(([home]) => path === home || path.startsWith(`${home}/`));
   if (found === undefined) return undefined;

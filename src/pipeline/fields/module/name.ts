@@ -29,10 +29,16 @@ export const nameField = defineField({
   toJson: ({ name }) => ({ name }),
 });
 
-/** Module names also appear in directory names, URLs and Prometheus labels. */
+/**
+ * The characters allowed in a module name. They are restricted because names appear in directory
+ * names, URLs and Prometheus labels.
+ */
 const namePattern = /^[A-Za-z0-9_@][A-Za-z0-9_@.:+/-]*$/;
 
-/** Matches the item in the name of a copy of a reusable pipeline, as in `deploy (eu)/push`. */
+/**
+ * Matches the ` (eu)` in a name such as `deploy (eu)/push`. Such names arise when a reusable
+ * pipeline is included once per `foreach` item.
+ */
 const itemPattern = / \([^()`\p{Cc}]+\)(?=\/|$)/gu;
 
 export function isModuleName(name: string): boolean {

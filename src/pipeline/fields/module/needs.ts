@@ -24,7 +24,10 @@ export interface Together {
 }
 
 export interface NeedSpans {
-  /** The position of each name in `needs` and, once that is read, in `after`. */
+  /**
+   * The position in the file of each module name listed in `needs`. `afterField` later adds the
+   * names listed in `after`.
+   */
   readonly needSpans: ReadonlyMap<string, Span>;
 }
 
@@ -87,7 +90,9 @@ export const togetherField = defineField({
   toJson: ({ together }) => (together.length === 0 ? {} : { together }),
 });
 
-/** Skips modules that `--only` has left out of the run. */
+/**
+ * Converts module names to their indexes in the run, skipping modules that `--only` has excluded.
+ */
 function positionsOf(modules: readonly string[], { positions }: CompileContext): number[] {
   return modules.map((name) => positions.get(name)).filter((position) => position !== undefined);
 }

@@ -1,6 +1,7 @@
 /**
- * The order in which each hook visits the fields. These orders keep problem lists, specifications
- * and printed pipelines identical to those of released versions. A new field needs no entry here.
+ * The order in which the module fields are read, checked, compiled and printed. These orders keep
+ * error lists, run specifications and printed pipelines identical to those of released versions. A
+ * new field needs no entry here.
  */
 import { dependenciesFirst } from '../registry.ts';
 import { actionField } from './action/action.ts';
@@ -25,7 +26,10 @@ import { retryField } from './retry.ts';
 import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
 
-/** Returns all fields, with the unlisted ones in registry order between `first` and `last`. */
+/**
+ * Returns all module fields: those in `first`, then the remaining ones in registry order, then
+ * those in `last`.
+ */
 function ordered(
   first: readonly ModuleField[],
   last: readonly ModuleField[] = [],

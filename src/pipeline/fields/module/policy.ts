@@ -215,8 +215,9 @@ const foreignLimitKeys = {
 };
 
 /**
- * Reads the name of a mutex or limit. All runs share these names, so expressions are refused and
- * the file shows exactly what is locked.
+ * Reads the name of a mutex or limit. These names are shared by all runs in the cluster.
+ * Expressions are not allowed in them, so that the pipeline file shows exactly which locks it
+ * takes.
  */
 function keyOf(node: InputNode, word: string, fields: Fields): string | undefined {
   const text = node.kind === 'scalar' && typeof node.value === 'string' ? node.value : undefined;

@@ -34,7 +34,10 @@ const archNames = [
 
 const laterRequiresKeys: readonly string[] = ['gpu', 'gpus', 'mount', 'disk'];
 
-/** The reader accepts such a value only if the module has `foreach` or `strategy`. */
+/**
+ * The schema type of a `requires` value that contains an expression. Such values are valid only in
+ * a module with `foreach` or `strategy`.
+ */
 const perItem = types.matching(/\$\{\{.*\}\}/, 'expression');
 
 function platforms(names: readonly string[]): ValueType {

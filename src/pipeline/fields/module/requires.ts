@@ -14,7 +14,8 @@ export const requiresField = defineField({
   },
   dependsOn: [itemsField],
   read: (fields, problems, { module: { foreach } }): { readonly requires: Requires } => ({
-    // `itemsField` reads requirements that contain expressions, once for each item.
+    // If `requires` contains expressions, `itemsField` evaluates it per item, and the default
+    // serves as a placeholder here.
     requires: foreach?.requires == null ? checkRequires(fields, problems) : DEFAULT_REQUIRES,
   }),
   compile: ({ requires }) => ({ requires }),

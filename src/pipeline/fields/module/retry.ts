@@ -105,7 +105,10 @@ export const retryField = defineField({
   }),
 });
 
-/** Exit codes are written as numbers. */
+/**
+ * Converts an entry of `retry.only` or `retry.never` to JSON. Exit codes become numbers, and error
+ * codes stay strings.
+ */
 function retryEndToJson(end: string): Json {
   return /^\d/.test(end) ? Number(end) : end;
 }

@@ -53,7 +53,7 @@ function checkModuleSource(
 ): string | null {
   const node = fields.get('source');
   const inputs = fields.get('inputs');
-  // The source files count as one more input.
+  // Source files are delivered as an additional input, so they count towards the limit on `inputs`.
   if (
     common.length > 0 &&
     !(node?.kind === 'scalar' && node.value === false) &&

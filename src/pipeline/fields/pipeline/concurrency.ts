@@ -31,13 +31,19 @@ const queueWords = ['single', 'max'] as const;
 export interface PipelineConcurrency {
   /** The name of the group. It may contain expressions over parameters. */
   readonly group: string;
-  /** A string is an expression over parameters. */
+  /**
+   * Whether a new run cancels the run in progress. A string is an expression over parameters that
+   * yields this flag.
+   */
   readonly cancelInProgress: boolean | string;
   readonly queue: Concurrency['queue'];
 }
 
 export interface ConcurrencyGroup {
-  /** The group of which one run at a time is in progress, or null if runs do not wait. */
+  /**
+   * The pipeline's concurrency group, in which only one run executes at a time, or null if it has
+   * none.
+   */
   readonly concurrency: PipelineConcurrency | null;
 }
 
@@ -211,7 +217,11 @@ function unknownYet(template: string): string | undefined {
 /** A placeholder for `run.id`, which is not assigned until the run is accepted. */
 const OWN_ID = '\0id\0';
 
-/** Returns nothing if the group depends on a missing parameter. @throws SkeinError PARAM_INVALID */
+/**
+ * Evaluates the `concurrency` settings for one run. Returns `{}` if they depend on a parameter that
+ * is missing in a preview.
+ * @throws SkeinError PARAM_INVALID
+ */
 function compileConcurrency(
   pipeline: string,
   concurrency: PipelineConcurrency,
@@ -230,7 +240,8 @@ function compileConcurrency(
     }
   };
   const group = textOf(written);
-  // No other run can be in a group whose name contains this run's ID.
+  // A group name that contains the run's ID is unique to this run, so the group has no effect and
+  // is dropped.
   if (group.includes(OWN_ID)) return {};
   if (group.trim() === '' || group.length > NAME_LENGTH_MAX || /\p{Cc}/u.test(group))
     throw wrong(

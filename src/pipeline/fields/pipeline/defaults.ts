@@ -13,7 +13,10 @@ const defaultsType = types.map({
   run: { type: types.map(runSettingKeys), description: 'The defaults for modules with `run`.' },
 });
 
-/** The model has no `defaults`, because each module's action already includes them. */
+/**
+ * Reads `defaults`. They are merged into each module's action, so the parsed `Pipeline` has no
+ * `defaults` property.
+ */
 export const defaultsField = definePipelineField({
   keys: {
     defaults: {

@@ -1,9 +1,10 @@
 /**
- * A field holds everything about one top-level key of a pipeline, or about a few keys that belong
- * together. To add a key, write a field, list it in `registry.ts` and add the key to `builder.ts`.
+ * A field defines how one top-level pipeline key, or a few related keys, is parsed, validated,
+ * compiled and printed. To add a key, write a field, list it in `registry.ts` and add the key to
+ * `builder.ts`.
  *
- * A field's hooks run in the order in which they are declared here. Each one is optional.
- * Export the interfaces that `draft` and `read` return, because the published types name them.
+ * A field's hooks run in the order in which they are declared here. Each one is optional. Export
+ * the interfaces that `draft` and `read` return, because the published types name them.
  */
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Json } from '../../../records/json.ts';
@@ -21,17 +22,29 @@ export interface PipelineField<
   Others extends readonly AnyField[] = readonly AnyField[],
 > {
   readonly keys: Keys<Name>;
-  /** The fields whose drafts and values the hooks use. They are read before this one. */
+  /**
+   * Other fields whose `draft` and `read` results this field uses. They are parsed before this
+   * field.
+   */
   readonly dependsOn?: Others;
-  /** Returns data that checks need but the model does not keep, such as positions in the file. */
+  /**
+   * Returns data that is needed only for validation, such as positions in the file. It is not kept
+   * in the parsed pipeline.
+   */
   draft?(fields: Fields, problems: Problems, earlier: NoInfer<PipelineReading<Others>>): Draft;
-  /** Returns this field's members of `Pipeline`. After a problem it returns a default. */
+  /**
+   * Parses the keys and returns the properties that this field adds to `Pipeline`. For an invalid
+   * value, it reports a problem and returns a default.
+   */
   read?(fields: Fields, problems: Problems, draft: NoInfer<PipelineReading<Others> & Draft>): Value;
   /** Checks the field's expressions, once all modules have been read. */
   check?(draft: NoInfer<PipelineReading<Others> & Draft>, context: CheckContext): void;
-  /** Returns this field's optional members of the run specification. */
+  /** Returns the optional properties that this field adds to the compiled `RunSpec`. */
   compile?(pipeline: NoInfer<Value & ValuesOf<Others>>, context: CompileContext): Partial<RunSpec>;
-  /** Returns the keys as a pipeline file has them. Reading them must give the same value again. */
+  /**
+   * Converts the field back to pipeline file syntax. Parsing the result must give the same value
+   * again.
+   */
   toJson?(pipeline: NoInfer<Value & ValuesOf<Others>>): Readonly<Record<string, Json>>;
 }
 
@@ -44,7 +57,7 @@ export function definePipelineField<
   return field;
 }
 
-/** The state of a pipeline that is being read, as far as the given fields contribute to it. */
+/** A partly parsed pipeline, typed with only the properties that the fields in `List` provide. */
 export type PipelineReading<List extends readonly AnyField[]> = DraftsOf<List> & {
   readonly pipeline: ValuesOf<List>;
   readonly file: PipelineFile;
@@ -58,7 +71,7 @@ export interface PipelineFile {
   /** The pipeline's name if it has no `name` key. */
   readonly defaultName: string;
   readonly envFiles: EnvFiles;
-  /** For a reusable pipeline, the source files of the pipeline that uses it. */
+  /** Set when reading a reusable pipeline: the `source` patterns of the including pipeline. */
   readonly common?: CommonSource;
 }
 

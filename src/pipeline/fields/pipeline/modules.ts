@@ -7,7 +7,10 @@ import type { ValueType } from '../value-types.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 
-/** Refers to the definition that `pipelineSchema` builds from the fields of a module. */
+/**
+ * The type of one module. It is a `$ref` to the JSON Schema definition that `pipelineSchema`
+ * generates.
+ */
 const moduleType: ValueType = { names: ['map'], schema: { $ref: '#/definitions/module' } };
 
 const modulesType = types.anyOf(
@@ -26,7 +29,10 @@ export const modulesField = definePipelineField({
   },
 });
 
-/** Returns the unchecked modules, so that the files they name can be loaded first. */
+/**
+ * Returns the raw YAML node of each module. This lets the loader find the files that modules refer
+ * to before validation.
+ */
 export function modulesIn(root: InputMap): readonly InputNode[] {
   const modules = entryOf(root, 'modules') ?? entryOf(root, 'jobs');
   if (modules?.kind === 'map') return modules.entries.map(({ value }) => value);

@@ -16,8 +16,8 @@ const FORM = '${{ modules.MODULE.outputs.NAME }}';
 
 export interface Outputs {
   /**
-   * The outputs that a pipeline which uses this one can read. Their expressions are rewritten from
-   * `modules.NAME` to `needs.NAME`, as if they belonged to a module that depends on all others.
+   * The outputs that an including pipeline can read, by name. In their expressions, `modules.NAME`
+   * has been rewritten to `needs.NAME`, so they can be treated like a module's expressions.
    */
   readonly outputs: Readonly<Record<string, string>>;
 }
@@ -54,7 +54,8 @@ export const outputsField = definePipelineField({
     const afterAll = { ...scope, needs: scope.modules, env: new Set<string>() };
     for (const [name, { value, span }] of outputs) {
       const label = `\`outputs\`: ${quote(name)}`;
-      // An artifact has no value, but a plain reference may pass it on.
+      // Artifacts normally cannot be used in expressions. An output that is just one reference may
+      // name an artifact, so skip that check for it.
       const files = isSingleReference(value) ? new Set<string>() : scope.files;
       checkTemplate(value, span, text, { ...afterAll, label, files }, problems);
     }

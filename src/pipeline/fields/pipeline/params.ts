@@ -230,8 +230,9 @@ function checkDefault(fields: Fields, spec: ParamSpec): ParamValue | null {
 }
 
 /**
- * Reads a YAML number as a string if the type is declared as `string`, or if conversion would
- * change it, as with the version `3.10`.
+ * Returns a parameter's `default` or `enum` value. For a string parameter, a YAML number keeps its
+ * source text if `type: string` is explicit or if parsing would change its spelling, as with
+ * `3.10`.
  */
 function valueOf(node: InputNode, fields: Fields, type: ParamType): Scalar {
   if (node.kind !== 'scalar') return null;

@@ -41,7 +41,10 @@ export const runPolicyField = definePipelineField({
   }),
 });
 
-/** The specification omits the default policy. */
+/**
+ * Returns the `policy` property of the run specification, or `{}` if all settings have their
+ * defaults.
+ */
 export function compileRunPolicy(policy: RunPolicy): { readonly policy?: RunPolicy } {
   const { priority, parallelMax, barrier } = policy;
   const ordinary =

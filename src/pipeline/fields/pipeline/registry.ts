@@ -36,7 +36,10 @@ export const pipelineVocabulary: Vocabulary = {
   expressions: `the top level accepts expressions only in ${expressionKeysText(pipelineKeys)}`,
 };
 
-/** Problems in `defaults` are listed last, directly before those of the modules. */
+/**
+ * The order in which the top-level fields are read. `defaults` comes last, so that its errors are
+ * listed directly before those of the modules.
+ */
 export const pipelineReadOrder = dependenciesFirst<PipelineField>([
   ...pipelineFields.filter((field) => field !== defaultsField),
   defaultsField,

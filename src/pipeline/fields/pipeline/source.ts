@@ -49,7 +49,10 @@ function checkSource(fields: Fields, problems: Problems): readonly string[] {
   return patterns.map(({ text }) => text);
 }
 
-/** A reusable pipeline gets the source files of the pipeline that uses it. Its own `source` must match. */
+/**
+ * Returns the `source` patterns of a reusable pipeline, which are always those of the including
+ * pipeline. Reports a problem if the reusable pipeline declares different ones.
+ */
 function commonSource(
   fields: Fields,
   own: readonly string[],

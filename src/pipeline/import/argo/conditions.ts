@@ -2,8 +2,8 @@
 import { literal } from '../../expressions/renaming.ts';
 
 /**
- * The modules that an Argo task was expanded into. Downstream tasks depend on `ends`, the last of
- * them.
+ * The result of expanding an Argo task into modules. `ends` lists its final modules, on which
+ * downstream tasks depend.
  */
 export interface Task {
   readonly ends: readonly string[];
@@ -69,8 +69,8 @@ export function readDepends(
 }
 
 function ended({ ends }: Task, allowed: readonly string[]): string {
-  // A task of several modules has failed if any module failed. Other results must hold for all of
-  // its modules.
+  // If the task was expanded into several modules, it has failed if any of them failed. Any other
+  // result must hold for all of them.
   const joint = allowed.includes('failure') ? ' || ' : ' && ';
   const each = ends.map((end) => {
     const tests = allowed.map((result) => `${needOf(end)}.result == '${result}'`);

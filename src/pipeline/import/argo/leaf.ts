@@ -75,7 +75,8 @@ export interface Leaf {
 
 /**
  * Translates one use of a `container` or `script` template.
- * @param asked Which of the outputs `result` and `parameters` other tasks refer to.
+ * @param asked The template's outputs that other tasks refer to: `result`, `parameters`, both or
+ * neither.
  */
 export function leafOf(
   template: InputNode,

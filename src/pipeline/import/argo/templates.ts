@@ -27,7 +27,10 @@ import { otherKind } from './non-container-templates.ts';
 import { textIn } from './text.ts';
 import { combineTasks, type TaskArtifact, type Task, type TemplateUse } from './template-use.ts';
 
-/** The work-limit steps charged for each dependency of an expanded task. */
+/**
+ * The steps charged against the pipeline's work limit (see `work-limit.ts`) for each dependency of
+ * an expanded task.
+ */
 const STEPS_PER_NEED = 50;
 
 export class Templates {

@@ -31,8 +31,8 @@ export interface Artifact {
   readonly output: string;
   readonly path: string;
   /**
-   * The path as written in the workflow. It differs from `path` if the files must be copied into
-   * the working directory.
+   * The artifact's path as written in the workflow. It differs from the `path` property if the
+   * files must first be copied into the working directory.
    */
   readonly written: string;
   /** Whether the job has a matrix, so that there is one artifact per combination. */
@@ -50,9 +50,15 @@ export interface ActionStep {
   readonly artifacts: Artifacts;
   /** The step's `if` condition, untranslated. */
   readonly condition: string | undefined;
-  /** Whether the job has no `run` step and no supported action that does real work. */
+  /**
+   * Whether the job has nothing to run: no `run` step, and no supported action other than setup
+   * such as checkout or caching.
+   */
   readonly isAlone: boolean;
-  /** Translates text whose expressions are evaluated before the command starts. */
+  /**
+   * Translates a string with GitHub expressions into a pipeline value, which is evaluated before
+   * the command starts.
+   */
   readonly value: (template: string, node: InputNode) => string;
   /** Translates text into a fragment of a shell command. */
   readonly shell: (template: string, node: InputNode) => string;

@@ -169,8 +169,8 @@ export function isWork(uses: string): boolean {
 }
 
 /**
- * Returns a `with` value as command arguments. It is left unquoted, because the action also splits
- * it into words.
+ * Returns the value of a `with` key for use as command arguments. The value is not quoted, so the
+ * shell splits it into words as the original action does.
  */
 function argument({ step, value }: ActionStep, key: string): string {
   const node = at(step, 'with', key);

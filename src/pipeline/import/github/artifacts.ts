@@ -144,9 +144,8 @@ function wantedBy({ step, artifacts }: ActionStep): readonly Artifact[] {
 }
 
 /**
- * Returns shell lines that unpack an input into `to`. A directory output keeps the files' full
- * paths, whereas a GitHub artifact is rooted at their closest common directory, so that prefix is
- * removed.
+ * Returns shell lines that copy a downloaded artifact into `to`. Skein keeps each file's full path,
+ * whereas GitHub strips the files' common parent directory, so these lines strip it too.
  */
 function copyOf(variable: string, { path, isMany }: Artifact, to: string): string[] {
   const into = to === '.' ? [] : [`mkdir -p ${word(to)}`];

@@ -96,8 +96,8 @@ function keyOf(written: string, node: InputNode, { step, value }: ActionStep): s
     .replaceAll(/\$\{\{\s*runner\.(?:os|arch)\s*\}\}[-_]?/g, '')
     .replaceAll(/\$\{\{\s*env\.([\w-]+)\s*\}\}/g, (whole, name: string) => own.get(name) ?? whole)
     .replaceAll(HASH_FILES, (call) => `'(digest ${calls.push(call) - 1})'`);
-  // Restore the `hashFiles` calls. A placeholder that was a whole expression has been folded into
-  // plain text and needs `${{ }}` again.
+  // Replace the `(digest N)` placeholders with the original `hashFiles` calls. A placeholder that
+  // lost its quotes is no longer inside an expression, so wrap it in `${{ }}` again.
   return value(text, node).replaceAll(
     /('?)\(digest (\d+)\)\1/g,
     (_whole, quote: string, at: string) =>

@@ -40,8 +40,8 @@ export class ImportedParams {
   }
 
   /**
-   * Returns the expression for a value that GitHub sets. On first use, adds a parameter for it and
-   * a note.
+   * Returns a `params.NAME` expression to replace a value that GitHub would set, such as
+   * `github.ref`. The first call for a name declares the parameter and adds an import note.
    */
   add(name: string, written: string, node: InputNode): string {
     const known = name.replaceAll(/[^A-Za-z0-9_]/g, '_');
@@ -108,8 +108,8 @@ export class UntranslatableError extends Error {}
 interface Translated {
   readonly text: string;
   /**
-   * Set if the expression uses a value that exists only at run time. Holds the shell syntax if that
-   * value is the whole expression, and '' if it is only a part.
+   * Set if the expression uses a value that exists only at run time, such as a step's output. If
+   * the expression is just that value, this is the shell syntax that reads it. Otherwise it is ''.
    */
   readonly dynamic?: Dynamic;
 }
@@ -129,8 +129,9 @@ export class Expressions {
   }
 
   /**
-   * Translates text whose expressions are evaluated before the command starts.
-   * @throws Unsayable
+   * Translates a string with GitHub expressions into a pipeline value, which is evaluated before
+   * the command starts.
+   * @throws UntranslatableError
    */
   value(template: string, node: InputNode): string {
     return this.#map(
@@ -145,7 +146,7 @@ export class Expressions {
 
   /**
    * Translates a job's `if` into an expression without `${{ }}`.
-   * @throws Unsayable
+   * @throws UntranslatableError
    */
   condition(written: string, node: InputNode): string {
     const { text, dynamic } = this.#translate(bare(written), node);
@@ -160,7 +161,7 @@ export class Expressions {
   /**
    * Translates text that is part of a command. Expressions become shell variables, so single quotes
    * around them are closed and reopened.
-   * @throws Unsayable
+   * @throws UntranslatableError
    */
   shell(template: string, node: InputNode): string {
     const scan = new QuoteScan();
@@ -178,7 +179,7 @@ export class Expressions {
 
   /**
    * Translates text into a single shell word, double-quoted if necessary.
-   * @throws Unsayable
+   * @throws UntranslatableError
    */
   word(template: string, node: InputNode): string {
     if (!hasExpression(template) && /^[\w@%+=:,./-]+$/.test(template)) return template;
@@ -187,7 +188,7 @@ export class Expressions {
 
   /**
    * Translates and escapes text for use inside shell double quotes.
-   * @throws Unsayable
+   * @throws UntranslatableError
    */
   quoted(template: string, node: InputNode): string {
     return this.#map(template, node, escapeInDoubleQuotes, (dynamic) => dynamic);
@@ -195,7 +196,7 @@ export class Expressions {
 
   /**
    * Translates a step's `if` into a shell command that succeeds when the condition is true.
-   * @throws Unsayable
+   * @throws UntranslatableError
    */
   test(written: string, node: InputNode): string {
     return this.#test(bare(written).trim(), node);

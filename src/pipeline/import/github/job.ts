@@ -50,7 +50,8 @@ const hints: Hints = {
   'steps.wait-all': 'call `wait` in the command',
   'steps.cancel': 'call `kill` in the command',
   'steps.parallel': 'start the steps with `&` in one command, or make them separate modules',
-  // These keys stay unread only on a step without `run`, where they have no effect.
+  // The importer reads these keys on `run` steps. On other steps they have no effect, so they need
+  // no note.
   'steps.shell': noNote,
   'steps.working-directory': noNote,
 };
@@ -70,8 +71,8 @@ export function readJob(entry: InputEntry, given: WorkflowContext): ReadJob {
 }
 
 /**
- * Sets `description`, `needs` and `if`, which are the same for jobs with steps and jobs that call a
- * reusable workflow.
+ * Sets the module's `description`, `needs` and `if`. It is used both for jobs with steps and for
+ * jobs that call a reusable workflow.
  */
 function setHead(
   job: InputNode,

@@ -39,8 +39,8 @@ interface Part {
   readonly condition: string | undefined;
   readonly command: string;
   /**
-   * A shell test that succeeds if the step is allowed to fail (`continue-on-error`), or `'true'` if
-   * it always is.
+   * A shell test that succeeds if the step is allowed to fail (`continue-on-error`). It is `'true'`
+   * if the step may always fail.
    */
   readonly tolerated?: string | undefined;
   /** Whether the step runs in the exit trap, after the other steps have succeeded or failed. */
@@ -77,8 +77,9 @@ export function readSteps(given: StepsOfJob, into: JobSettings): JobCommand {
   const outputs = readEntries(at(job, 'outputs')).map(
     ({ key, value }): [string, string, InputNode] => [key, textOf(value) ?? '', value],
   );
-  // Only these steps still write outputs. A job output that came from any other action is lost and
-  // must be reported.
+  // The IDs of the steps that can write outputs after translation: `run` steps, and actions
+  // translated into commands that use `GITHUB_OUTPUT`. A job output from any other step is lost and
+  // is reported.
   const commands = new Set([
     ...steps.filter(isCommand).map((step) => textAt(step, 'id')),
     ...parts.filter(({ command }) => command.includes('GITHUB_OUTPUT')).map(({ id }) => id),

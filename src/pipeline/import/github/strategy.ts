@@ -45,8 +45,8 @@ export function readStrategy(
 }
 
 /**
- * Translates a value that is a single expression and uses only the contexts in `known`, which are
- * available when the run is submitted. Returns undefined for any other value.
+ * Translates a value that must be evaluated at submission. Returns undefined unless the value is a
+ * single expression that uses only the contexts in `known`, such as `params`.
  */
 export function submitTimeExpression(
   job: InputNode,
@@ -54,7 +54,8 @@ export function submitTimeExpression(
   expressions: Expressions,
   known: readonly string[],
 ): string | undefined {
-  // A module with `uses` accepts only literal values for these keys.
+  // A module that includes a reusable pipeline accepts no expressions in `continue-on-error`,
+  // `fail-fast` or `max-parallel`.
   if (at(job, 'uses') !== undefined) return undefined;
   try {
     const template = expressions.value(textOf(node) ?? '', node);

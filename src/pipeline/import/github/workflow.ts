@@ -172,8 +172,8 @@ class Workflow {
 
   #paramsDraft(): Draft {
     const draft = new Draft();
-    // Triggers such as `push` supply no inputs, so a workflow that has one must also run without
-    // its required inputs.
+    // Triggers such as `push` supply no inputs. If the workflow has such a trigger, all its inputs
+    // become optional parameters.
     const isOptional = entriesOf(at(this.#root, 'on')).some(
       ({ key }) => !/^workflow_(?:dispatch|call)$/.test(key),
     );

@@ -65,7 +65,8 @@ export function readRules(
       };
     });
   let condition: Condition = false;
-  // If a matching rule always runs the job, `fits || rest` is enough and `!fits` can be omitted.
+  // In general, each rule gives `(fits && runs) || (!fits && laterRules)`. If `runs` is true, this
+  // simplifies to `fits || laterRules`.
   for (const { fits, runs } of all.toReversed())
     condition =
       runs === true

@@ -99,7 +99,10 @@ export const actionField = defineField({
   toJson: ({ action }) => actionToJson(action),
 });
 
-/** `actionField` reads this key. It is declared separately so that key lists show it after `with`. */
+/**
+ * Declares the `call` key, whose value `actionField` parses. It is a separate field so that
+ * messages and docs list `call` after `with`.
+ */
 export const callField = defineField({
   keys: {
     call: {
@@ -116,7 +119,10 @@ const kinds = {
   call: actionKinds.registered,
 } satisfies Record<PipelineAction['type'], unknown>;
 
-/** Returns the properties of the kind of action that this one is compiled to. */
+/**
+ * Returns the capabilities of the action's type: whether it can be killed, has a working directory
+ * and can be cached.
+ */
 export function kindOfAction(
   action: PipelineAction,
 ): Pick<ActionKind, 'killable' | 'hasFiles' | 'cacheable'> {
@@ -128,7 +134,7 @@ export function commandOf(action: PipelineAction): RunAction | undefined {
   return action.type === 'run' ? action : undefined;
 }
 
-/** Returns the action if its code is in a file next to the pipeline. */
+/** Returns the action if it is a `uses` that refers to a file, and undefined otherwise. */
 export function fileActionOf(action: PipelineAction): UsesAction | undefined {
   return action.type === 'uses' ? action : undefined;
 }
@@ -208,7 +214,8 @@ function runAction(
 /** Removes the `\r` of Windows line endings, which the shell would treat as part of the last word. */
 function withPlainLineEnds(command: string): string {
   if (!command.includes('\r')) return command;
-  // Inside quotes they may be intended, as in `printf 'GET / HTTP/1.0\r\n'`.
+  // Ignore carriage returns inside quotes, where they may be intended, as in `printf 'GET /
+  // HTTP/1.0\r\n'`.
   const outside = command.replaceAll(/'[^']*'|"[^"\\]*(?:\\[^][^"\\]*)*"|\\[^\r]/g, '');
   return /\r(?:\n|$)/.test(outside) ? command.replaceAll(/\r(?=\n|$)/g, '') : command;
 }
@@ -219,7 +226,8 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
   if (text.startsWith('fn:')) return callAction(text.slice(3), 'uses', fields);
   const allowed =
     './file.ts#function, fn:NAME for a registered function, or ./other.yaml for a reusable pipeline';
-  // The modules of the reusable pipeline replace this one later.
+  // This action is a placeholder. `expandReusable` later replaces the module with the reusable
+  // pipeline's modules.
   if (isReusablePath(text)) return { type: 'uses', file: text, export: 'default' };
   if (/^\.\.?\//.test(text)) {
     const [file = '', exported = 'default', ...rest] = text.split('#');

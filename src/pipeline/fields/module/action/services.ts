@@ -1,7 +1,7 @@
 /**
- * Reads `services`: programs that start before a module's command and stop with it. They are
- * compiled into the command, so nodes need no support for them. A command's background processes
- * are killed when it ends anyway.
+ * Reads `services`: programs that start before a module's command and stop with it. Services are
+ * compiled into the command as background processes, so nodes need no special support. A node
+ * already kills a command's background processes when the command ends.
  */
 import type { Json } from '../../../../records/json.ts';
 import { STORED_SERVICE_PRELUDE } from '../../../../records/stored-services.ts';
@@ -18,7 +18,10 @@ export interface Service {
   readonly run: string;
   /** The environment variable that receives a free port, or '' for none. */
   readonly port: string;
-  /** A command that succeeds once the service is ready. If it is '', the port is probed, if there is one. */
+  /**
+   * A command that succeeds once the service is ready. If this is '' and `port` is set, the service
+   * is ready when the port accepts connections.
+   */
   readonly ready: string;
   readonly readyMs: number;
 }
@@ -133,8 +136,9 @@ function readService(
 }
 
 /**
- * Encodes services as the prefix of a command, on the command's first line. Cache keys and request
- * keys depend on the result, so it may contain only frozen text and what the user wrote.
+ * Returns the shell code that starts the services. It is prepended to the command's first line. The
+ * code becomes part of cache keys and request keys, so its generated text must never change between
+ * versions.
  * @param asShellText Replaces expressions with environment variables.
  */
 export function servicesPrefix(

@@ -11,7 +11,8 @@ import { interpreterOf, shells } from './shebang.ts';
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 
 /**
- * The command line for each shell name of GitHub Actions. The default shell needs no script file.
+ * The command line for each `shell` name of GitHub Actions. `bash` has none, because it is the
+ * default shell and runs the command directly.
  */
 const named: Readonly<Record<string, string | undefined>> = {
   bash: undefined,
@@ -86,8 +87,8 @@ function readFolder(fields: Fields): string | undefined {
 }
 
 /**
- * Returns the name of the program that runs the command, or undefined if it expands variables as a
- * shell does.
+ * Returns the interpreter that runs the command, such as `python3`, or undefined if the command is
+ * run by a POSIX-style shell.
  */
 export function programOf({ command, shell }: RunAction): string | undefined {
   if (shell === undefined) return interpreterOf(command);

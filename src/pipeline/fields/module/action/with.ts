@@ -50,7 +50,10 @@ export const withField = defineField({
   },
 });
 
-/** The keys that are allowed with a reusable pipeline. Other keys belong on its own modules. */
+/**
+ * The keys allowed on a module that includes a reusable pipeline. All other keys must be set on the
+ * modules inside that pipeline.
+ */
 const keys: readonly string[] = [
   'name',
   'uses',
@@ -68,7 +71,8 @@ const keys: readonly string[] = [
 ];
 
 /**
- * Returns undefined if the module uses no reusable pipeline, or if that pipeline was not loaded.
+ * Validates a module that includes a reusable pipeline, and reads its `with` values. Returns
+ * undefined for any other module, or if the reusable pipeline could not be loaded.
  */
 function checkPart(
   fields: Fields,
@@ -110,7 +114,10 @@ function checkPart(
   return { file, pipeline, given };
 }
 
-/** Returns the outputs of a reusable pipeline that pass on an artifact of one of its modules. */
+/**
+ * Returns those `outputs` of a reusable pipeline that are artifacts, that is, direct references to
+ * an artifact of one of its modules.
+ */
 function filesOfPart({ outputs, modules }: ReusablePipeline): OutputSpec[] {
   const files = new Map(modules.map((module) => [module.name, module.files.outputs]));
   return Object.entries(outputs).flatMap(([name, value]) => {
@@ -156,8 +163,8 @@ function readGiven(
 }
 
 /**
- * Returns the error for an invalid literal value. Expressions are skipped because they have no
- * value yet.
+ * Validates a `with` value against the parameter's declaration and returns the error message, if
+ * any. Expressions and file parameters are not validated here.
  */
 export function withValueFault(name: string, spec: ParamSpec, value: string): string | undefined {
   if (hasExpression(value) || isFileType(spec.type)) return undefined;

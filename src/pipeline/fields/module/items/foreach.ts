@@ -36,7 +36,7 @@ import type { PipelineFiles } from '../files.ts';
 const FORM =
   '${{ needs.MODULE.outputs.NAME }}, ${{ params.NAME }}, ${{ fromJSON(params.NAME) }}, or a list';
 
-/** The list of a module that runs once for each item. */
+/** The `foreach` or matrix settings of a module that runs once per item. */
 export interface PipelineForeach {
   readonly source:
     /** An output of a dependency: either files, or a value that is a list. */
@@ -44,16 +44,25 @@ export interface PipelineForeach {
     | {
         readonly type: 'list';
         readonly values: readonly Json[];
-        /** The values with numbers as written, if JavaScript would print any of them differently. */
+        /**
+         * The same values with each number in its original spelling. Set only if a spelling would
+         * otherwise be lost, as with `3.10`.
+         */
         readonly written?: readonly Json[];
       }
     /** An expression over parameters, without `${{ }}`. It is evaluated at submission. */
     | { readonly type: 'expression'; readonly text: string }
     /** A matrix that depends on parameters. Its combinations are computed at submission. */
     | { readonly type: 'matrix'; readonly matrix: Matrix };
-  /** Whether `need` or `expression` gives a whole matrix, whose combinations are the items. */
+  /**
+   * Whether a source of type `need` or `expression` yields a matrix definition rather than a list.
+   * The matrix's combinations are then the items.
+   */
   readonly isMatrix?: boolean;
-  /** `requires` as written if it contains expressions, or null if it is the same for all items. */
+  /**
+   * The module's unparsed `requires` if it contains expressions and so must be evaluated per item.
+   * Otherwise null.
+   */
   readonly requires: InputNode | null;
   readonly failFast: boolean;
   /** The number of items that may run at once, or 0 for no limit. */
@@ -67,7 +76,9 @@ export interface ForeachDraft {
   readonly matrix?: MatrixScope;
 }
 
-/** These keys appear both next to `foreach` and inside `strategy`. */
+/**
+ * `fail-fast` and `max-parallel`, which are accepted both next to `foreach` and inside `strategy`.
+ */
 export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
   'fail-fast': {
     type: types.anyOf(types.boolean, types.expression),
@@ -86,7 +97,8 @@ export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
 
 /**
  * Renames `matrix.NAME` to `item.NAME`.
- * @param alone The list whose values are the items themselves. Its name becomes `item`.
+ * @param alone The matrix's only key, if the items are that key's plain values rather than maps.
+ * `matrix.KEY` then becomes just `item`.
  */
 export function matrixAsItem(alone?: string): Rename {
   return (context, [name]) => {
@@ -196,7 +208,7 @@ export function readSpelledValue(
   }
 }
 
-/** Reports a problem with the list. */
+/** A callback that reports why a `foreach` or matrix value is invalid. */
 type Refuse = (says: string, hint?: string) => undefined;
 
 function textSource(node: InputNode, refuse: Refuse): PipelineForeach['source'] | undefined {
@@ -215,7 +227,8 @@ function textSource(node: InputNode, refuse: Refuse): PipelineForeach['source'] 
 }
 
 /**
- * Classifies the expression that gives a list.
+ * Determines whether a `foreach` expression takes its list from a dependency's output or from
+ * parameters.
  * @param text The expression without `${{ }}`.
  */
 export function expressionSource(

@@ -20,8 +20,8 @@ import { checkRequires, DEFAULT_REQUIRES } from '../requirements.ts';
 import { matrixAsItem, type ForeachDraft } from './foreach.ts';
 
 /**
- * Stores `requires` in the draft if it contains expressions, and checks it for the items that are
- * already known.
+ * If the module's `requires` contains expressions, stores it in the `foreach` draft for evaluation
+ * per item. For a literal list, it is also validated against each item now.
  */
 export function withRequires(
   draft: ForeachDraft | undefined,
@@ -75,7 +75,10 @@ export function requiresOfItems(
 interface Given {
   readonly params: Readonly<Record<string, Json>>;
   readonly item: SpelledValue;
-  /** Whether the parameters have no values yet. Entries that depend on them are then skipped. */
+  /**
+   * True during validation, when parameters have no values yet. Entries of `requires` that use
+   * parameters are then skipped.
+   */
   readonly isSeen: boolean;
   readonly where: string;
 }

@@ -22,7 +22,10 @@ export interface Items {
 
 export interface ItemsDraft {
   readonly foreach: ForeachDraft | undefined;
-  /** Also true for an invalid list, so that uses of `item` are not reported as further problems. */
+  /**
+   * Whether the module has `foreach` or `strategy`, even an invalid one. This prevents follow-on
+   * errors about uses of `item`.
+   */
   readonly hasItems: boolean;
 }
 
@@ -65,7 +68,8 @@ function compileForeach(
 ): Partial<Pick<ModuleSpec, 'foreach' | 'requires'>> {
   const { failFast, parallelMax, requires: written } = foreach;
   const source = withFields(foreachSource(name, foreach, context));
-  // A placeholder item has no fields from which `requires` could be evaluated.
+  // In a preview with missing parameters, the list holds only a placeholder item, so per-item
+  // `requires` cannot be evaluated.
   if (written === null || source.type !== 'list' || hasPlaceholderList(foreach, context.standIns))
     return { foreach: { source, failFast, parallelMax } };
   const items = source.values.map((value, at) => ({

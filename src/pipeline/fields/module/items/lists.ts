@@ -53,7 +53,10 @@ export function combinations(
   }
 }
 
-/** Whether the list depends on a missing parameter, so that one placeholder item represents it. */
+/**
+ * Whether the `foreach` list depends on a parameter that is missing in a preview. The list then
+ * consists of one placeholder item.
+ */
 export function hasPlaceholderList({ source }: PipelineForeach, standIns: Params): boolean {
   if (source.type === 'matrix') return readsStandIns(source.matrix, standIns);
   return source.type === 'expression' && readsAny(source.text, standIns);
@@ -67,7 +70,10 @@ function readsStandIns(matrix: Matrix | string, standIns: Params): boolean {
   return texts.some((text) => typeof text === 'string' && readsAny(text, standIns));
 }
 
-/** Returns the warning for a key under `exclude` that is not among the `names` of the matrix's lists. */
+/**
+ * Returns the warning for an `exclude` entry that uses an unknown matrix key.
+ * @param names The matrix's keys.
+ */
 export function unknownExcludeWarning(key: string, names: readonly string[]): string {
   const allowed =
     names.length === 0
@@ -78,8 +84,9 @@ export function unknownExcludeWarning(key: string, names: readonly string[]): st
 }
 
 /**
- * Returns warnings about an `exclude` that comes from an expression. A literal `exclude` was
- * checked when the file was read. The matrix must already have been expanded without error.
+ * Returns warnings about unknown matrix keys in an `exclude` that is computed by an expression. (A
+ * literal `exclude` is checked when the file is read.) Call this only after the matrix has been
+ * expanded successfully.
  */
 function strayExcludes(matrix: Matrix | string, parsed: (text: string) => SpelledValue): string[] {
   const told = (names: readonly string[], exclude: Json = []): string[] =>
@@ -96,8 +103,8 @@ function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Spelle
 }
 
 /**
- * Records the order in which the fields of map items were written, so that `test (linux, 22)` does
- * not become `test (22, linux)`.
+ * For items that are maps, records the order in which their keys were written. Item names use that
+ * order, so `test (linux, 22)` does not become `test (22, linux)`.
  */
 export function withFields(source: ForeachSource): ForeachSource {
   if (source.type !== 'list') return source;

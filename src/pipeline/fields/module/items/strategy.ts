@@ -61,7 +61,7 @@ export function checkStrategy(fields: Fields, problems: Problems): ForeachDraft 
     return undefined;
   }
   const source = sourceOf(node, strategy, problems);
-  // These two keys may also be written beside `strategy`, as they are beside `foreach`.
+  // `fail-fast` and `max-parallel` may be written inside `strategy` or directly on the module.
   const owner = (key: string): Fields => (strategy.get(key) === undefined ? fields : strategy);
   const failFast = owner('fail-fast').flag('fail-fast') ?? true;
   const parallelMax =
@@ -153,8 +153,8 @@ function literalCombinations(matrix: Matrix): readonly SpelledValue[] | string {
 }
 
 /**
- * Reads a matrix with expressions. A list from a dependency's output must be the only list, because
- * the combinations cannot be computed at submission.
+ * Reads a matrix in which some lists are expressions. If a list comes from a dependency's output,
+ * the matrix may have no other list, because the combinations could not be computed at submission.
  */
 function sourceOfTexts(
   node: InputNode,
