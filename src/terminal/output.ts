@@ -1,6 +1,7 @@
 /**
- * The only way to stdout and stderr for the command line, the node's log and the simulator. The stream is private, so
- * every write passes through the sanitiser or is explicitly declared to be data.
+ * All writes to stdout and stderr by the command line, the node's log and the simulator go through
+ * `TerminalOutput`. It keeps its stream private, so each write is either sanitised or explicitly
+ * marked as raw data.
  */
 import type { Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -28,7 +29,10 @@ export interface LiveBlock {
   end(): void;
 }
 
-/** Receives the output of one module in chunks, which may end in the middle of a character or a sequence. */
+/**
+ * Receives the output of one module in chunks, which may end in the middle of a character or an
+ * escape sequence.
+ */
 export interface LogWriter {
   write(bytes: Buffer): void;
   end(): void;
@@ -56,12 +60,18 @@ export class TerminalOutput {
     return this.isTTY && columns > 0 ? columns : 80;
   }
 
-  /** Writes text for people. It is sanitised even in a pipe, which often ends at a terminal. */
+  /**
+   * Writes human-readable text. It is sanitised even if the stream is a pipe, because piped output
+   * often ends up on a terminal.
+   */
   write(text: string): void {
     this.#stream.write(render(text));
   }
 
-  /** Writes JSON, or YAML whose control characters are all within double quotes. Parsers read the same values. */
+  /**
+   * Writes JSON or YAML with control characters escaped, which does not change the parsed values.
+   * In YAML, all control characters must be inside double-quoted strings.
+   */
   writeEncoded(text: string): void {
     this.#stream.write(escapeControls(text));
   }
@@ -116,7 +126,7 @@ export class TerminalOutput {
       end() {
         show(held + decoder.end());
         held = '';
-        // A colour that the module left on must not apply to what follows.
+        // If the module did not reset its colour, reset it here so that later output is unaffected.
         if (isStyled) show(RESET_STYLE);
       },
     };

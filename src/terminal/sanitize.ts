@@ -1,4 +1,7 @@
-/** Removes from text everything that a terminal would obey instead of display. */
+/**
+ * Removes the escape sequences and control characters that a terminal would interpret instead of
+ * displaying.
+ */
 import { randomInt } from 'node:crypto';
 import { styleText } from 'node:util';
 
@@ -8,11 +11,17 @@ import { styleText } from 'node:util';
 const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\p{Bidi_Control}]/gu;
 /** CSI sequences move the cursor, erase text and select colours. */
 const CSI = /(?:\u001b\[|\u009b)[0-?]*[ -/]*[@-~]/;
-/** OSC, DCS, SOS, PM and APC strings. One that does not end on its line loses only its introducer. */
+/**
+ * Matches OSC, DCS, SOS, PM and APC control strings. If such a string is not terminated on the same
+ * line, this pattern does not match, and only its opening characters are removed.
+ */
 const CONTROL_STRING =
   /(?:\u001b[\]PX^_]|[\u0090\u0098\u009d-\u009f])[^\n\u0007\u001b\u0080-\u009f]*(?:\u0007|\u001b\\|\u009c)/;
 const SHORT_ESCAPE = /\u001b(?:[()][0-~]|[78=>@-_c])/;
-/** The last alternative matches any control that is left, so a malformed sequence cannot get through. */
+/**
+ * Matches everything that is removed. `CONTROL` comes last and matches any remaining control
+ * character, so a malformed sequence cannot get through.
+ */
 const UNSAFE = new RegExp(
   [CSI, CONTROL_STRING, SHORT_ESCAPE, CONTROL].map(({ source }) => source).join('|'),
   'gu',
@@ -23,8 +32,8 @@ const UNFINISHED =
   /(?:(?:\u001b\[|\u009b)[0-?]*[ -/]*|(?:\u001b\]|\u009d)[^\n\u0007\u001b\u0080-\u009f]*\u001b?|\u001b[()]?)$/;
 
 /**
- * Skein's own styles start with these random parameters, which text from elsewhere cannot guess. They have the form of
- * a colour sequence, so that code that measures text gives them no width.
+ * The prefix that marks Skein's own colour sequences. It is random, so untrusted text cannot
+ * imitate it. It is shaped like a colour sequence, so that string width calculations ignore it.
  */
 const OWN_STYLE = `\u001b[${Array.from({ length: 5 }, () => randomInt(1000, 10_000)).join(';')};`;
 
@@ -38,12 +47,15 @@ export function styled(style: Style, text: string): string {
   return `${open}${text}${close}`;
 }
 
-/** Removes escape sequences and control characters. Tabs, line feeds and the marks of `styled` are kept. */
+/**
+ * Removes escape sequences and control characters. Tabs, line feeds and the style markers added by
+ * `styled` are kept.
+ */
 export function sanitize(text: string): string {
   return text.replaceAll(UNSAFE, (found) => (found.startsWith(OWN_STYLE) ? found : ''));
 }
 
-/** Sanitises text and turns the marks of `styled` into real colour sequences. */
+/** Sanitises text and turns the style markers added by `styled` into real colour sequences. */
 export function render(text: string): string {
   return sanitize(text).replaceAll(OWN_STYLE, '\u001b[');
 }
@@ -62,7 +74,7 @@ export function sanitizeLog(text: string, allowed: LogAllowance): string {
   );
 }
 
-/** Returns the end of the text if it is the start of an escape sequence, and '' otherwise. */
+/** Returns the incomplete escape sequence at the end of the text, or '' if there is none. */
 export function unfinishedSequence(text: string): string {
   return UNFINISHED.exec(text)?.[0] ?? '';
 }

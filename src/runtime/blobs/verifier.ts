@@ -15,6 +15,8 @@ import { readCid } from '../../protocol/cid.ts';
 import { BLOB_CHUNK_BYTES } from '../../protocol/limits.ts';
 
 /**
+ * Receives the result of verifying a blob.
+ * @param fits Whether the content matches its digests.
  * @param error Set if the blob is temporarily unreadable, which does not imply that it is corrupt.
  */
 export type VerifyDone = (fits: boolean, error?: Error) => void;
@@ -42,7 +44,11 @@ export class Verifier {
     return this.#waiting.has(cid);
   }
 
-  /** @param settle Receives the result first, and must call `tell` or `again`. */
+  /**
+   * Checks a blob against its digests. Concurrent calls for the same blob share one check.
+   * @param settle Receives the result before `done` does. It must call the verdict's `report` or
+   * `again`.
+   */
   verify(blob: StoredBlob, done: VerifyDone, settle: (verdict: Verdict) => void): void {
     const { cid } = blob;
     const waiting = this.#waiting.get(cid);
@@ -127,8 +133,9 @@ export class Verifier {
 }
 
 /**
- * @param bytes Data that matches the manifest's digest. It may still be invalid, because a manifest
- * CID can be computed for any bytes.
+ * Decodes a manifest. Returns undefined if it is invalid or describes a blob of another size.
+ * @param bytes Data that matches the CID's digest. It may still be invalid, because a CID can be
+ * computed for any bytes.
  */
 function layoutOfSize(cid: Cid, bytes: Uint8Array, size: number): BlobLayout | undefined {
   try {

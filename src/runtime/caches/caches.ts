@@ -68,7 +68,8 @@ export class Caches {
   }
 
   /**
-   * Deletes caches by key. Copies on offline nodes are invalidated too.
+   * Deletes caches by key. The deletion is recorded, so copies on nodes that are offline now are
+   * ignored later.
    * @param done Receives the deleted caches.
    */
   remove(keys: readonly string[], done: (seen: readonly SeenCache[]) => void): void {
@@ -86,7 +87,7 @@ export class Caches {
       return `not kept: ${sizeText(entry.size)} exceeds this node's cache quota of ${sizeText(this.#quotaBytes)} (--cache-quota)`;
     this.#table.set(entry);
     const own = this.#own();
-    // Two keys may refer to the same blob.
+    // Deduplicate by CID, because two cache keys may refer to the same blob.
     const others = [...new Set(own.map(({ cid }) => cid))]
       .filter((cid) => cid !== entry.cid)
       .map((cid) => this.#blobs.get(cid)!)

@@ -31,8 +31,9 @@ export function withoutDeleted<T extends CacheEntry>(
 }
 
 /**
- * @param keys The primary key, followed by fallback prefixes. For each, an exact match wins, then
- * the newest prefix match.
+ * Returns the best cache for the first key that has a match. An exact match is preferred, then the
+ * newest cache whose key starts with the given key.
+ * @param keys The primary key, followed by fallback prefixes.
  * @param self The local node, whose copy is preferred.
  */
 export function chooseCache(

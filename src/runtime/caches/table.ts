@@ -8,7 +8,10 @@ import { readSmall, writeSmall } from '../storage/small-file.ts';
 import type { NodeContext } from '../context.ts';
 import { CACHES_MAX, REMOVED_MAX } from '../../protocol/limits.ts';
 
-/** One cache. It carries an age instead of a timestamp, because node clocks may differ. */
+/**
+ * A dependency cache. The entry has an age instead of a timestamp, because the clocks of nodes may
+ * differ.
+ */
 export interface CacheEntry {
   readonly key: string;
   /**

@@ -2,7 +2,10 @@
 import type { CacheView } from '../api.ts';
 import type { SeenCache } from './choose.ts';
 
-/** @param now The current wall time in milliseconds. */
+/**
+ * Combines the caches that nodes reported into one entry per cache, newest first.
+ * @param now The current wall time in milliseconds.
+ */
 export function cacheViews(seen: readonly SeenCache[], now: number): readonly CacheView[] {
   const views = new Map<string, CacheView>();
   for (const { key, scope, cid, about, size, ageMs, name } of seen) {

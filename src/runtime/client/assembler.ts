@@ -23,8 +23,8 @@ export class Assembler {
 
   /**
    * @param bytesMax The size limit of one payload.
-   * @param totalBytesMax The size limit of all incomplete payloads. The payload that exceeds it is
-   * dropped.
+   * @param totalBytesMax The combined size limit of all incomplete payloads. If a slice exceeds it,
+   * that slice's payload is dropped.
    */
   constructor(bytesMax: number, totalBytesMax = Infinity) {
     this.#totalBytesMax = totalBytesMax;

@@ -38,7 +38,10 @@ export interface GatewayHooks extends RequestHandlerHooks {
   /** Returns this node's cell and its last known leader. */
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' };
   hinted(hint: LeaderHint): void;
-  /** Whether this node has been without a quorum for long enough to report it. */
+  /**
+   * Whether this node has been without a quorum for so long that timeouts are reported as
+   * NO_QUORUM.
+   */
   stalled(): boolean;
   /** The oldest state that reads through this node may return. */
   readonly floor: ReadFloor;
@@ -47,8 +50,8 @@ export interface GatewayHooks extends RequestHandlerHooks {
 export type GatewayDone<T> = (error: SkeinError | undefined, value?: T) => void;
 
 /**
- * The effect of a response. `again`: the node cannot answer now, so the request is retried.
- * `waiting`: more of the response is expected.
+ * The state of a request after a response. `finished`: it is complete. `waiting`: more of the
+ * response is expected. `again`: the target cannot answer now, so the request is retried.
  */
 type Progress = 'finished' | 'waiting' | 'again';
 
@@ -240,9 +243,9 @@ export class Gateway {
       answered: (from, message) => {
         if (message.type !== 'readReply' || asked === '') return 'waiting';
         this.#hooks.hinted(message.hint);
-        // A deposed leader that has not noticed yet may be behind the state that this node already
-        // returned. Only the first slice is checked, because newer reads may overtake a long
-        // response.
+        // Reject a response that is older than a state this node has already returned, as it can be
+        // if it comes from a deposed leader. Only the first part is checked, because newer reads
+        // may finish while a long response is arriving.
         const isStale = message.part === 0 && message.index < floor.of(asked);
         if (message.code === 'NO_LEADER' || isStale) return 'again';
         floor.raise(asked, message.index);
@@ -292,7 +295,8 @@ export class Gateway {
     const { cell, node } = this.#hooks.target();
     attempt.node = '';
     attempt.timer.attempted();
-    // Without a connection, the node's protocol level and supported requests are unknown.
+    // Wait until the leader is connected, because its protocol level determines which requests it
+    // supports.
     if (cell === '' || node === '' || !this.#context.isThere(node)) return;
     attempt.node = node;
     attempt.asked.add(node);
@@ -370,7 +374,10 @@ function giveRead(value: Json | SkeinError, done: GatewayDone<Json>): void {
   else done(undefined, value);
 }
 
-/** The error for a run number from a previous cell. The caller looks the run up again. */
+/**
+ * Returns the error for a request whose run number belongs to this node's previous cell. The caller
+ * then looks the run up again.
+ */
 function otherCell(): SkeinError {
   return new SkeinError(
     'CELL_CLOSED',

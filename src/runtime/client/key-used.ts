@@ -23,8 +23,8 @@ export function replyAt(level: number, reply: Reply | null): Reply | null {
 }
 
 /**
- * Returns whether an existing run matches the request. It is assumed to match if too little of it
- * is retained to compare.
+ * Returns whether a request asks for the same run that its request key already created. If too
+ * little of that run is retained to compare, it is assumed to match.
  * @param bytes The encoded specification, for a submit request.
  */
 export function* matchesRequest(

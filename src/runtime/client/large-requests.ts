@@ -1,6 +1,7 @@
 /**
- * Avoids transferring a large forwarded request twice. Handling one can block the leader for long
- * enough to lose its leadership or its connection, and a second transfer would do the same again.
+ * Avoids transferring a large forwarded request twice. Processing such a request can block the
+ * leader until it loses its leadership or its connection. If the sender then transferred the
+ * request again, the same thing would happen.
  */
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
@@ -12,8 +13,8 @@ type Done = (reply: Reply | undefined) => void;
 /** The size from which a request counts as large. Smaller ones are cheap to resend. */
 export const LARGE_REQUEST_BYTES = 2 ** 20;
 /**
- * How long a request waits for this node to be re-elected. ELECTIONS_MAX limits how often it does
- * so.
+ * If this node loses its leadership during a large request, the request waits up to ELECTION_MS_MAX
+ * for the node to be re-elected. It waits at most ELECTIONS_MAX times.
  */
 const ELECTION_MS_MAX = 10_000;
 const ELECTION_POLL_MS = 100;
@@ -44,12 +45,18 @@ export class LargeRequests {
     this.#hooks = hooks;
   }
 
-  /** Whether this node has already seen this exact revision of the run committed. */
+  /**
+   * Whether the message carries a merge chunk that this node has already imported, with the same
+   * run and revision.
+   */
   isImported(message: Forward): boolean {
     return this.#imported.has(nameOf(message) ?? '');
   }
 
-  /** Calls `perform`, and again if this node loses its leadership and regains it at once. */
+  /**
+   * Calls `perform`. For a large request, calls it again if this node loses its leadership and is
+   * promptly re-elected.
+   */
   perform(message: Forward, bytes: number, perform: (done: Done) => void, done: Done): void {
     if (bytes < LARGE_REQUEST_BYTES) return perform(done);
     let elections = 0;

@@ -1,6 +1,6 @@
 /**
- * Caches the leader's latest keepalive reply: when it arrived and, for a node without a log, the
- * cell's membership and counts.
+ * Caches the leader's latest keepalive reply and its arrival time. A node that stores no log gets
+ * the cell's members and run counts from this reply.
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
@@ -11,7 +11,10 @@ export class LeaderReport {
   #answer: Answer | undefined;
   #at = -Infinity;
 
-  /** @param now Monotonic ms, as in the other methods. */
+  /**
+   * Stores the leader's latest reply.
+   * @param now The monotonic time in milliseconds.
+   */
   update(answer: Answer, now: number): void {
     this.#answer = answer;
     this.#at = now;

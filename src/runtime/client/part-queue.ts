@@ -1,15 +1,14 @@
 /**
- * Appends payloads that span many log entries, with back-pressure from commits. Only a window of
- * parts is uncommitted at a time, so results and claims can be interleaved. Payloads are appended
- * one at a time, because the reducer holds every incomplete payload in memory and would mix up two
- * with the same key.
+ * Appends payloads that span many log entries (parts). Only a few parts are uncommitted at a time,
+ * so that results and claims can be appended between them. Payloads are appended one after another,
+ * because the reducer keeps incomplete payloads in memory and would mix up two with the same key.
  */
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { Leader } from '../leader/leader.ts';
 
 /**
- * The maximum number of parts that are appended but not yet applied. A payload with no more parts
- * than this is appended at once.
+ * The maximum number of parts that are appended but not yet applied. A payload with at most this
+ * many parts bypasses the queue and is appended whole.
  */
 const PARTS_UNCOMMITTED_MAX = 8;
 
@@ -23,6 +22,7 @@ export class PartQueue {
   readonly #entries: Entry[] = [];
 
   /**
+   * Appends the commands of one payload to the log.
    * @param done Receives the first reply that is not `ok`, or else the last reply; undefined if
    * leadership was lost.
    */

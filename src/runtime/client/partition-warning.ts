@@ -18,7 +18,8 @@ export function partitionWarning(
     members.delete(view.nodeId);
     if (mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
   }
-  // A node that started during the partition has no beacons from the other members, so use the log.
+  // Some members have no view, because this node started during the partition and never received
+  // their beacons. Take their names from the log.
   for (const nodeId of members)
     if (runtime.host.isMember && !runtime.context.isThere(nodeId))
       names.set(nodeId, runtime.replica?.state.nodeNames.get(nodeId) ?? nodeId.slice(-8));
@@ -36,11 +37,13 @@ function mayContinueAlone(runtime: NodeRuntime, { nodeId, state, lastSeenMs }: N
   const beacon = discovery.node(nodeId)?.beacon;
   if (beacon === undefined || beacon.stopping || !beacon.votes || beacon.cell === null)
     return false;
-  // A node that took over belongs to the other side until the merge, even if it is reachable again.
+  // A node that performed a takeover stays in a separate cell until the merge, even if it is
+  // reachable again.
   const { id, former = [] } = beacon.cell;
   if (id !== runtime.cell && former.some((cell) => cell.id === runtime.cell)) return true;
   if (state !== 'draining') return state !== 'alive';
-  // The `draining` state hides whether a node is suspect, so check that directly.
+  // A draining node is never shown as `suspect`, so check its last beacon and its connection
+  // directly.
   return lastSeenMs > discovery.silentMs || (host.isMember && !context.isThere(nodeId));
 }
 

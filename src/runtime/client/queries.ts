@@ -44,11 +44,11 @@ export const RUNS_LISTED_MAX = 10_000;
 export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
   /** Returns the last progress report received for an execution. */
   readonly progress?: (fence: Fence) => Progress | undefined;
-  /** Returns how long a run that finished at this log time has been retained, in milliseconds. */
+  /** Returns the age in milliseconds of a run that finished at `finishedAt` on the log's clock. */
   readonly ageOf?: (finishedAt: number) => number;
   /** The leadership history observed by the responding node. */
   readonly leaders?: Leaders;
-  /** How far log time has recently jumped ahead of elapsed time. */
+  /** How many milliseconds the log's clock has recently jumped ahead of real time. */
   readonly leaptMs?: number;
 };
 
@@ -88,8 +88,9 @@ export function* answerInSlices(
 }
 
 /**
- * Explains a module. For a module still stopping after its run was cancelled, this loads the
- * original specification, the only place that has its `grace`.
+ * Explains why a module is in its current phase. If the module is still stopping after its run was
+ * cancelled, the run's original specification is loaded, because only that contains the module's
+ * grace period.
  */
 function* explainModule(
   state: CellState,
@@ -249,7 +250,10 @@ function modulePositions(state: CellState, argument: Json): Json | SkeinError {
   });
 }
 
-/** @param argument `{ run, module }`, both in the forms that users type. */
+/**
+ * Finds a module and passes it to `answer`.
+ * @param argument `{ run, module }` as a user typed them, so either may be a prefix.
+ */
 function withModule<Answer>(
   state: CellState,
   argument: Json,
@@ -274,8 +278,9 @@ function withRun<Answer>(
 function unknownRun(state: CellState, argument: Json): SkeinError {
   if (typeof argument === 'string' && isLatest(argument))
     return new SkeinError('RUN_NOT_FOUND', 'there is no latest run, because there are no runs yet');
-  // A full ID cannot be a prefix of a short ID, so skip the scan. This is common: a follower's
-  // clients look up every run that it has not applied yet.
+  // Search for ambiguous prefixes only if the argument is not a full ID, which contains a dash.
+  // Unknown full IDs are common, because clients look up new runs on followers that have not
+  // applied them yet.
   const begun =
     typeof argument === 'string' && argument !== '' && !argument.includes('-')
       ? [...runsNewestFirst(state)].filter(({ shortId }) =>
@@ -303,7 +308,8 @@ function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
           (module) => moduleName(module).startsWith(name) || moduleTitle(module).startsWith(name),
         )
       : [];
-  // Prefer the parent module: `enc` means `encode`, although its items have the same prefix.
+  // Prefer a `foreach` module to its items: `enc` matches `encode`, although `encode[0]` has the
+  // same prefix.
   const own = begun.filter(({ item }) => item === -1);
   const found = own.length > 0 ? own : begun;
   const [first] = found;

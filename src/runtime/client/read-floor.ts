@@ -1,7 +1,7 @@
 /**
- * Keeps reads monotonic by tracking the newest state that this node has returned. Local reads come
- * from the node's own replica, or from another node while it has none. Without a floor, a client
- * could see a run succeed and then see it running again.
+ * Keeps reads monotonic by tracking the highest log index (the floor) that this node has answered a
+ * read from. A node may answer from its own replica or through another node, and one may lag behind
+ * the other. Without the floor, a client could see a run succeed and then see it running again.
  */
 import type { CellId, LogIndex } from '../../core/lib/ids.ts';
 

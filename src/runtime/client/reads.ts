@@ -34,6 +34,7 @@ export class Reads {
   }
 
   /**
+   * Answers a query from a client of this node.
    * @param strong Whether the response must reflect everything committed before the request. Strong
    * reads go to the leader.
    */

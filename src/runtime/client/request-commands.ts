@@ -45,7 +45,10 @@ export function commandsOf(request: ClientRequest, bytes: Uint8Array, leader: Le
   }
 }
 
-/** All executions of a module must get the same idempotency key, whichever node runs them. */
+/**
+ * Selects the old format of idempotency keys while any worker runs an older version. All executions
+ * of a module must get the same key, whichever node runs them.
+ */
 function keyScheme(leader: Leader): { readonly legacyKeys?: true } {
   return leader.level >= TABLES_LEVEL && leader.hasOlderWorker ? { legacyKeys: true } : {};
 }

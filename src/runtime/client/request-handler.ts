@@ -26,7 +26,10 @@ const encoder = new TextEncoder();
 export interface RequestHandlerHooks {
   leader(): Leader | undefined;
   hint(): LeaderHint;
-  /** Answers a read from the local state. A strong read first waits for a ReadIndex. */
+  /**
+   * Answers a read from the local state. A strong read first confirms that the state is current,
+   * using Raft's ReadIndex protocol.
+   */
   answer(
     query: string,
     argument: Json,
@@ -100,8 +103,8 @@ export class RequestHandler {
     const leader = this.#hooks.leader();
     if (leader === undefined || request.type !== 'submit')
       return this.#command(request, bytes, done);
-    // Reduce the specification to the cell's protocol level first. Members would decode unknown
-    // fields in a multi-part submission differently.
+    // First remove the fields that the cell's protocol level does not support. In a multi-part
+    // submission, members with different versions would decode such fields differently.
     inTurns(
       this.#context,
       (slice) => specBytesAt(leader.level, bytes, isNewer, slice),
@@ -224,8 +227,8 @@ export const tooOld: Reply = {
 };
 
 /**
- * Adds a write ID to a request from an older node. Such a node sends none, but it reuses the
- * message ID when it retries.
+ * Adds a write ID, for deduplication, to a request that has none. Older nodes send no write ID, but
+ * they reuse their message ID when they retry, so the caller derives `write` from that.
  */
 function withWriteId(request: ClientRequest, write: string): ClientRequest {
   const { type } = request;

@@ -16,11 +16,14 @@ type Forward = Extract<WorkMessage, { type: 'forward' }>;
 
 /** The size limit for the incomplete submissions of all senders together. */
 const SUBMITS_BYTES_MAX = 4 * SPEC_BYTES_MAX;
-/** An incomplete request is dropped when no slice has arrived for one to two times this long. */
+/**
+ * The interval between checks for idle requests. An incomplete request is dropped if none of its
+ * slices arrived during a whole interval.
+ */
 const IDLE_MS = 60_000;
 /**
- * Nodes below level 5 queue all slices of a request at once, and their transport rejects more than
- * 16 of them.
+ * Nodes below protocol level 5 send a request in 1 MiB slices and queue them all at once. Their
+ * transport rejects more than 16 slices.
  */
 const UNPACED_SLICE_BYTES = 2 ** 20;
 const UNPACED_SLICES_MAX = 16;

@@ -60,6 +60,8 @@ export class RequestTimer {
   }
 
   /**
+   * Whether the request has timed out. A pending request that is still making progress does not
+   * time out.
    * @param isPending Whether the current attempt was sent to the current leader and has not been
    * rejected.
    */

@@ -41,11 +41,11 @@ export function* specBytesAt(
  */
 export interface Comparable {
   /**
-   * The specification reduced to level 0, because newer optional fields may have been dropped in
-   * transit.
+   * The encoded specification with only the fields of protocol level 0. Newer optional fields are
+   * left out, because an older node may have dropped them in transit.
    */
   readonly bytes: Uint8Array;
-  /** The newer fields that are never dropped. */
+  /** A fingerprint of the fields above protocol level 0 that older nodes never drop. */
   readonly newerFields: string;
 }
 

@@ -13,7 +13,10 @@ export function valueSchema(table: TableName): z.ZodType {
   return schemaOf(tables[table].value, z.json());
 }
 
-/** @throws SkeinError REQUEST_INVALID */
+/**
+ * Validates the name of a table.
+ * @throws SkeinError REQUEST_INVALID
+ */
 export function checkedTable(table: string): TableName {
   if (isTableName(table)) return table;
   throw new SkeinError(
@@ -23,7 +26,10 @@ export function checkedTable(table: string): TableName {
   );
 }
 
-/** @throws SkeinError REQUEST_INVALID */
+/**
+ * Validates the key and ID of a row.
+ * @throws SkeinError REQUEST_INVALID
+ */
 export function checkRowAddress(table: TableName, key: string, row: string): void {
   const fits = (text: string): boolean => text.length <= NAME_LENGTH_MAX && text.isWellFormed();
   if (key !== '' && fits(key) && fits(row)) return;
@@ -33,7 +39,10 @@ export function checkRowAddress(table: TableName, key: string, row: string): voi
   );
 }
 
-/** @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE */
+/**
+ * Validates a row's value against its table's schema, and encodes it.
+ * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE
+ */
 export function encodedValue(table: TableName, value: unknown): string {
   const result = valueSchema(table).safeParse(value);
   if (!result.success) {

@@ -9,8 +9,9 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 
 /**
- * @param operation The operation's name, followed by the identifiers of its target if that is not a
- * run.
+ * Derives a write's ID from a client's request key.
+ * @param operation The operation's name. If the target is not a run, the target's identifiers
+ * follow.
  */
 export function writeId(requestKey: string, operation: readonly string[], runId = ''): string {
   const hasher = new Hasher().text(requestKey);

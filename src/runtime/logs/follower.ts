@@ -57,7 +57,10 @@ export class LogFollower {
   #next: Next | undefined;
   #againMs = LOG_RETRY_MS;
   #idleTold = false;
-  /** Since when the followed execution has been over without being recorded. */
+  /**
+   * When the execution being read was first found to have stopped without a record in the cell's
+   * state.
+   */
   #missingSince: number | undefined;
   #ended = false;
   #cancel: (() => void) | undefined;
@@ -140,7 +143,7 @@ export class LogFollower {
     this.#idle();
   }
 
-  /** Finds where the last lines start, and continues from there. */
+  /** Finds where the last `tail` lines of the log start, and continues reading from there. */
   #place(logs: ModuleLogs): void {
     const { asks, readBlob, before, tail = 0 } = this.#init;
     const executions = logs.executions.filter((execution) => this.#wants(execution));
@@ -148,7 +151,8 @@ export class LogFollower {
       wanted: () => this.#next !== undefined,
       done: (start) => {
         if (start instanceof Error) return this.#fail(start);
-        // An execution ended in the meantime and will be recorded shortly.
+        // An execution ended during the search. Its log will be recorded shortly, so try again
+        // later.
         if (start === 'over') return this.#later();
         this.#isPlaced = true;
         this.#after = laterOf(start, this.#after);
@@ -193,8 +197,8 @@ export class LogFollower {
   }
 
   /**
-   * Continues with the followed execution's current state, after its node reported it as over or
-   * did not respond.
+   * Decides how to continue reading an execution, using its latest recorded state. This is needed
+   * after its node reported that it is not running, or did not respond.
    */
   #goesOn(followed: ExecutionLog, logs: ModuleLogs): void {
     const now = logs.executions.find(({ fence }) => fence === followed.fence);
@@ -202,15 +206,16 @@ export class LogFollower {
     if (now.state === 'lost') return this.#lost(now, 'node');
     this.#current = now;
     if (now.state === 'ended') this.#step();
-    // The execution has not started, its result is not recorded yet, or its loss has not been
-    // detected yet.
+    // The state still shows the execution as running. Either it has not started yet, or its result
+    // or loss has not been recorded yet. Poll again.
     else if (this.#init.follow) this.#later();
     else this.#idle();
   }
 
   /**
-   * Handles a stopped execution that is absent from the state. Its log is recorded shortly, unless
-   * another execution has replaced it.
+   * Handles an execution that has stopped but is missing from the cell's state. Waits for its log
+   * to be recorded, and reports the log as lost after a timeout or if another execution has
+   * replaced it.
    */
   #unrecorded(followed: ExecutionLog, { phase, executions }: ModuleLogs): void {
     const at = this.#init.context.now();
@@ -236,8 +241,8 @@ export class LogFollower {
   // ── Running executions ──
 
   /**
-   * Requests the next piece. The request waits for new output only after the reader has received
-   * `idle`.
+   * Requests the next piece of a running execution's log. Once the reader has received the `idle`
+   * event, the request asks the node to wait for new output.
    */
   #ask(): void {
     const { nodeId, fence } = this.#current!;
@@ -259,7 +264,8 @@ export class LogFollower {
     const whole = answer.bytes.subarray(0, wholeCharacters(answer.bytes));
     if (answer.offset === this.#offset && whole.byteLength > 0)
       this.#part(this.#offset + whole.byteLength, whole);
-    // Ask again at once only if the node actually waited. An overloaded node responds immediately.
+    // Repeat the request immediately only if the node waited for output before it responded. An
+    // overloaded node responds without waiting.
     else if (this.#idleTold && tookMs >= LOG_RETRY_MS) this.#ask();
     else this.#idle();
   }
@@ -319,7 +325,8 @@ export class LogFollower {
     const end = before?.fence === fence ? Math.min(next, before.offset) : next;
     this.#offset = end;
     this.#againMs = LOG_RETRY_MS;
-    // A truncation marker covers more offsets than its length, so it is never shortened.
+    // Cut the bytes at `before`, unless they are a truncation marker. A marker's length differs
+    // from the range of offsets it stands for, so it is kept whole.
     const part = next - offset === bytes.byteLength ? bytes.subarray(0, end - offset) : bytes;
     this.#give({ type: 'output', fence, attempt, offset, next: end, bytes: part });
   }

@@ -30,8 +30,8 @@ export interface LastLinesInit {
 }
 
 /**
- * Returns the position of the first of the last lines, or `over` if an execution ended meanwhile
- * and must be queried again.
+ * Returns the position where the last `lines` lines of the log begin. Returns `over` if an
+ * execution ended during the search; the caller must then query the executions again.
  */
 export function* lastLines(init: LastLinesInit): Flow<LogPosition | 'over' | Error> {
   const { executions, before } = init;
@@ -173,7 +173,8 @@ function* readSome(
   const { state, log, tail } = execution;
   if (state === 'running') {
     const answer = yield* ask(init, execution, at);
-    // The requested bytes have been truncated in the meantime.
+    // If the response starts at a later offset, the requested bytes have been truncated in the
+    // meantime.
     return answer === 'over' || answer.offset > at ? 'over' : answer.bytes;
   }
   if (log === null) return partOfTail(tail, at)?.bytes ?? new Uint8Array(0);

@@ -63,8 +63,8 @@ export function retainedRangeOf({ log, tail }: Pick<ExecutionLog, 'log' | 'tail'
 }
 
 /**
- * Returns the part of a recorded tail from `offset` on. A leading `[N bytes cut]` shows that
- * earlier output is missing.
+ * Returns the part of a log tail (the last output, stored with the result) that starts at `offset`.
+ * A tail that begins with `[N bytes cut]` lacks the first N bytes of the output.
  */
 export function partOfTail(tail: string, offset: number): LogPart | undefined {
   const { bytes, before, mark, total } = readTail(tail);

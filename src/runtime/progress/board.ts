@@ -11,7 +11,11 @@ import { PROGRESS_KEPT_MAX } from './limits.ts';
 export class ProgressBoard {
   readonly #known = new Map<Fence, Progress>();
 
-  /** @param state Undefined if this node is not the leader. */
+  /**
+   * Stores the reports in a worker's progress message.
+   * @param state The cell's state; undefined if this node is not the leader, in which case the
+   * message is ignored.
+   */
   receive(
     state: CellState | undefined,
     from: NodeId,

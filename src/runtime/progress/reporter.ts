@@ -31,7 +31,10 @@ export class ProgressReporter {
     );
   }
 
-  /** Wraps the input gate, so that starting an execution also starts progress reporting. */
+  /**
+   * Wraps the `InputGate` that starts executions, so that starting one also starts progress
+   * reporting.
+   */
   around(gate: WorkerHooks['inputs']): WorkerHooks['inputs'] {
     return {
       start: (...execution) => {

@@ -8,7 +8,10 @@ import type { RunProgress } from '../api.ts';
 import type { StartTimesOf } from '../client/views/executions.ts';
 import { ETA_MODULES_MAX } from './limits.ts';
 
-/** @param now The current wall time in milliseconds. */
+/**
+ * Returns the progress and estimated remaining time of a run and its running modules.
+ * @param now The current wall time in milliseconds.
+ */
 export function runProgress(
   state: CellState,
   run: RunRecord,

@@ -1,7 +1,8 @@
 /**
- * Holds back results until their files are replicated. The target of a copy depends on the run and
- * the module; if it is full or unresponsive, the next node is tried. If no candidate is left, the
- * result reports that and is accepted with the copies that exist. See docs/internals/claims.md.
+ * Holds back module results until their files are copied to other nodes. The target node is chosen
+ * from the run and the module; if it is full or unresponsive, the next node is tried. If no
+ * candidate is left, the result lists the nodes that failed, and the leader accepts it with the
+ * copies that exist. See docs/internals/claims.md.
  */
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
@@ -36,7 +37,7 @@ export interface AwaitingCopiesHooks {
   others(): readonly NodeId[];
   /** Called with a result that has enough copies, as far as this node can determine. */
   send(item: ResultItem): void;
-  /** Called when a result has been waiting for copies for COPY_TOLD_MS. */
+  /** Called when a result has been waiting for copies for COPY_REPORT_MS. */
   waits(): void;
 }
 
@@ -78,7 +79,10 @@ export class AwaitingCopies {
     return [...this.#waiting.keys()];
   }
 
-  /** @param copies The number of nodes that must have the files, including this one. */
+  /**
+   * Holds a result back and starts copying its files.
+   * @param copies The number of nodes that must have the files, including this one.
+   */
   add(item: ResultItem, copies: number): void {
     const waiting: Waiting = {
       item,
@@ -113,8 +117,8 @@ export class AwaitingCopies {
     const waiting = this.#waiting.get(fence);
     if (waiting === undefined) return;
     Object.assign(waiting, { sent: false, nodes, wanted: waiting.holders.size + 1 });
-    // If there is no candidate, wait before resending, because one of the nodes may first need to
-    // open a session.
+    // If no node can take the copy yet, wait before resending the result. A candidate may first
+    // need to open its session with the leader.
     if (this.#next(waiting) !== undefined) return this.#step(waiting);
     this.#context.after(COMMIT_AGAIN_MS, () => this.#lives(waiting) && this.#step(waiting));
   }
@@ -144,8 +148,8 @@ export class AwaitingCopies {
   }
 
   #step(waiting: Waiting): void {
-    // A result lists at most UNABLE_MAX nodes that could not store a copy, and the leader accepts
-    // that many as proof.
+    // Send the result once it has enough copies, or once UNABLE_MAX nodes have failed to store one.
+    // After that many failures, the leader accepts it with fewer copies.
     if (waiting.holders.size >= waiting.wanted || waiting.unable.size >= UNABLE_MAX)
       return this.#send(waiting);
     const node = this.#next(waiting);
@@ -195,9 +199,9 @@ export class AwaitingCopies {
   }
 
   /**
-   * Handles running out of candidates. Unresponsive nodes are retried for a while and then counted
-   * as unable. In the meantime the result is sent anyway, and the leader's reply names the nodes to
-   * use, excluding those whose sessions have ended.
+   * Handles a result for which no node is left to try. Unresponsive nodes are retried until
+   * COPY_WAIT_MS has passed, and are then reported as unable to store a copy. Meanwhile the result
+   * is also sent to the leader, whose reply lists the candidates that still have a session.
    */
   #nobody(waiting: Waiting): void {
     const { silent } = waiting;
@@ -233,8 +237,8 @@ export class AwaitingCopies {
 }
 
 /**
- * Returns the holders to report: this node and the most recent recipients, since earlier ones may
- * be gone.
+ * Returns the holders to list in the result, at most HOLDERS_MAX: this node and the latest nodes to
+ * receive a copy. Nodes that received one earlier may be gone.
  */
 function namedOf({ holders }: Waiting): NodeId[] {
   const [own, ...others] = holders;

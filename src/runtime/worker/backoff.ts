@@ -1,7 +1,7 @@
 /**
- * Backs a node off after a local failure. For a while it runs no more modules than it is running at
- * that moment; otherwise a node on which modules fail instantly would attract the whole cluster's
- * work. If the failure recurs soon, the next back-off is twice as long.
+ * Limits a node's slots for a while after a local failure, to the number that were in use at that
+ * moment. Otherwise a node on which modules fail instantly would attract the whole cluster's work.
+ * If the failure recurs soon, the next back-off is twice as long.
  */
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Holds the executions and results that a node carries from one cell to another. The new cell has
- * probably imported their runs, and hours of work should not be repeated, so they are kept until it
- * has mapped them to its own run numbers.
+ * Holds a node's executions and results while the node moves from one cell to another. The new cell
+ * has probably imported their runs, and hours of work should not be repeated. They are kept until
+ * the new cell has mapped them to its own run numbers.
  */
 import type { CarriedClaim } from '../../core/cell/rules/carried-claims.ts';
 import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';

@@ -25,8 +25,8 @@ export interface ClaimFiles {
   readonly inputHolders: ReadonlyArray<readonly NodeId[]>;
   readonly item: AssignItem['item'];
   /**
-   * The indexes of the dependencies that have a `foreach`. An input from one of them contains the
-   * outputs of all its items.
+   * The indexes of the dependencies that are `foreach` modules. An input from such a module
+   * contains the outputs of all its items.
    */
   readonly gathered: ReadonlySet<number>;
   /** The outputs for which a digest of each file must be reported. */
@@ -36,8 +36,8 @@ export interface ClaimFiles {
 }
 
 /**
- * Returns all files that the claim refers to: its inputs in order, then the list that contains its
- * item.
+ * Returns all files that the claim refers to: the module's inputs in order and then, for a
+ * `foreach` item that is a file, the file list that contains it.
  */
 export function refsOf({ inputs, item }: ClaimFiles): readonly FilesRef[] {
   return [...inputs.flat(), ...(item?.source.type === 'file' ? [item.source.files] : [])];
@@ -58,7 +58,10 @@ export function namesOf(files: FilesRef): Cid[] {
   return Array.from(blobsOf(files), ({ cid }) => cid);
 }
 
-/** @param lists The files of each input, in input order. */
+/**
+ * Builds an execution's inputs, one for each environment variable.
+ * @param lists The files of each input, in input order.
+ */
 export function inputsFrom(
   spec: ModuleSpec,
   given: ClaimFiles,

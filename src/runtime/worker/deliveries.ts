@@ -65,6 +65,7 @@ export class Deliveries {
   }
 
   /**
+   * Sends a result to the leader, after its files have been copied if that is required.
    * @param copies The number of nodes that must have the files before the result is accepted; 0 if
    * it has no files.
    */
@@ -95,8 +96,8 @@ export class Deliveries {
   }
 
   /**
-   * Drops a result that the leader no longer wants.
-   * @returns Whether it was already sent, in which case a reply will follow.
+   * Drops a result that the leader no longer wants, unless it has already been sent.
+   * @returns Whether it was already sent, in which case the leader will reply to it.
    */
   stop(fence: Fence): boolean {
     if (this.#outbox.has(fence)) return true;

@@ -11,8 +11,8 @@ const LOOK_EVERY_MS = 1000;
 /** The interval between attempts to remove unneeded blobs. */
 const FREE_EVERY_MS = 60_000;
 /**
- * An execution is requeued once the log has been waiting for space for this many consecutive
- * checks.
+ * If the Raft log is blocked on disk space for this many consecutive checks, the execution that
+ * uses the most space is requeued.
  */
 const LOG_WAITS_MAX = 2;
 
@@ -53,7 +53,8 @@ export class DiskSpaceWatch {
 
   #judge(room: DiskSpace): void {
     const logWaits = this.#hooks.logWaits();
-    // Require twice the space to end a shortage, so that the state does not flap with each module.
+    // A shortage ends only when free space reaches twice the threshold, so that the state does not
+    // flap with each module.
     const short = logWaits || isDiskLow(room, this.#short ? 2 : 1);
     if (short) this.#say(room, logWaits);
     else this.#context.troubles.clear('disk-full');

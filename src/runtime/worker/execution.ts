@@ -68,8 +68,8 @@ function valueOf(source: ItemSource): SpelledValue {
 }
 
 /**
- * Sorts the keys of all objects. The wire encoding does this, but the leader's own claims bypass
- * it, and an item must serialize identically on every node.
+ * Sorts the keys of all objects, so that a `foreach` item serializes identically on every node. The
+ * wire encoding also sorts keys, but claims that the leader assigns to itself are never encoded.
  */
 function inOrder(value: Json): Json {
   return typeof value === 'object' && value !== null

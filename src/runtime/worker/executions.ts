@@ -21,8 +21,8 @@ import { Backoff, type BackoffReason } from './backoff.ts';
 import { SpecCache } from './spec-cache.ts';
 
 /**
- * The minimum time for which a condition that prevented executions is shown, even if it ends
- * sooner.
+ * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
+ * even if the back-off ends sooner.
  */
 const TROUBLE_SHOWN_MS_MIN = 30_000;
 
@@ -43,8 +43,8 @@ interface Running {
 }
 
 /**
- * An execution still running this long after a stop request reduces the slots offered, because the
- * leader already counts its slots as free.
+ * If an execution is still running this long after a stop request, the node offers that many fewer
+ * slots. The leader already counts the execution's slots as free.
  */
 const STOPS_LONG_MS = 1_000;
 
@@ -78,8 +78,8 @@ export class Executions {
   readonly #specs: SpecCache;
   readonly #running = new Map<Fence, Running>();
   /**
-   * Executions from this node's previous cell. They are kept separately, because the current cell
-   * may use the same fences.
+   * Executions that were started in this node's previous cell. They are kept separately, because
+   * the current cell may issue the same fence numbers.
    */
   readonly #foreign = new Map<Fence, Running>();
   readonly #carried = new CarriedExecutions<Running>();
@@ -91,8 +91,8 @@ export class Executions {
   #cpuUsed = 0;
   readonly #rest = new Backoff();
   /**
-   * The number of supervisors lost. Each loss changes the session's `bootId`, as if the node had
-   * restarted.
+   * How many times the supervisor process has died. Each time changes the `bootId` reported to the
+   * leader, as if the node had restarted.
    */
   supervisorsLost = 0;
   #supervisorLostNow = false;
@@ -192,7 +192,8 @@ export class Executions {
         continue;
       }
       this.#carried.note(place.run, runId, () => this.claims());
-      // Start with one copy. The leader requests more if they are needed.
+      // Require only this node's copy of the files at first. The leader requests more copies if it
+      // needs them.
       if (result !== undefined)
         this.#init.results.add({ ...result, ...place }, result.outcome.files === undefined ? 0 : 1);
       if (running === undefined) continue;
@@ -252,7 +253,10 @@ export class Executions {
       this.#init.hooks.inputs.cancel(fence, 'now', 'NODE_STOPPING');
   }
 
-  /** Kills exclusive modules, because other nodes may be running them. */
+  /**
+   * Kills this node's exclusive modules. It is called when the lease is lost and other nodes may be
+   * running them.
+   */
   fence(): void {
     for (const [fence, { exclusive }] of [...this.#running, ...this.#foreign]) {
       if (exclusive) this.#init.hooks.inputs.cancel(fence, 'now', 'MODULE_FENCED');
@@ -348,8 +352,8 @@ export class Executions {
     if (stopsLong(running, this.#init.context.now())) this.#init.changed();
     if (outcome.error?.code === 'SUPERVISOR_LOST') {
       if (!this.stopping) return this.#lost(fence, outcome.error.message);
-      // A stopping node opens no new session, which is how a lost supervisor is reported. Requeue
-      // the module instead.
+      // A lost supervisor is normally reported by opening a new session, but a stopping node opens
+      // none. Requeue the module instead.
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
@@ -359,8 +363,8 @@ export class Executions {
       outcome.tail === '' &&
       outcome.log === undefined
     ) {
-      // The module itself did not fail, so requeue it. If it produced output, a result is sent
-      // instead, only to carry the log.
+      // The module itself did not fail, so decline the claim to have it requeued. If the module had
+      // printed output, this branch is skipped and a result is sent, to preserve the log.
       this.#decline([claimOf(item)], false);
       return;
     }
@@ -385,9 +389,9 @@ export class Executions {
   }
 
   /**
-   * Treats the loss of an execution's supervisor like a node restart. The next session has a
-   * different `bootId`, so the cell counts a node loss instead of a failed attempt. Surviving
-   * executions are listed in that session and kept.
+   * Treats the death of the supervisor process like a node restart. The next session has a
+   * different `bootId`, so the cell counts a lost node instead of a failed attempt. Executions that
+   * are still running are listed in the new session and continue.
    */
   #lost(fence: Fence, why: string): void {
     // The leader may resend the claim before it learns of the loss.
@@ -395,7 +399,8 @@ export class Executions {
     this.#init.voidSession();
     if (this.#supervisorLostNow) return;
     this.#supervisorLostNow = true;
-    // All of that supervisor's executions end in this turn, and count as one loss.
+    // All executions of the lost supervisor end in this event loop turn. Count the loss once,
+    // afterwards.
     this.#init.context.defer(() => {
       this.#supervisorLostNow = false;
       this.supervisorsLost += 1;
@@ -404,8 +409,8 @@ export class Executions {
   }
 
   /**
-   * Stops executions and acknowledges each one, with its result or by declining the claim. Without
-   * an acknowledgement, the claim's limits would stay held.
+   * Stops executions and acknowledges each stop to the leader, with a result or by declining the
+   * claim. Without an acknowledgement, the claim's `limit` or `mutex` would never be released.
    */
   stopAll(fences: readonly Fence[], timeout: boolean): void {
     const idle: RunningClaim[] = [];
@@ -421,7 +426,8 @@ export class Executions {
       } else if (!this.#init.results.stop(fence)) {
         const item = this.#waitingForSpec.get(fence);
         this.#waitingForSpec.delete(fence);
-        // For a claim that never arrived, only the fence is known, which is enough.
+        // If the claim never arrived, its run and module are unknown. The fence is enough for the
+        // leader to identify it.
         idle.push(item === undefined ? { run: 0, module: 0, fence } : claimOf(item));
       }
     }
@@ -429,8 +435,8 @@ export class Executions {
   }
 
   #decline(claims: RunningClaim[], needSpec: boolean): void {
-    // Remember the claims even if there is no leader to notify. The next leader will resend them,
-    // and a fence must never run twice.
+    // Remember the declined claims even if there is no leader to notify. The next leader will
+    // resend them, and a claim must never be started twice.
     if (!needSpec) for (const claim of claims) this.#declined.add(claim.fence);
     this.#init.decline(claims, needSpec);
   }

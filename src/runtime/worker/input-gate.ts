@@ -1,7 +1,7 @@
 /**
- * Starts modules once their input files, and their function's code if it is a blob, are on this
- * node. Fetching is part of the execution: it holds the module's slots, counts toward its timeout
- * and is ended by a cancel.
+ * Starts a module once its input files and any code bundle are on this node. Fetching them is part
+ * of the execution: it occupies the module's slots, counts toward its timeout, and stops if the
+ * module is cancelled.
  */
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
@@ -142,8 +142,8 @@ export class InputGate {
   }
 
   /**
-   * Fails the exclusive modules that are waiting for their inputs. The lease expired before it was
-   * renewed, so other nodes may already be running them.
+   * Fails the exclusive modules that are still waiting for their inputs. It is called when this
+   * node's lease has lapsed, so other nodes may already be running them.
    */
   fenced(): void {
     for (const gathering of this.#gathering.values())
@@ -242,7 +242,8 @@ export class InputGate {
       gathering.giveUp = fetchAll(
         this.#blobs,
         cids,
-        // A power failure also ends the module, so its inputs need not be synced.
+        // The inputs need not be synced to disk, because a power failure would end the module
+        // anyway.
         { durable: false, holders },
         (error, cid) => done(error && { error, cid }),
       );
@@ -287,14 +288,18 @@ export class InputGate {
     return timeoutMs === 0 ? 0 : Math.max(1, Math.ceil(timeoutMs - tookMs));
   }
 
-  /** @param filesMs The time spent fetching the execution's files. */
+  /**
+   * Starts an execution on the executor, and adds its start delay to the outcome.
+   * @param filesMs The time spent fetching the execution's files.
+   */
   #execute(execution: Execution, { done, kept }: ExecutionCallbacks, filesMs: number): void {
     const { clock, executor } = this.#context.ports;
     const [wall, now] = [clock.wall(), clock.now()];
     executor.start(
       execution,
       (outcome) => {
-        // Take the smaller value, because the wall clock may have been set in the meantime.
+        // The time between this call and the start of the module. It is capped at the elapsed
+        // monotonic time, because the wall clock may have been changed.
         const idleMs = Math.min(outcome.startedAt - wall, clock.now() - now);
         const named = namingItem(outcome, execution);
         done({ ...named, ...beginningOf(filesMs, filesMs + Math.max(0, idleMs)) });
@@ -337,8 +342,8 @@ export class InputGate {
       durationMs,
       ...beginningOf(durationMs, durationMs),
     };
-    // Only a value item can be named here. A file item's name is in a list that may not have been
-    // fetched.
+    // Add the `foreach` item's name to the error only if the item is a value. If the item is a
+    // file, its name is in a file list that may not have been fetched.
     const isNamed = given.item?.source.type === 'value';
     gathering.told.done(isNamed ? namingItem(outcome, execution) : outcome);
   }
@@ -355,7 +360,8 @@ function beginningOf(filesMs: number, beganMs: number): Pick<Outcome, 'beginning
 }
 
 /**
- * Drops the link of a file that is passed on its own, because the link's target is not included.
+ * Turns a symlink entry into a regular file. A file that is passed to a module on its own cannot be
+ * a symlink, because its target is not included.
  */
 function unlinked({ link: _link, ...file }: BlobFile): BlobFile {
   return file;
@@ -366,8 +372,8 @@ function cidsOf(files: FileTree['files']): readonly Cid[] {
 }
 
 /**
- * Returns the error code for the module. A resource shortage on this node is not the module's
- * fault, since another node may have capacity.
+ * Maps a fetch error to the module's error code. A resource shortage on this node becomes
+ * NODE_EXHAUSTED, which requeues the module, because another node may have capacity.
  */
 function codeOf(cause: Error): ErrorCode {
   if (!isSkeinError(cause)) return 'MODULE_INPUT';

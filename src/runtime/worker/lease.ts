@@ -1,7 +1,8 @@
 /**
- * The worker's lease for exclusive modules: they may run only while the leader is known to keep
- * this session. The lease is measured from when the keepalive was sent, because the reply proves
- * nothing about later times. It expires before the leader would reassign the session's claims.
+ * The worker's lease for exclusive modules, which may run only while the leader is known to
+ * maintain this node's session. Each keepalive reply renews the lease, counting from when the
+ * keepalive was sent, because the reply may have been delayed. The lease expires before the leader
+ * would reassign the session's claims.
  */
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
@@ -12,8 +13,8 @@ export class WorkerLease {
   #sentAt = -Infinity;
 
   /**
-   * @param checkSuspended Causes `expire` to be called if the process was suspended and that has
-   * not been detected yet.
+   * @param checkSuspended Checks whether the process has just resumed from a suspension, and if so,
+   * causes `expire` to be called.
    */
   constructor(context: NodeContext, checkSuspended: () => void) {
     this.#context = context;
@@ -40,8 +41,8 @@ export class WorkerLease {
   }
 
   /**
-   * Whether an exclusive module may start, which requires enough time to kill it before the session
-   * could expire.
+   * Whether an exclusive module may start. The lease must still be valid, so that the module can be
+   * killed before the session could expire.
    */
   mayBegin(): boolean {
     this.#checkSuspended();

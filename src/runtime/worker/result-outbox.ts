@@ -1,6 +1,7 @@
 /**
- * Sends results to the leader. Each is resent until a leader replies that it was recorded, is a
- * duplicate, has a stale fence or needs more copies. Results from the same turn share a message.
+ * Sends module results to the leader. A result is resent until a leader replies with a verdict:
+ * recorded, duplicate, stale fence, or more copies needed. Results added in the same event loop
+ * turn share a message.
  */
 import type { Fence } from '../../core/lib/ids.ts';
 import type { ResultItem, ResultVerdict, RunningClaim } from '../../core/cell/spec/types.ts';
@@ -117,8 +118,8 @@ export class ResultOutbox {
   }
 
   /**
-   * Returns how many results fit in one message. One always fits, because its values and log tail
-   * are bounded.
+   * Returns how many of the unsent results fit in one message. At least one always fits, because a
+   * result's values and log tail have size limits.
    */
   #countThatFits(): number {
     let text = 0;

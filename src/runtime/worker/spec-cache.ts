@@ -1,7 +1,7 @@
 /**
  * Caches the run specifications that the leader sends for runs that are not in the local replica.
- * They are decoded lazily, because a member usually has them in its state by then and decoding a
- * large one takes many turns.
+ * They are decoded only on first use, because decoding a large one is slow and a member's replica
+ * usually has the run by the time it is needed.
  */
 import type { RunId, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';

@@ -19,8 +19,8 @@ import { ToolWatch } from './tool-watch.ts';
 /** The maximum number of its own addresses that a node reports to the leader. */
 const ADDRESSES_MAX = 16;
 /**
- * The number of recent keepalives whose send time is remembered, for computing the lease from a
- * reply.
+ * The number of recent keepalives whose send time is remembered. A reply renews the lease from the
+ * send time of its keepalive.
  */
 const KEEPALIVES_REMEMBERED_MAX = 64;
 
@@ -49,10 +49,14 @@ export interface WorkerHooks
    * not decided yet.
    */
   member(): MemberId | '' | undefined;
-  /** Calls `suspended` if the process was suspended and that has not been detected yet. */
+  /**
+   * Checks whether the process has just resumed from a suspension, and if so, calls
+   * `Worker.suspended`.
+   */
   checkSuspended(): void;
   /**
-   * Maps claims from a previous cell to the current one. `done` receives those that may continue.
+   * Translates the claims from this node's previous cell to the current cell's run numbers. `done`
+   * receives the claims that may continue.
    */
   place(claims: readonly CarriedClaim[], done: (placed: readonly PlacedClaim[]) => void): void;
   /** Called with the error code when the leader rejects a session. */
@@ -86,7 +90,10 @@ export class Worker {
   /** When, and to which node, each recent keepalive was sent. */
   readonly #sent = new Map<number, { readonly at: number; readonly to: NodeId }>();
   #load = 0;
-  /** The cell that is being asked to map the carried claims. */
+  /**
+   * The cell that has been asked to translate the claims from this node's previous cell; '' if no
+   * request is pending.
+   */
   #askedCell: CellId | '' = '';
 
   constructor(context: NodeContext, hooks: WorkerHooks) {
@@ -178,8 +185,8 @@ export class Worker {
     const changed = leader !== this.#leader;
     this.#leader = leader;
     if (cell === '' || leader === '') return;
-    // The disk's member ID has changed. Open a new session to report it; the claims move to that
-    // session.
+    // If this node's Raft member ID has changed, open a new session to report it. The claims move
+    // to the new session.
     const member = this.#hooks.member();
     if (this.#session.state === 'open' && member !== undefined && member !== this.#member)
       this.#session = { state: 'none' };
@@ -212,9 +219,9 @@ export class Worker {
   }
 
   /**
-   * Resends messages that may have been lost with the connection to the leader. The next regular
-   * keepalive could be too late, and a brief network failure must not kill an exclusive module that
-   * has run for hours.
+   * Resends the keepalive and the results after reconnecting to the leader, since they may have
+   * been lost. Waiting for the next regular keepalive could let the lease expire, which would kill
+   * an exclusive module that may have run for hours.
    */
   peerUp(peer: NodeId): void {
     if (peer !== this.#leader) return;
@@ -241,11 +248,14 @@ export class Worker {
     this.#keepalive();
   }
 
-  /** Gives up all leases, because the monotonic clock stood still or the event loop was blocked. */
+  /**
+   * Handles a suspension of this process: the monotonic clock stood still, or the event loop was
+   * blocked. The lease is dropped and exclusive modules are killed.
+   */
   suspended(): void {
     this.#executions.fence();
-    // Replies to earlier keepalives prove nothing now, and the claims may have been reassigned.
-    // Start nothing until a new session is open.
+    // Ignore replies to keepalives sent before the suspension, because the claims may have been
+    // reassigned since. Start nothing until a new session is open.
     this.#word.expire();
     this.#sent.clear();
     if (!this.#executions.stopping) this.#session = { state: 'none' };
@@ -372,8 +382,9 @@ export class Worker {
   }
 
   /**
-   * Whether claims carried from another cell are still being mapped, starting that if necessary. A
-   * session request must list all executions, so it waits for this.
+   * Returns whether claims from this node's previous cell are still being translated to the current
+   * cell, and starts the translation if necessary. Opening a session must wait for it, because the
+   * request has to list all executions.
    */
   #isUnpacking(): boolean {
     const claims = this.#executions.carried();
@@ -425,8 +436,8 @@ export class Worker {
   }
 
   /**
-   * Reports a condition if this version is too old to store the cell's log. A member must
-   * understand every entry.
+   * Reports a node condition if this node's version is too old to store the cell's log. A member
+   * must be able to decode every log entry.
    */
   #compareVersions({ level, version }: Extract<WorkMessage, { type: 'sessionReply' }>): void {
     const { troubles, init, level: own } = this.#context;
@@ -463,7 +474,10 @@ export class Worker {
     this.#tools.want(message.tools);
   }
 
-  /** Reports a condition for as long as this node's clock differs from the majority's. */
+  /**
+   * Reports a node condition while this node's clock differs from the time that most nodes agree
+   * on.
+   */
   #compareClocks({
     wall,
     agreeing,

@@ -55,8 +55,8 @@ interface UnderWay {
 export class ChunkRequests {
   readonly rate = new ReceiveRate();
   /**
-   * The connected node that most recently served a small file or a pack. Large files are ignored:
-   * they do not indicate where small ones are, and their node's link is busy.
+   * The connected node that most recently served a small file or a pack of small files. Nodes that
+   * served large files are ignored: they need not have the small files, and their links are busy.
    */
   giver: NodeId | undefined;
   readonly #context: NodeContext;
@@ -65,8 +65,8 @@ export class ChunkRequests {
   readonly #underWay = new Map<number, UnderWay>();
   readonly #pieces: PieceQueue;
   /**
-   * When the last piece arrived from each node. Responses share a slow link, so a waiting response
-   * does not time out while another from the same node progresses.
+   * When the last piece arrived from each node. Responses from one node share a link, so a response
+   * does not count as stalled while another one from that node is making progress.
    */
   readonly #heardAt = new Map<NodeId, number>();
   #nextId: number;
@@ -130,7 +130,7 @@ export class ChunkRequests {
     // The channel preserves order, so a gap means that the connection was replaced.
     if (offset !== under.received || total > under.ask.bytesMax || offset + length > total)
       return this.#end(message.id, 'invalid');
-    // Empty pieces could keep a response alive forever.
+    // Reject empty pieces, because a peer could use them to keep a response from ever timing out.
     if (length === 0 && total > 0) return this.#end(message.id, 'invalid');
     if (offset > 0 && total !== under.bytes.byteLength) return this.#end(message.id, 'invalid');
     const bytes =
@@ -161,7 +161,7 @@ export class ChunkRequests {
       this.#spare.push(bytes);
   }
 
-  /** Releases the pooled buffers when no requests are expected for a while. */
+  /** Releases the pooled buffers. It is called when no requests are expected for a while. */
   rest(): void {
     this.#spare.length = 0;
   }

@@ -80,13 +80,17 @@ export class Compression {
     let line = this.#lines.get(peer);
     if (line === undefined) this.#lines.set(peer, (line = new LinkRate()));
     line.look(queued, now);
-    // Nothing is compressed until the link speed is known, so queue less.
+    // Pieces are not compressed until the link speed is known, so keep the queue shorter until
+    // then.
     return this.#compressor === undefined || line.bytesPerMs(now) < Infinity
       ? SEND_AHEAD_BYTES
       : SEND_AHEAD_UNKNOWN_BYTES;
   }
 
-  /** @param bytes The size of the piece on the wire. */
+  /**
+   * Records that a piece was sent to a peer, for measuring the link speed.
+   * @param bytes The size of the piece on the wire.
+   */
   sent(peer: NodeId, bytes: number): void {
     this.#lines.get(peer)?.sent(bytes);
   }
@@ -96,8 +100,9 @@ export class Compression {
   }
 
   /**
-   * @param done Called once, with undefined if the piece should be sent uncompressed. Called
-   * synchronously if compression is not attempted.
+   * Compresses a piece if that is expected to save time.
+   * @param done Called once with the compressed bytes, or with undefined if the piece should be
+   * sent uncompressed. It is called synchronously if compression is not attempted.
    */
   compress(
     answer: Compressible,
@@ -156,8 +161,8 @@ export class Compression {
   #took(bytes: number, ms: number): void {
     const now = this.#context.now();
     const factor = ms / compressMs(bytes);
-    // The estimate rises immediately but falls gradually, because wasted compression costs more
-    // than skipped compression.
+    // The slowdown estimate rises immediately but falls gradually, because compressing when it is
+    // too slow costs more than skipping compression.
     this.#slowness = Math.max(1, factor, (this.#slownessAt(now) + factor) / 2);
     this.#slowAt = now;
   }
@@ -185,8 +190,8 @@ export class Compression {
     );
     const tookMs = compressMs(bytes);
     if (tookMs >= bytes / lineBytesPerMs) return 0;
-    // The link stays busy with the data queued ahead of this piece, and compression may save
-    // half of the piece. The sum is halved because it is only an estimate.
+    // The time available is the time to send the data queued ahead of this piece, plus the half of
+    // the piece that compression may save. Use only half of that time, because it is an estimate.
     const patienceMs =
       (this.#context.ports.transport.queued(to, 'blob') + bytes / 2) / lineBytesPerMs / 2;
     return this.#slownessAt(now) * tookMs < patienceMs ? patienceMs : 0;

@@ -26,8 +26,8 @@ export function fetchAll(
   let wishing = false;
   const giveUp = (): void => {
     state.over = true;
-    // Cancel the queued requests first. Otherwise each cancellation would start the next fetch,
-    // which would query every peer for nothing.
+    // Cancel in reverse order, so that queued requests go before active ones. Otherwise cancelling
+    // an active fetch would start the next queued one, which would query every peer needlessly.
     const open = [...wishes.values()].toReversed();
     wishes.clear();
     for (const takeBack of open) takeBack();

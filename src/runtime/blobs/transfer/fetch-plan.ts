@@ -45,8 +45,8 @@ export class FetchPlan {
   /** For each chunk, the number of nodes with a partial copy that have it. */
   readonly #partial: Uint16Array;
   /**
-   * Chunks that another peer is fetching from a node with a full copy. They are not requested from
-   * such a node before `until` (monotonic ms).
+   * Chunks that another peer is currently fetching from a node with the complete blob. Until
+   * `until` (monotonic ms), this node avoids requesting them from nodes with the complete blob.
    */
   readonly #taken = new Map<number, { readonly node: NodeId; readonly until: number }>();
   readonly #chance: () => number;
@@ -56,7 +56,7 @@ export class FetchPlan {
    */
   #start = 0;
 
-  /** @param chance Returns a random number in [0, 1). */
+  /** @param chance A source of random numbers in [0, 1). */
   constructor(chunkCount: number, chance: () => number) {
     this.chunkCount = chunkCount;
     this.have = new ChunkSet(chunkCount);
@@ -118,8 +118,8 @@ export class FetchPlan {
 
   /**
    * Chooses the next chunk and node to request. The caller confirms the choice with `asked`.
-   * @param shared Whether other nodes are fetching the blob too. If so, a node with a full copy
-   * gets one request at a time, so that fewer nodes pick the same chunks.
+   * @param shared Whether other nodes are fetching the blob too. If so, only one request at a time
+   * goes to each node with a full copy, so that the fetching nodes rarely pick the same chunks.
    */
   next(now: number, shared: boolean): ChunkChoice | undefined {
     this.#start = Math.floor(this.#chance() * this.chunkCount);
@@ -152,7 +152,10 @@ export class FetchPlan {
     if (holder !== undefined && holder.underWay > 0) holder.underWay--;
   }
 
-  /** @param speed The rate of the node's last response, in bytes per millisecond. */
+  /**
+   * Updates a node's average transfer rate.
+   * @param speed The rate of the node's last response, in bytes per millisecond.
+   */
   measured(node: NodeId, speed: number): void {
     const holder = this.holders.get(node);
     if (holder !== undefined)
@@ -171,8 +174,8 @@ export class FetchPlan {
   }
 
   /**
-   * Records that the node sent a corrupt chunk. That chunk is not requested from it again, but
-   * others are.
+   * Records that the node sent a corrupt chunk. The node is no longer asked for that chunk, but may
+   * still be asked for other chunks.
    */
   damaged(node: NodeId, chunk: number): void {
     const holder = this.holders.get(node);
@@ -191,8 +194,8 @@ export class FetchPlan {
   }
 
   /**
-   * Finds the rarest missing chunk, searching from the current start. A node with a full copy is
-   * not asked for a chunk that another peer is about to have.
+   * Returns the rarest missing chunk that this holder can supply, searching from `#start`. If the
+   * holder has a full copy, chunks that another peer is already fetching are skipped.
    */
   #chunkFor(holder: Holder, now: number): number | undefined {
     let best: number | undefined;

@@ -40,7 +40,8 @@ interface Wish {
 }
 
 /**
- * For each priority, the total numbers of fetches and packs in flight at which no more may start.
+ * The concurrency limits for each priority. A fetch or pack may start only while the total number
+ * in flight, of both priorities, is below its limit.
  */
 const places: Readonly<Record<Urgency, { readonly fetches: number; readonly packs: number }>> = {
   waited: { fetches: FETCHES_MAX, packs: PACKS_MAX },
@@ -67,8 +68,8 @@ export class FetchQueue {
   readonly #active = new Map<Cid, Wish>();
   readonly #packs: PackSource;
   /**
-   * The back-off after a failed attempt to fill a pack: the preferred source at that time, and the
-   * number of calls to skip.
+   * Set when too few queued blobs could be combined into a pack. The next `left` attempts are
+   * skipped, unless the preferred source node (`giver`) changes.
    */
   #vain: { readonly giver: NodeId | undefined; left: number } = { giver: undefined, left: 0 };
   #bytesTaken = 0;
@@ -153,11 +154,14 @@ export class FetchQueue {
   }
 
   endAll(error: Error): void {
-    // Ending a fetch does not start another one, because the node is stopping.
+    // No queued fetch starts during this loop, because the node is already marked as stopped.
     for (const cid of this.#wishes.keys()) this.end(cid, error);
   }
 
-  /** Moves a request to the queue for its priority, which changes as callers come and go. */
+  /**
+   * Puts a request in the queue for its current priority. The priority can change when a caller is
+   * added or cancels.
+   */
   #enqueue(cid: Cid, wish: Wish): void {
     if (wish.fetch !== undefined || wish.state === 'packed') return;
     const urgency = urgencyOf(wish);
@@ -168,8 +172,9 @@ export class FetchQueue {
   /** Requeues the blobs that a pack did not contain. */
   unpacked(node: NodeId, { left, absent, failed }: PackRemainder): void {
     for (const cid of left) this.#requeue(cid, () => 'queued');
-    // With several inputs, each holder is listed for all files, although it may lack some. The
-    // retries terminate because a node that lacks a file is not asked for it again.
+    // A node listed as a holder may lack some files, because the holders of all of a module's
+    // inputs are listed together. Remove the node from that file's holders, so the retries
+    // terminate.
     for (const cid of absent)
       this.#requeue(cid, ({ holders }) =>
         holders.delete(node) && holders.size > 0 ? 'queued' : 'alone',
@@ -246,7 +251,8 @@ export class FetchQueue {
     for (const cid of this.#queues[urgency]) {
       if (this.#active.size >= fetches || this.#context.stopped) return;
       const wish = this.#wishes.get(cid)!;
-      // Leave the blob for the next pack.
+      // The maximum number of packs is in flight. Leave this small blob queued, so that it can go
+      // in the next pack.
       if (
         this.#packs.underWay >= packs &&
         wish.isRaw &&
@@ -267,9 +273,9 @@ export class FetchQueue {
   }
 
   /**
-   * Reserves memory for a chunk. The first chunk always succeeds, however low the limit is. While
-   * an urgent blob is pending, all background fetches together get only one chunk in flight, so
-   * they progress without delaying it.
+   * Reserves memory for a chunk, and returns whether that succeeded. The memory limit never blocks
+   * the first chunk. While an urgent blob is pending, background fetches may have only one chunk in
+   * flight in total, so they make progress without delaying the urgent blob.
    */
   #take(bytes: number, wish: Wish): boolean {
     if (this.#bytesTaken > 0 && this.#bytesTaken + bytes > FETCH_BYTES_MAX) return false;

@@ -140,8 +140,9 @@ export class Fetch {
     const now = this.#init.context.now();
     this.#find(now);
     const state = this.#state;
-    // A small file's size is only a peer's claim. If no peer that reported this size has the file,
-    // start over, because other peers may report the correct size.
+    // A single-chunk blob has no manifest, so its size is known only from a peer's report, which
+    // may be wrong. If no peer that reported this size can deliver the blob, start over with
+    // another peer's report.
     if (
       state.name === 'fetching' &&
       state.manifest === undefined &&
@@ -156,7 +157,8 @@ export class Fetch {
 
   /** Asks other nodes whether they have the blob. */
   #find(now: number): void {
-    // A chunk announcement may have been missed, so query all peers again when no source is known.
+    // While no source is known, also query the peers that have already responded, because a message
+    // about a chunk they gained may have been missed.
     const settled = this.#hopeful;
     this.#search.ask(now, (peer) => !(settled && this.#said.has(peer)) && this.#trust.has(peer));
   }
@@ -166,7 +168,10 @@ export class Fetch {
     return this.#underWay > 0 || this.#state.name === 'asking' || this.#plan?.hopeful === true;
   }
 
-  /** Whether the fetch currently needs a source. It does not while it works on the local disk. */
+  /**
+   * Whether the fetch is in a state that needs a source node. It needs none while it is working on
+   * the local disk.
+   */
   get #seeks(): boolean {
     return this.#state.name === 'learning' || this.#state.name === 'fetching';
   }
@@ -229,15 +234,18 @@ export class Fetch {
     else if (this.#state.name === 'fetching') this.#askChunks(this.#state);
   }
 
-  /** Runs a flow that is abandoned at its next wait once the fetch is over. */
+  /**
+   * Runs an asynchronous flow. If the fetch ends while the flow is waiting, the flow is not
+   * resumed.
+   */
   #run(flow: Flow): void {
     run(flow, { wanted: () => this.#state.name !== 'over' });
   }
 
   #learn(): void {
     if (readCid(this.cid)?.kind === 'raw') {
-      // A node with a partial copy of a single-chunk blob has no data and is searching too. Two
-      // such nodes would wait for each other forever.
+      // Use only peers that have the complete blob. A peer that reports a partial copy of a
+      // single-chunk blob has no data yet, and two such peers would wait for each other forever.
       for (const { size, chunks } of this.#said.values())
         if (chunks === null && size <= BLOB_CHUNK_BYTES)
           return this.#run(
@@ -258,7 +266,8 @@ export class Fetch {
     );
     if (typeof answer !== 'string' && equalBytes(answer.digest, readCid(cid)!.digest)) {
       const known = this.#read(answer.bytes);
-      // The bytes match the CID but are not a valid manifest, so no other node can do better.
+      // A manifest that matches the CID but is invalid fails the fetch, because every other node
+      // would send the same bytes.
       return known instanceof SkeinError ? this.#fail(known) : yield* this.#prepare(known);
     }
     if (typeof answer !== 'string') {
@@ -299,7 +308,8 @@ export class Fetch {
     this.#state = { name: 'resuming', ...known };
     const { context } = this.#init;
     const plan = new FetchPlan(layout.chunkCount, () => context.ports.random.float());
-    // Fetching a single chunk is as fast as checking for it on disk.
+    // Look for a partial download only if the blob has several chunks. A single chunk is fetched as
+    // quickly as it is checked on disk.
     if (layout.chunkCount > 1) {
       yield* this.#resume(layout, plan);
       // The time spent on the disk does not count toward the search timeout.
@@ -354,7 +364,7 @@ export class Fetch {
     const bytes = this.#intactChunk(plan, layout, pick, answer);
     if (bytes === undefined) plan.missing(chunk);
     else {
-      // Fetch the next chunk while this one is written.
+      // Request the next chunk while this one is being written to disk.
       this.#go();
       const error = yield* this.#store(plan, chunk, bytes);
       if (error !== undefined) return this.#fail(this.#notStored(error));
@@ -421,7 +431,8 @@ export class Fetch {
       { cid: this.cid, from: node, chunk },
     );
     send(node, { type: 'doubt', cid: this.cid, chunk });
-    // A node whose only chunk is corrupt does not have the blob.
+    // Drop the node as a holder if it has sent too many corrupt chunks, or if this was the blob's
+    // only chunk.
     if (!this.#trust.wrong(node) || plan.chunkCount === 1) this.hadNot(node);
     else plan.damaged(node, chunk);
   }
@@ -441,7 +452,7 @@ export class Fetch {
     const { layout, manifest } = state;
     const end = (error?: Error): void =>
       this.#init.done(error === undefined ? undefined : this.#notStored(error), layout.size);
-    // A single chunk was already stored as a complete file.
+    // A single-chunk blob was written directly as a complete file, so it needs no finishing step.
     if (layout.chunkCount === 1) end();
     else this.#init.store.finish(this.cid, layout.size, manifest, end);
   }

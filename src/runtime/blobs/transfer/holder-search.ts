@@ -23,7 +23,10 @@ export class HolderSearch {
     this.#startedAt = init.context.now();
   }
 
-  /** @param isWanted Whether a response from this peer would be useful. */
+  /**
+   * Sends a `find` query to each peer that is due for one.
+   * @param isWanted Whether a response from this peer would be useful.
+   */
   ask(now: number, isWanted: (peer: NodeId) => boolean): void {
     const { cid, send } = this.#init;
     for (const peer of this.#peers()) {
@@ -32,7 +35,7 @@ export class HolderSearch {
     }
   }
 
-  /** Makes the next round query this peer immediately. */
+  /** Forgets when this peer was last queried, so that the next call to `ask` can query it again. */
   forget(peer: NodeId): void {
     this.#askedAt.delete(peer);
   }

@@ -29,7 +29,8 @@ export class LinkRate {
   look(queued: number, now: number): void {
     const taken = this.#stood + this.#sent - queued;
     const tookMs = now - this.#since;
-    // The queue may have run empty in between, so restart the sample.
+    // The queue is short now or was short when the sample began, so the link may have been idle in
+    // between. Restart the sample.
     if (this.#stood < LINK_BACKLOG_BYTES_MIN || queued < LINK_BACKLOG_BYTES_MIN)
       return this.#begin(queued, now);
     if (tookMs < LINK_SAMPLE_MS || taken < LINK_SAMPLE_BYTES) return;

@@ -42,7 +42,7 @@ interface Arrived {
   readonly bytes: Uint8Array;
 }
 
-/** The part of `Packs` that `Wishes` needs. */
+/** The part of `Packs` that `FetchQueue` needs. */
 export type PackSource = Pick<Packs, 'underWay' | 'giver' | 'givers' | 'ask'>;
 
 export class Packs {
@@ -83,8 +83,8 @@ export class Packs {
   }
 
   /**
-   * Requests a pack.
-   * @param cids Single-chunk blobs.
+   * Requests several small blobs from a node in one response.
+   * @param cids The blobs, each of which must have a single chunk.
    */
   ask(node: NodeId, cids: readonly Cid[]): void {
     this.#underWay++;

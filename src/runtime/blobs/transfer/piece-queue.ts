@@ -1,7 +1,7 @@
 /**
- * Queues pieces for decompression. A few bytes can expand to a whole piece, and one frame of zeros
- * to hundreds. About one piece is decompressed per event loop turn, so that heartbeats are not
- * delayed. Later pieces wait in order.
+ * Queues received pieces of blobs for decompression. A single network frame can contain hundreds of
+ * highly compressed pieces. To keep heartbeats on time, about one full piece is decompressed per
+ * event loop turn, and the others wait in order.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { BLOB_PIECE_BYTES } from '../../../protocol/limits.ts';

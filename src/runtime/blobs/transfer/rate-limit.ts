@@ -7,7 +7,7 @@ export class RateLimit {
   readonly #bytesPerMs: number;
   #freeAt = -Infinity;
 
-  /** @param bytesPerSecond 0 means unlimited. */
+  /** @param bytesPerSecond The rate limit; 0 means unlimited. */
   constructor(bytesPerSecond: number) {
     this.#bytesPerMs = bytesPerSecond / 1000;
   }
@@ -31,8 +31,8 @@ export class RateLimit {
   }
 
   /**
-   * Charges extra bytes that are sent with those just taken. A negative number refunds bytes saved
-   * by compression.
+   * Adjusts the amount charged by the last `take`. A positive number charges extra bytes sent in
+   * the same batch. A negative number refunds bytes saved by compression.
    */
   add(bytes: number): void {
     if (this.#bytesPerMs > 0) this.#freeAt += bytes / this.#bytesPerMs;

@@ -9,8 +9,8 @@ export class ReceiveRate {
   /** The number of large responses in flight. */
   #answers = 0;
   /**
-   * The current sample: when the link last became busy, the busy time before that, and the bytes
-   * received.
+   * The state of the current sample. `#since` is when the link last became busy, `#busyMs` is the
+   * busy time before that, and `#bytes` is the amount received.
    */
   #since = 0;
   #busyMs = 0;
@@ -29,7 +29,10 @@ export class ReceiveRate {
     return bytesMax >= RATE_RESPONSE_BYTES_MIN;
   }
 
-  /** @param now Monotonic ms. */
+  /**
+   * Records that a request for a large response was sent.
+   * @param now The monotonic time in milliseconds.
+   */
   began(now: number): void {
     if (this.#answers++ === 0) this.#since = now;
   }

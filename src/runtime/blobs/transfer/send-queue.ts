@@ -11,7 +11,10 @@ export interface QueuedResponse {
 }
 
 export class ResponseQueue<T extends QueuedResponse> {
-  /** The queued responses of each blob, in order. The first blob is served next. */
+  /**
+   * The queued responses, grouped by blob. The map's order is the order in which the blobs are
+   * served.
+   */
   readonly #blobs = new Map<string, T[]>();
   #count = 0;
 

@@ -46,15 +46,18 @@ interface Packed {
 interface Answer extends Compressible {
   readonly id: number;
   /**
-   * The round-robin key, normally the blob's CID. All packs share one key, as do all manifests, so
-   * only one of each is in memory per peer.
+   * The key by which responses are served round-robin, normally the blob's CID. All packs share one
+   * key and all manifests another, so at most one pack and one manifest per peer are in memory.
    */
   readonly turn: string;
   /** The blob being sent; for a pack, its first blob. */
   readonly cid: Cid;
   /** The file offset of the first byte to send. */
   readonly start: number;
-  /** Loads a manifest or pack into memory when its turn comes. Yields undefined on failure. */
+  /**
+   * Loads a manifest or pack into memory when it is next to be sent. `done` receives undefined on
+   * failure.
+   */
   readonly load?: (done: (whole: Uint8Array | undefined) => void) => void;
   total: number;
   /** The complete response, if it is in memory. */
@@ -75,8 +78,8 @@ export class BlobServer {
   readonly #init: ServerInit;
   readonly #answers = new Map<NodeId, ResponseQueue<Answer>>();
   /**
-   * Peers that are blocked on the disk or the network, with the responses whose pieces are being
-   * read.
+   * The peers for which sending is waiting on the disk or the network. Each maps to the responses
+   * whose next pieces are being read.
    */
   readonly #reading = new Map<NodeId, Set<Answer>>();
   readonly #compression: Compression;
@@ -196,7 +199,8 @@ export class BlobServer {
 
   stopped(from: NodeId, id: number): void {
     this.#answers.get(from)?.remove(id);
-    // A piece of the response may be being read right now. Make sure that it is not sent.
+    // Cancel any piece of this response that is currently being read from disk, so that it is not
+    // sent.
     const reading = this.#reading.get(from) ?? [];
     for (const answer of reading) if (answer.id === id) this.#reading.get(from)!.delete(answer);
   }
@@ -267,8 +271,8 @@ export class BlobServer {
         (pieceBytes(next) > left || (next.load !== undefined && next.whole === undefined))
       )
         break;
-      // `#serve` already charged the first piece to the rate limit. The others delay the next
-      // batch.
+      // `#serve` has charged the batch's first piece to the rate limit. Charge the other pieces
+      // here, which delays the next batch.
       if (batch.length > 0) rate.add(pieceBytes(next));
       left -= pieceBytes(next);
       reading.add(next);

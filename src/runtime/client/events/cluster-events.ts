@@ -6,7 +6,10 @@ import type { ClusterEvent } from '../../api.ts';
 import type { Replica } from '../../member/replica.ts';
 import { nodeName } from '../views/views.ts';
 
-/** Events derived from log entries without a command: a new leader, or a new set of voters. */
+/**
+ * Events for Raft's own log entries, which contain no Skein command: a new leader, or a new set of
+ * voters.
+ */
 export type MemberEvent =
   | { readonly type: 'led'; readonly node: NodeId }
   | { readonly type: 'voters'; readonly voters: readonly NodeId[] };
@@ -35,7 +38,8 @@ export function isClusterChange(event: CellEvent | MemberEvent): event is Cluste
  */
 export function memberEvents({ raft }: Replica, index: LogIndex): readonly MemberEvent[] {
   const entry = raft.entry(index);
-  // A member that is catching up cannot identify the leaders of earlier terms.
+  // Only the current term's leader is known, so no event is produced for the no-op entries of
+  // earlier terms.
   if (entry?.kind === 'noop' && entry.term === raft.term && raft.leader !== '')
     return [{ type: 'led', node: nodeOfMember(raft.leader) }];
   if (entry?.kind === 'config' && entry.config?.outgoing.length === 0)
@@ -43,7 +47,10 @@ export function memberEvents({ raft }: Replica, index: LogIndex): readonly Membe
   return [];
 }
 
-/** @param at The event's time in Unix milliseconds. */
+/**
+ * Converts a cluster change into the event that subscribers receive.
+ * @param at The event's time in Unix milliseconds.
+ */
 export function clusterEvent(
   sequence: number,
   at: number,

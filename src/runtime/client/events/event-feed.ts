@@ -30,25 +30,33 @@ const EVENTS_PER_ENTRY = 2 ** 20;
 const BATCH_EVENTS = 256;
 /** The number of batches cached for other watchers of the same topic. */
 const BATCHES_REMEMBERED_MAX = 64;
-/** How many events are ingested at a time. KEPT_STEPS is the cost of each, in `Slice` steps. */
+/**
+ * Events are ingested in groups of READ_EVENTS. Each event counts as KEPT_STEPS steps of a `Slice`,
+ * the work budget for one event loop turn.
+ */
 const READ_EVENTS = 1000;
 const KEPT_STEPS = 5;
 /**
- * The cost in `Slice` steps of building an event, including the listeners' work. GIVEN_STEPS is the
- * cost of delivering a built one.
+ * Building an event, including the listeners' work, counts as EVENT_STEPS steps of a `Slice` (the
+ * work budget for one event loop turn). Delivering an event that is already built counts as
+ * GIVEN_STEPS.
  */
 const EVENT_STEPS = 100;
 const GIVEN_STEPS = 4;
 
-/** The topic for all runs plus cluster events. Topic 0 is all runs only; run numbers start at 1. */
+/**
+ * The topic ID for the events of all runs and of the cluster. Topic 0 has the events of all runs
+ * but no cluster events, and a positive topic ID is a run number.
+ */
 export const EVERYTHING = -1;
 
 /** A batch of events as delivered to listeners. */
 type Told = readonly (RunEvent | ClusterEvent)[];
 
 /**
- * @param events A batch. All watchers of a topic get the same array, so results derived from it can
- * be cached. One empty batch signals that the watcher has caught up.
+ * Receives batches of events.
+ * @param events The next batch. All watchers of a topic get the same array, so it can be used as a
+ * cache key. A single empty batch signals that the watcher has caught up.
  */
 export type FeedListener = (events: Told) => void;
 
@@ -71,8 +79,9 @@ interface Watcher {
 }
 
 /**
- * The ordered events for the watchers of one run, of all runs (0) or of `EVERYTHING`. All watchers
- * get batches with the same boundaries, so each batch is built only once.
+ * The ordered events that one group of watchers subscribes to: those of one run, of all runs (topic
+ * 0), or of all runs and the cluster (`EVERYTHING`). All its watchers get the same batches, so each
+ * batch is built only once.
  */
 class Topic {
   readonly run: RunNumber;
@@ -97,7 +106,8 @@ class Topic {
   trim(): void {
     let lowest = this.end;
     for (const { position } of this.watchers) lowest = Math.min(lowest, position);
-    // Trim only when at least half can go, so that the rest is rarely copied.
+    // Trim only when at least half of the events can be dropped, so that the array is rarely
+    // copied.
     if (2 * (lowest - this.first) < this.events.length) return;
     this.events = this.events.slice(lowest - this.first);
     this.first = lowest;
@@ -131,7 +141,10 @@ export class EventFeed {
   #telling = false;
   #planned = false;
 
-  /** @param init If undefined, all events are delivered synchronously, however many there are. */
+  /**
+   * @param init Controls how delivery is spread over event loop turns. If undefined, all events are
+   * delivered synchronously.
+   */
   constructor(init?: FeedInit) {
     this.#init = init;
   }
@@ -154,8 +167,8 @@ export class EventFeed {
   }
 
   /**
-   * Handles the jump in sequence numbers caused by a merge. Watchers that come from the merged cell
-   * lack this cell's history, so they receive the current state.
+   * Handles the jump in sequence numbers caused by a merge. Watchers that resumed from a position
+   * in the merge source lack this cell's history, so they receive the current state instead.
    */
   #leap(state: CellState, position: number): void {
     const all = new Slice(Infinity);
@@ -292,9 +305,9 @@ export class EventFeed {
   }
 
   /**
-   * Sends the current state to a watcher whose missed events are no longer retained. Only the last
-   * event advances the sequence number, so a watcher that disconnects partway receives the whole
-   * state again.
+   * Sends the current state, as a series of events, to a watcher whose missed events are no longer
+   * retained. Only the last event of the series has a new sequence number, so a watcher that
+   * disconnects partway receives the whole series again.
    */
   #present(watcher: Watcher): void {
     const { topic } = watcher;
@@ -354,7 +367,8 @@ export class EventFeed {
     if (watcher.position < topic.end) {
       const events = this.#batch(topic, watcher.position, slice);
       watcher.position += events.length;
-      // A lagging node must not repeat events that another node already delivered.
+      // Skip events that the watcher already has. It may have received them from another node that
+      // is ahead of this one.
       const isNew = events[0]!.sequence > watcher.last;
       const news = isNew ? events : events.filter(({ sequence }) => sequence > watcher.last);
       if (news.length === 0) return true;
@@ -408,7 +422,10 @@ class Presentation {
   readonly #batches: Told[] = [];
   #next: IteratorResult<Kept['event']>;
 
-  /** @param before The sequence number of every event except the last, which has `after`. */
+  /**
+   * @param before The sequence number given to all events except the last.
+   * @param after The sequence number given to the last event.
+   */
   constructor(state: CellState, run: RunNumber, before: number, after: number) {
     this.#state = state;
     this.before = before;

@@ -31,7 +31,10 @@ export function isVisibleEvent(event: CellEvent): event is VisibleEvent {
   }
 }
 
-/** @param state The state at delivery time, which may be several entries after the event. */
+/**
+ * Converts a cell event into the `RunEvent` that watchers receive.
+ * @param state The state at delivery time, which may be several log entries after the event.
+ */
 export function runEvent(sequence: number, event: VisibleEvent, state: CellState): RunEvent {
   const run = state.runs.get(event.run);
   const common = {

@@ -72,7 +72,8 @@ export class RunFollowers {
   #attach(follower: Follower, cell: CellId | '', number: RunNumber): void {
     follower.cell = cell;
     follower.end = this.#parts.watches.follow(number, follower.last, (events) => {
-      // In another cell, the same number may belong to a different run.
+      // Ignore events once this node has changed cells, because the run number may belong to a
+      // different run there.
       if (this.#parts.cell() !== cell) return;
       follower.last = events.at(-1)?.sequence ?? follower.last;
       follower.listener(events);
@@ -91,14 +92,14 @@ export class RunFollowers {
     follower.end?.();
     follower.end = undefined;
     follower.cell = cell;
-    // A follower without a position may have missed events in the new cell, so replay from the
-    // start.
+    // If the subscriber has no sequence number yet, it may have missed events in the new cell, so
+    // replay them from the start.
     follower.last ??= 0;
     this.#parts.numberOf(follower.runId, (number) => {
       if (!this.#followers.has(follower) || follower.cell !== cell || follower.end !== undefined)
         return;
-      // Retry later: a node without a log can join the new cell before its old cell's runs are
-      // imported.
+      // The run was not found, so retry later. A node that stores no log can join the new cell
+      // before the runs of its old cell have been imported.
       if (number === undefined || this.#parts.cell() !== cell) follower.cell = '';
       else this.#attach(follower, cell, number);
     });

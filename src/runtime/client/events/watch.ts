@@ -35,18 +35,21 @@ interface Served {
   renewedAt: number;
   /** Batches to send. An empty batch signals that the subscriber has caught up. */
   readonly queue: Told[];
-  /** The most recent message that had to wait for the link. */
+  /** The transfer of the most recent message that could not be sent immediately. */
   transfer: Transfer | undefined;
   /**
-   * The sequence number at which the subscription started. `sent` is the last one sent, and
-   * `renewed` is the value of `sent` at the last renewal.
+   * Three sequence numbers: `began` is where the subscription started, `sent` is the last event
+   * sent, and `renewed` is the value that `sent` had at the last renewal.
    */
   readonly began: number;
   sent: number;
   renewed: number;
 }
 
-/** Serves subscriptions from nodes that do not store the log. It runs on nodes that do. */
+/**
+ * Serves event subscriptions to nodes that do not store the log. It runs on the nodes that store
+ * it.
+ */
 export class WatchServer {
   readonly #context: NodeContext;
   readonly #feed: EventFeed;
@@ -355,7 +358,10 @@ export class WatchClient {
       if (this.#subscriptions.get(subscription.id) === subscription) subscription.listener(events);
   }
 
-  /** Events in transit from the peer are lost, so resubscribe from the last event received. */
+  /**
+   * Handles a lost connection. Events in transit from the peer are lost, so its subscriptions are
+   * restarted from the last event received.
+   */
   peerDown(peer: NodeId): void {
     for (const subscription of this.#subscriptions.values())
       if (subscription.source === peer) subscription.source = '';

@@ -11,11 +11,17 @@ import type { Activity } from '../../api.ts';
 import { nodeName } from './views.ts';
 
 export const ACTIVITY_MS = 600_000;
-/** Shorter executions are aggregated, because their bars would be too thin to see. */
+/**
+ * Executions shorter than this are aggregated, because their bars in the activity chart would be
+ * too thin to see.
+ */
 const STEP_MS = 2000;
 /** The maximum number of executions listed individually. The rest are aggregated. */
 const BARS_MAX = 5000;
-/** The cost of one module, in `Slice` steps. */
+/**
+ * Processing one module counts as this many steps of a `Slice`, the work budget for one event loop
+ * turn.
+ */
 const MODULE_STEPS = 5;
 
 /** When each node became leader, oldest first. */

@@ -17,7 +17,7 @@ export class Demands {
   readonly #nodeOf: (node: NodeId) => number;
   readonly #positions = new Map<string, number>();
 
-  /** @param nodeOf Returns a node's index in the run table. */
+  /** @param nodeOf Maps a node ID to its index in `RunTable.nodes`. */
   constructor(state: CellState, nodeOf: (node: NodeId) => number) {
     this.#state = state;
     this.#nodeOf = nodeOf;

@@ -23,8 +23,10 @@ export type StartTimesOf = (
 const notKnown = { filesAt: 0, beganAt: 0 };
 
 /**
+ * Returns a function that looks up when a running execution received its inputs and started.
  * @param now The current time in Unix milliseconds.
- * @param outlook Undefined if this node is not the leader.
+ * @param outlook The leader's live status of each session; undefined if this node is not the
+ * leader.
  */
 export function startTimesOf(
   now: number,

@@ -1,6 +1,7 @@
 /**
- * Builds the explanations that the API returns, adding the run, nodes without a session, and the
- * absence of a leader.
+ * Builds the API's explanations of why modules are not running. They extend the `Explainer`'s
+ * output with details of the run, with nodes that have no session, and with a note if there is no
+ * leader.
  */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';

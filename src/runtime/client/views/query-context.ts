@@ -18,8 +18,8 @@ import type { Replica } from '../../member/replica.ts';
 const COPIED: Progress = { fraction: 1, message: 'its files are being copied' };
 
 /**
- * Builds the context for a query. Like all timestamps in responses, its times are log time, because
- * this node's clock may be wrong.
+ * Builds the context for a query. Its times come from the Raft log's clock, like all timestamps in
+ * responses, because this node's clock may be wrong.
  */
 export function queryContext(
   context: NodeContext,
@@ -49,7 +49,10 @@ export function queryContext(
   };
 }
 
-/** @param now Monotonic ms. */
+/**
+ * Returns the leader's live status of each session.
+ * @param now The monotonic time in milliseconds.
+ */
 function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
   return Array.from(
     sessions.all(),

@@ -26,7 +26,10 @@ import {
 } from '../../limits.ts';
 import { nodeName } from './views.ts';
 
-/** @param now The current wall time in milliseconds. */
+/**
+ * Returns the queue summary.
+ * @param now The current wall time in milliseconds.
+ */
 export function queueView(state: CellState, now: number): QueueView {
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
@@ -84,8 +87,8 @@ function priorities(runs: readonly RunRecord[]): PriorityView[] {
 }
 
 /**
- * Finds the module that has been ready longest. Runs submitted after the best candidate became
- * ready are skipped.
+ * Finds the module that has been ready longest. A run is skipped if it was submitted after the best
+ * candidate so far became ready, since it cannot contain an older one.
  */
 function oldestReady(runs: readonly RunRecord[]): QueueView['oldest'] {
   let oldest: { readonly module: ModuleRecord; readonly since: number } | undefined;
@@ -142,7 +145,7 @@ function limits(state: CellState, now: number): Pick<QueueView, 'limits' | 'limi
 
 function limitView(state: CellState, key: string, now: number): LimitView {
   const seats = holdersOf(state, key);
-  // The holders may declare different limits, so show the largest.
+  // The modules that hold this limit may declare different maximums, so show the largest.
   const max = seats.reduce((widest, { run, module }) => {
     const record = moduleAt(state, run, module);
     return Math.max(

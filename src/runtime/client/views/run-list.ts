@@ -24,7 +24,10 @@ interface Reader<R> {
   readonly summaryOf: (run: R) => RunSummary;
 }
 
-/** @param runs All runs, newest first. */
+/**
+ * Filters runs, and returns one page of them or their groups by pipeline name.
+ * @param runs All runs, newest first.
+ */
 export function listOfRuns<R extends Listed>(
   runs: Iterable<R>,
   { nameOf, summaryOf }: Reader<R>,
@@ -65,7 +68,7 @@ export function listOfRuns<R extends Listed>(
   };
 }
 
-/** Like `listOfRuns`, for summaries received from another node. */
+/** Filters and paginates run summaries that were received from another node. */
 export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions): RunList {
   const found = listOfRuns(runs, { nameOf: ({ name }) => name, summaryOf: (run) => run }, options);
   if (found instanceof SkeinError) throw found;

@@ -1,6 +1,6 @@
 /**
- * Builds the columnar view of a run's modules. The web UI uses it to draw ten thousand modules at a
- * tenth of the size of their full views.
+ * Builds a table of a run's modules with one array per column. It is a tenth of the size of the
+ * full module views, so the web UI can use it to draw ten thousand modules.
  */
 import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
@@ -26,12 +26,14 @@ type Columns<Table extends { readonly [name: string]: readonly unknown[] | undef
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];
 };
 
-/** The cost of one row, in `Slice` steps. */
+/**
+ * Building one row counts as this many steps of a `Slice`, the work budget for one event loop turn.
+ */
 const ROW_STEPS = 10;
 
 /**
- * Builds the table from the run's state at the time of the call, even if the run changes between
- * slices.
+ * Builds the table over several event loop turns. It shows the run as it was at the time of the
+ * call, even if the run changes in the meantime.
  */
 export function* runTable(
   state: CellState,
@@ -127,7 +129,10 @@ export function* runTable(
   };
 }
 
-/** Collects the display names of items. They are not a column, because few runs have any. */
+/**
+ * Collects the display names of `foreach` items. They are stored outside the table's columns,
+ * because few runs have any.
+ */
 class ItemNames {
   readonly #byModule = new Map<number, string[]>();
 

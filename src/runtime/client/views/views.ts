@@ -123,15 +123,15 @@ export function nodeName(state: CellState, node: NodeId | ''): string {
 }
 
 /**
- * The cost of a module's view, in `Slice` steps. EXPLAINED_STEPS is the extra cost for an
- * unfinished module.
+ * Building a module's view counts as VIEW_STEPS steps of a `Slice`, the work budget for one event
+ * loop turn. Explaining an unfinished module adds EXPLAINED_STEPS.
  */
 const VIEW_STEPS = 50;
 const EXPLAINED_STEPS = 100;
 
 /**
- * Builds the view from the run's state at the time of the call, even if the run changes between
- * slices.
+ * Builds a run's view over several event loop turns. It shows the run as it was at the time of the
+ * call, even if the run changes in the meantime.
  * @param explain Describes why an unfinished module is in its current phase.
  */
 export function* runViewInSlices(
@@ -144,7 +144,8 @@ export function* runViewInSlices(
   const moduleList: ModuleView[] = [];
   const { length } = run.modules;
   let seen = run;
-  // The explainer identifies modules by their live records, so do not pass it a copy.
+  // `module` may belong to a snapshot of the run, but `explain` needs the live record. Skip the
+  // explanation if the module's phase has changed since the snapshot.
   const explainUnmoved = (module: ModuleRecord): string => {
     const current = run.modules[module.index]!;
     return current.phase === module.phase ? explain(current) : '';
