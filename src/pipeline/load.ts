@@ -269,7 +269,7 @@ class Loader {
     if (this.#parsed.size >= REUSABLE_FILES_MAX)
       refuse(
         this.#file,
-        `the pipeline uses more than ${REUSABLE_FILES_MAX} files of reusable pipelines`,
+        `the pipeline uses more than ${REUSABLE_FILES_MAX} reusable pipeline files`,
       );
     const shown = path.relative('', file);
     parsed = readPipelineText(shown).then((text) => parse(text, shown));

@@ -57,7 +57,7 @@ export async function putSource(
   if (folders.size > SOURCE_DIRECTORIES_MAX)
     return refuse(
       pipeline,
-      `is used with ${folders.size} different directories; the limit is ${SOURCE_DIRECTORIES_MAX}`,
+      `has ${folders.size} different directories that modules use as their working directory; the limit is ${SOURCE_DIRECTORIES_MAX}`,
     );
   // Symlinks may point outside a module's directory, so upload everything if there are any.
   const wanted = [...found.files.values()].filter(

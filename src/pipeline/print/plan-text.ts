@@ -118,7 +118,7 @@ function scheduleLines(
       ? ', assuming one second per module'
       : unknown === 0
         ? ''
-        : `, assuming the average duration for the ${count(unknown, 'module')} without one`;
+        : `, assuming the average duration for the ${count(unknown, 'module')} without a \`duration\``;
   const where = `On ${count(workers, 'worker')} with ${count(slots, 'CPU slot')}${workers === 1 ? '' : ' each'}`;
   if (unplaced.length === 0) {
     const ratio = lowerBoundMs === 0 ? 1 : makespanMs / lowerBoundMs;

@@ -98,7 +98,7 @@ const cacheType = types.map({
   },
   when: {
     type: types.choice(cacheEnds),
-    description: 'The results of the module after which the cache is saved.',
+    description: 'Whether the cache is saved after the module succeeds, after it fails, or always.',
     default: '`on_success`',
   },
 });

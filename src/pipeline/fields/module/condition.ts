@@ -168,7 +168,7 @@ function checkConditionOf(
       draft.span,
       `${label} is never true, because the module has no dependencies that could fail`,
       {
-        hint: 'add the modules that it cleans up after: needs: [MODULE]',
+        hint: 'add the modules whose failure should trigger this one: needs: [MODULE]',
       },
     );
 }

@@ -170,7 +170,7 @@ function checkFiles(fields: Fields, problems: Problems): FilesDraft {
   if (inputs.length > FILES_PER_MODULE_MAX)
     problems.add(
       fields.keySpan('inputs'),
-      `${fields.label('inputs')} names ${inputs.length} outputs`,
+      `${fields.label('inputs')} lists ${inputs.length} artifacts and file parameters`,
       {
         allowed: `at most ${FILES_PER_MODULE_MAX}`,
       },

@@ -47,13 +47,13 @@ function platforms(names: readonly string[]): ValueType {
 export const requiresType = types.map({
   cpu: {
     type: types.anyOf(types.number({ minimum: CPU_MIN, maximum: CPU_MAX }), perItem),
-    description: 'The number of CPU slots to reserve. Usage is not limited to it.',
+    description: 'The number of CPU slots to reserve. Actual CPU usage is not limited.',
     default: '`1`',
     expressions: true,
   },
   memory: {
     type: types.anyOf(types.size, perItem),
-    description: 'The memory to reserve, such as `2GiB`. Usage is not limited to it.',
+    description: 'The memory to reserve, such as `2GiB`. Actual memory usage is not limited.',
     expressions: true,
   },
   labels: {

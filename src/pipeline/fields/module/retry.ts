@@ -169,7 +169,7 @@ function checkMemory(retry: Fields, module: Fields): Pick<RetrySpec, 'memoryFact
     });
   if (!isAsked)
     retry.wrong(node, 'memory', 'multiplies `requires.memory`, which is not set', {
-      hint: 'add the usual memory use to the module, such as `requires: { memory: 2GiB }`',
+      hint: 'set the memory for the first attempt, such as `requires: { memory: 2GiB }`',
     });
   return { memoryFactor: factor };
 }

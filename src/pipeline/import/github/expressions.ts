@@ -216,7 +216,7 @@ export class Expressions {
         const { text, dynamic } = this.#translate(part.text, node);
         if (dynamic === '')
           throw new UntranslatableError(
-            `it computes with a value that exists only while the job runs`,
+            `it applies an operator or function to a value that exists only while the job runs`,
           );
         if (dynamic !== undefined) return placed(dynamicText(dynamic));
         const constant = /^\s*\(?'((?:[^']|'')*)'\)?\s*$/.exec(text)?.[1];
@@ -369,7 +369,9 @@ export class Expressions {
       if (sides.length === 2)
         return `[ ${sides.map((side) => this.#side(side, node)).join(` ${operator} `)} ]`;
     }
-    throw new UntranslatableError('it computes with a value that exists only while the job runs');
+    throw new UntranslatableError(
+      'it applies an operator or function to a value that exists only while the job runs',
+    );
   }
 }
 

@@ -73,7 +73,7 @@ export function readSetup(name: string, given: ActionStep, into: JobSettings): s
       : node === undefined && file !== undefined
         ? notes.add(
             file,
-            `the version of ${tool} in ${quote(textOf(file) ?? '')} is not read`,
+            `the ${tool} version file ${quote(textOf(file) ?? '')} is ignored`,
             'any version is accepted until you set a range such as ">=3" under `requires: tools`',
           )
         : undefined;

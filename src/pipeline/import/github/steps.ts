@@ -89,7 +89,7 @@ export function readSteps(given: StepsOfJob, into: JobSettings): JobCommand {
     return step === undefined || commands.has(step)
       ? []
       : [
-          `# ${notes.add(node, `the output ${quote(key)} came from an action`, 'write it in a command: echo "NAME=VALUE" >> "$SKEIN_OUTPUT"')}`,
+          `# ${notes.add(node, `the output ${quote(key)} came from an action and is no longer set`, 'write it in a command: echo "NAME=VALUE" >> "$SKEIN_OUTPUT"')}`,
         ];
   });
   const isPlain =
