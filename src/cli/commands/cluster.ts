@@ -20,7 +20,7 @@ export const addCluster: AddCommand = (program, context) => {
       .document({
         summary: 'Take over all runs from unreachable voters',
         details: [
-          'When a majority of the voters is unreachable, the remaining nodes leave the existing runs to them. If those voters are permanently lost, run this command on one of the remaining nodes to continue all runs without them.',
+          'When a majority of the voters is unreachable, the remaining nodes do not continue the existing runs, because those voters may still be running them. If the voters are permanently lost, run this command on one of the remaining nodes to continue all runs without them.',
           'Exclusive modules keep waiting until each lost node returns or is confirmed to be off with `skein node vouch`. A node that returns rejoins automatically, and its work is merged.',
         ],
         examples: [['Continue without the lost voters', 'skein cluster recover']],

@@ -104,7 +104,7 @@ function planFor(
     };
   if (!isAlone && !force)
     throw new SkeinError('LOG_DAMAGED', `${names} may have an intact copy of the log`, {
-      hint: 'Start those nodes and then this one, which will receive the log from them. If they are permanently lost, use --force to create a separate cluster from the readable entries; its runs get new IDs.',
+      hint: 'Start the other nodes first and then this node, which will receive the log from them. If they are permanently lost, use --force to create a separate cluster from the readable entries; the runs then get new IDs.',
     });
   return {
     step: 'rebuild',
@@ -121,7 +121,7 @@ async function perform(
 ): Promise<string> {
   if (step === 'identity') {
     if (await renewIdentity(checked, node)) return `Done: start the node on ${dataDir}`;
-    throw new SkeinError('LOG_DAMAGED', 'The log does not show that it belongs to this node', {
+    throw new SkeinError('LOG_DAMAGED', 'Cannot verify that the log belongs to this node', {
       hint: 'Use --force to create a separate cluster from it.',
     });
   }

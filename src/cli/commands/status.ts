@@ -102,7 +102,7 @@ function files(replication: NonNullable<StatusJson['replication']>, paint: Paint
 function partitionText({ nodes, yields }: NonNullable<StatusJson['apart']>): string {
   const names = nodes.map(({ name }) => oneLine(name)).join(', ');
   return yields
-    ? `cannot reach ${names}, and earlier runs are left to that side; if it is permanently lost, run: skein cluster recover`
+    ? `cannot reach ${names}; existing runs stay with that side of the partition; if that side is permanently lost, run: skein cluster recover`
     : `cannot reach ${names}, which may still be running exclusive modules; if a node is off, confirm it: skein node vouch ${oneLine(nodes[0]?.name ?? '')}`;
 }
 

@@ -314,11 +314,12 @@ function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
   const found = own.length > 0 ? own : begun;
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
-  const why = found.length === 0 ? 'no module' : `${found.length} modules`;
+  const why =
+    found.length === 0 ? 'no module called' : `${found.length} modules whose names begin with`;
   const known = (found.length === 0 ? modules : found).map(moduleTitle);
   return new SkeinError(
     'MODULE_NOT_FOUND',
-    `run ${run.shortId} has ${why} called ${JSON.stringify(name).slice(0, 200)}; it has ${listed(known)}`,
+    `run ${run.shortId} has ${why} ${JSON.stringify(name).slice(0, 200)}; it has ${listed(known)}`,
   );
 }
 

@@ -164,7 +164,7 @@ export class InputGate {
     const { inputs } = filesOf(execution.spec);
     if (given.inputs.length !== inputs.length) {
       yield* this.#nextTurn();
-      const recorded = `${given.inputs.length} of its ${inputs.length} inputs are recorded`;
+      const recorded = `the claim lists ${given.inputs.length} inputs, but the module declares ${inputs.length}`;
       return this.#fail(gathering, { error: new SkeinError('MODULE_INPUT', recorded) });
     }
     const named = code === undefined ? refs : [code, ...refs];
@@ -181,7 +181,10 @@ export class InputGate {
     const listed = item?.source.type === 'file' ? lists.pop()!.files[item.source.position] : null;
     const file = listed && unlinked(listed);
     if (file === undefined) {
-      const error = new SkeinError('MODULE_INPUT', `there is no file ${item!.number} in its list`);
+      const error = new SkeinError(
+        'MODULE_INPUT',
+        `the foreach list has no file for item ${item!.number}`,
+      );
       return this.#fail(gathering, { error });
     }
     const files = [...lists.flatMap((list) => list.files), ...(file === null ? [] : [file])];
