@@ -29,7 +29,7 @@ test('plan', () => {
       'Wave 3: ship after @app/test and build',
       '',
       'Critical path: lint → build → ship (3 modules, 4 min 30 s as declared)',
-      'On 2 workers with 1 CPU slot each: 4 min 30 s planned, 1.00 × the lower bound of 4 min 30 s, assuming the average duration for the 3 modules without one',
+      'On 2 workers with 1 CPU slot each: 4 min 30 s planned, 1.00 × the lower bound of 4 min 30 s, assuming the average duration for the 3 modules without a `duration`',
       'A module starts as soon as its dependencies have finished; waves are not barriers.',
     ].join('\n'),
   );
