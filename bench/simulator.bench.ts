@@ -37,6 +37,7 @@ const START = `
   const worker = new Worker(URL.createObjectURL(new Blob([program], { type: 'text/javascript' })));
   globalThis.ask = (request) => new Promise((resolve, reject) => {
     worker.onmessage = ({ data }) => ('view' in data ? resolve(1) : reject(new Error(data.error)));
+    worker.onerror = () => reject(new Error('the simulator worker failed'));
     worker.postMessage(request);
   });`;
 

@@ -11,7 +11,7 @@ const built = path.join(import.meta.dirname, '../../dist/web');
 
 /** @throws Error if the web UI has not been built. */
 export function livePage(): string {
-  const [program, page] = [/^simulator-.*\.js$/, /^live-.*\.html$/].map(read);
+  const [program, page] = [/^simulator-\w+\.js$/, /^live-\w+\.html$/].map(read);
   return page!.replace('{{simulator}}', () => embeddedJson({ program, story: '' }));
 }
 
