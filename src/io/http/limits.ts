@@ -10,6 +10,11 @@ export const HTTP_CONNECTIONS_MAX = 1024;
 /** Time for a new TCP connection to send the headers of its first request. @limit http */
 export const FIRST_REQUEST_MS_MAX = 10_000;
 /**
+ * How long an idle connection stays open. Clients and proxies keep theirs for up to 60 s. If the
+ * node closed first, a request sent at that moment would fail with a connection reset.
+ */
+export const KEEP_ALIVE_MS = 72_000;
+/**
  * The maximum body size of a login request. It is small because unauthenticated clients may send
  * one.
  */

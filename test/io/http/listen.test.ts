@@ -283,3 +283,9 @@ test('a connection that sends no complete request is closed', async (t) => {
   active.write(`${head('/livez')}\r\n`);
   assert.match(String(await once(active, 'data')), /^HTTP\/1.1 200/);
 });
+
+test('an idle connection stays open for longer than clients and proxies keep it', async (t) => {
+  const { listener } = await listen(t);
+  const { headers } = await fetch(`${listener.url}/livez`);
+  assert.ok(Number(/timeout=(\d+)/.exec(headers.get('keep-alive') ?? '')?.[1]) > 60);
+});

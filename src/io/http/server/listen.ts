@@ -11,6 +11,7 @@ import { Connections } from './connections.ts';
 import {
   CLOSE_GRACE_MS,
   HTTP_CONNECTIONS_MAX,
+  KEEP_ALIVE_MS,
   PORT_TRIES_MAX,
   REQUEST_TIMEOUT_MS,
 } from '../limits.ts';
@@ -59,8 +60,9 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   });
   await app.ready();
   const newServer = (): Server =>
-    createServer({ headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0 }, (request, response) =>
-      app.routing(request, response),
+    createServer(
+      { headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0, keepAliveTimeout: KEEP_ALIVE_MS },
+      (request, response) => app.routing(request, response),
     );
   const tcp = newServer();
   connections.watch(tcp);
