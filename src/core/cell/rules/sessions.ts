@@ -50,7 +50,7 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
     return {
       reply: refuse(
         'REQUEST_INVALID',
-        'cannot open the session: a name or a capability of the node is out of range',
+        'cannot open the session: the node has a name or capability that exceeds its limit',
       ),
       events: [],
     };
