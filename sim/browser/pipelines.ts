@@ -24,7 +24,7 @@ export interface Step {
    * @default all nodes
    */
   readonly only?: readonly number[];
-  /** Set if the step is already running when the story begins (see initial-runs.ts). */
+  /** Set if the module is already running when the simulation starts (see initial-runs.ts). */
   readonly running?: {
     /** Index of the node that runs the step. */
     readonly on: number;

@@ -207,7 +207,7 @@ class Search<State, Input, Output> {
     return true;
   }
 
-  /** Records the current configuration and returns whether it is new. */
+  /** Records the current state of the search and returns whether it is new. */
   #isNew(key: string): boolean {
     let first = 0;
     while (this.#bits[first] === 0xffff_ffff) first += 1;

@@ -303,7 +303,7 @@ export class Stage {
     return `drill-${this.#keys}`;
   }
 
-  /** Waits until a node other than the leader is running a module, and returns it. */
+  /** Waits until a node other than the leader is running a module, and returns that node. */
   worker(): SimNode {
     const busy = (): SimNode | undefined =>
       this.others(this.leader).find(

@@ -24,7 +24,7 @@ export const LOG_LINE_BYTES_MAX = 64 * 1024;
  * truncated.
  */
 export const LOG_NAME_WIDTH_MAX = 24;
-/** Simulated workers (`pipeline plan --workers`). @limit cli */
+/** The maximum number of simulated workers (`pipeline plan --workers`). @limit cli */
 export const PLAN_WORKERS_MAX = 10_000;
 /** The maximum number of CPU slots per simulated worker (`pipeline plan --slots`). */
 export const PLAN_SLOTS_MAX = 4096;

@@ -112,7 +112,7 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
     }
   });
 
-  await t.test("the README's program is right by its types, and runs", async () => {
+  await t.test("the manual's embedding example type-checks and runs", async () => {
     const project = path.join(home, 'project');
     mkdirSync(path.join(project, 'node_modules/@types'), { recursive: true });
     symlinkSync(
@@ -125,7 +125,7 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
     );
     const [, program = ''] =
       /```ts\n(import [^`]+createNode[^`]+(?:`[^`\n]*`[^`]*)*)```/.exec(
-        readFileSync(path.join(repository, 'README.md'), 'utf8'),
+        readFileSync(path.join(repository, 'docs/pipelines/embedding.md'), 'utf8'),
       ) ?? [];
     assert.match(program, /node\.stop/);
     writeFileSync(path.join(project, 'package.json'), '{"type":"module"}');

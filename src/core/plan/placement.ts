@@ -114,7 +114,7 @@ export interface PlacementCosts {
 
 interface Choice {
   readonly room: NodeCapacity;
-  /** The heap key: the node's free CPU when this entry was last ordered. */
+  /** The heap key: the node's free CPU when this entry was last positioned in the heap. */
   milliCpu: number;
 }
 

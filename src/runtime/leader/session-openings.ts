@@ -15,7 +15,7 @@ import type { Replica } from '../member/replica.ts';
 
 type SessionOpen = Extract<WorkMessage, { type: 'sessionOpen' }>;
 
-/** A session that is being committed, with the IDs of all requests to answer once it is applied. */
+/** A session whose log entry is not applied yet, with the IDs of the requests that wait for it. */
 interface Opening {
   readonly bootId: string;
   readonly member: MemberId | '';

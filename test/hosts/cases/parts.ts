@@ -6,10 +6,18 @@ import { Cli } from '../../e2e/support/cli.ts';
 import { readLedger } from '../../e2e/support/ledger.ts';
 import { layers, waitingFor, working } from '../../e2e/support/pipelines.ts';
 import { until } from '../../e2e/support/until.ts';
-import type { HostCase } from '../support/world.ts';
+import type { HostCase, World } from '../support/world.ts';
 
 const CLAIMED_AGAIN_MS = 20_000;
 const ONE_CLUSTER_MS = 30_000;
+
+/** Waits until the second node has a complete copy of the log, without which it cannot take over. */
+async function untilRedundant(cluster: World['cluster']): Promise<void> {
+  await until('either node can fail', async () => {
+    const statuses = await Promise.all(cluster.alive.map((node) => node.status()));
+    return statuses.every(({ advice }) => advice.startsWith('either node can fail'));
+  });
+}
 
 const eitherOfTwo: HostCase = {
   name: 'either-of-two',
@@ -17,6 +25,7 @@ const eitherOfTwo: HostCase = {
   what: 'two hosts, each killed in turn in the middle of a run: the other one executes within 20 s, and takes it back',
   async body({ cluster }) {
     for (let round = 0; round < 2; round += 1) {
+      await untilRedundant(cluster);
       const gone = await cluster.leader();
       const [stays] = cluster.others(gone);
       assert.ok(stays);
@@ -71,6 +80,7 @@ const cable: HostCase = {
     const [second] = others;
     assert.ok(second);
     await cluster.final(await cluster.submit(leader, layers(cluster.ledger, 1, 1, 0)));
+    await untilRedundant(cluster);
     world.cut([leader], [second]);
     await until('the second one goes on', () => second.event('cell-succeeded'));
     const gate = join(cluster.root, 'gate');

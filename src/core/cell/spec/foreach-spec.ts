@@ -8,7 +8,7 @@ export type { ForeachSource, ForeachSpec } from '../../../records/module.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 /**
- * Checks that a `foreach` refers to a suitable parameter or output of a dependency.
+ * Checks that a `foreach` refers to a file parameter, or to an output of one of the dependencies.
  * @returns The error message, or ''.
  */
 export function foreachProblem(

@@ -201,9 +201,13 @@ export function readSpelledValue(
       );
     }
     default:
-      problems.add(node.span, `${fields.label(key)}: an item must be plain data`, {
-        found: describe(node),
-      });
+      problems.add(
+        node.span,
+        `${fields.label(key)}: an item must be a string, number, boolean, list or map`,
+        {
+          found: describe(node),
+        },
+      );
       return { value: null };
   }
 }
