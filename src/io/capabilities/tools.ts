@@ -147,7 +147,7 @@ export function findTool(name: string, path: string): string | undefined {
   return undefined;
 }
 
-/** Runs a program and returns its captured output, or undefined if it fails or times out. */
+/** Runs a program and returns its stdout and stderr, or undefined if it fails or times out. */
 export function runProbe(file: string, args: readonly string[]): Promise<string | undefined> {
   return new Promise((resolve) => {
     const options = {

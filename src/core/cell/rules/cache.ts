@@ -188,7 +188,7 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
   return found;
 }
 
-/** Returns one session for each distinct platform that could run the module. */
+/** Returns one session that fits the module for each combination of OS, CPU type and tool versions. */
 function platformsFor(state: CellState, { requirement }: ModuleRecord): Map<string, SessionRecord> {
   const sessions = new Map<string, SessionRecord>();
   for (const session of state.sessions.values()) {

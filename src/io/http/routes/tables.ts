@@ -97,7 +97,8 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       ...read,
       summary: 'Get the rows of one key',
-      description: 'Fails with 404 if the key has no rows.',
+      description:
+        'A key has several rows if each side of a partition created one. Fails with 404 if it has none.',
     },
     async ({ params: { table, key }, query: { consistency = 'strong' } }) => {
       const rows = await api.getRows(table, key, { consistency });
