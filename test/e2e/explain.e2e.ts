@@ -197,7 +197,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
         /^Queue: +paused for .*\(maintenance\)$/m,
       );
       assert.equal((await worker.get<RunJson>(`/api/v1/runs/${runId}`)).modules.ready, 1);
-      assert.equal(await said(cluster, 'queue', 'resume'), 'the queue goes on\n');
+      assert.equal(await said(cluster, 'queue', 'resume'), 'the queue was resumed\n');
       await cluster.final(runId);
     },
   );
@@ -253,7 +253,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     await explained(cluster, runId, 'two', /^the run has been paused for \d+ s \(look first\)$/);
     assert.match(
       await said(cluster, 'runs', 'resume', runId, '--data-dir', second!.dataDir),
-      /goes on\n$/,
+      /was resumed\n$/,
     );
     await cluster.check();
   });
