@@ -35,7 +35,7 @@ const notRun: readonly (readonly [RegExp, string])[] = [
   ],
   [/^npm run (?:demo|bench|sim)\b/, 'takes minutes, and is run on purpose'],
   [/^node --test /, 'runs as a part of the unit tests'],
-  [/^node test\/reference\.test\.ts --rewrite$/, 'writes into the source tree'],
+  [/^npm run docs$/, 'writes into the source tree'],
   [/^(?:[A-Z_]+=\S+ )*docker |\$\(docker /, 'needs a container engine'],
   [/^sudo /, 'changes the machine'],
   [/^nc /, 'uses a placeholder address'],

@@ -256,6 +256,9 @@ function readOutput(entry: InputEntry, fields: Fields, problems: Problems): Outp
         found: quote(pattern),
         allowed:
           'a path or a pattern inside the working directory, such as result.json, out/*.mkv or logs/**',
+        hint: hasExpression(pattern)
+          ? 'unlike in GitHub Actions, `outputs` lists files; to pass a value, write NAME=VALUE to $SKEIN_OUTPUT'
+          : undefined,
       },
     );
   const optional = map?.flag('optional') ?? false;
