@@ -113,9 +113,9 @@ export function sessionRoute(
     '/api/v1/session',
     {
       summary: 'Log in and get a session cookie',
+      role: 'anyone',
       description:
         'Exchanges the token or a one-time login code for a cookie that is valid for 12 hours. Browsers need it because they cannot send a token with event streams and downloads.',
-      isOpen: true,
       bodyBytesMax: LOGIN_BODY_BYTES_MAX,
       body: z.union([
         z.strictObject({ token: z.string().max(1024) }),
@@ -142,6 +142,7 @@ export function sessionRoute(
     'link',
     {
       summary: 'Create a login link for the web UI',
+      role: 'viewer',
       description: 'The link can be used once, within one minute.',
       answer: loginLinkSchema,
     },

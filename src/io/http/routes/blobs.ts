@@ -42,6 +42,7 @@ export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs',
     {
       summary: 'List the blobs on this node',
+      role: 'viewer',
       query: blobsQuerySchema,
       answer: view.blobListSchema,
     },
@@ -59,6 +60,7 @@ export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     'gc',
     {
       summary: 'Delete blobs that no run needs',
+      role: 'admin',
       body: gcBodySchema,
       answer: view.blobSweepSchema,
     },
@@ -80,6 +82,7 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs',
     {
       summary: 'Upload a file',
+      role: 'runner',
       description:
         'The body is the content of the file. Set `upload` to make the upload resumable.',
       query: uploadQuerySchema,
@@ -103,6 +106,7 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/uploads/:upload',
     {
       summary: 'Get the state of a resumable upload',
+      role: 'runner',
       description:
         'Aborts a transfer that is still in progress for this upload. To resume, send the rest of the file to `POST /api/v1/blobs` with `offset` set to `received`. An interrupted upload is kept for ten minutes.',
       answer: view.uploadStateSchema,
@@ -123,6 +127,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs::pack',
     {
       summary: 'Upload many small files in one request',
+      role: 'runner',
       description:
         'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. The response lists the blobs in the same order.',
       body: 'bytes',
@@ -138,6 +143,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs::list',
     {
       summary: 'Create a file list from blobs on this node',
+      role: 'runner',
       description: 'Pass the result as `{"cid": CID}` to a parameter of type `files`.',
       body: listBodySchema,
       answer: view.blobStoredSchema,
@@ -151,6 +157,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs::missing',
     {
       summary: 'Check which blobs are missing on this node',
+      role: 'runner',
       body: readBodySchema,
       answer: view.blobMissingSchema,
     },
@@ -162,6 +169,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs::read',
     {
       summary: 'Download many small files in one response',
+      role: 'viewer',
       description:
         'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. Missing blobs are fetched from other nodes first.',
       body: readBodySchema,
@@ -179,7 +187,11 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     app,
     'GET',
     '/api/v1/blobs/:cid',
-    { summary: 'Show how much of a blob is on this node', answer: view.blobProgressSchema },
+    {
+      summary: 'Show how much of a blob is on this node',
+      role: 'viewer',
+      answer: view.blobProgressSchema,
+    },
     ({ params }): BlobProgress => blobs.progress(params.cid),
   );
   route(
@@ -188,6 +200,7 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs/:cid/content',
     {
       summary: 'Download a blob',
+      role: 'viewer',
       description:
         'A missing blob is fetched from other nodes first. `Range` selects one byte range (206, or 416 if it starts past the end). The `ETag` is the CID, for use with `If-Range` and `If-None-Match` (304).',
       query: contentQuerySchema,
@@ -216,6 +229,7 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     '/api/v1/blobs/:cid/files',
     {
       summary: 'List the files of a file list',
+      role: 'viewer',
       description: 'An output with several files is stored as a file list (its `kind` is `tree`).',
       query: filesQuerySchema,
       answer: view.blobFilesSchema,
@@ -232,7 +246,7 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     app,
     'DELETE',
     '/api/v1/blobs/:cid',
-    { summary: "Delete this node's copy of a blob", answer: 'nothing', status: 204 },
+    { summary: "Delete this node's copy of a blob", role: 'admin', answer: 'nothing', status: 204 },
     async ({ params }, reply) => {
       await blobs.remove(params.cid);
       return reply.send();
@@ -281,6 +295,7 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
     'fetch',
     {
       summary: 'Copy a blob to this node',
+      role: 'viewer',
       description:
         'Returns 200 once the blob is complete, or 202 with the progress if it is still being transferred after `waitMs` (at most 10 s).',
       body: fetchBodySchema,
@@ -297,6 +312,7 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
     'verify',
     {
       summary: "Verify this node's copy of a blob",
+      role: 'admin',
       description: 'Checks every digest. A damaged copy is deleted.',
       answer: view.blobVerifiedSchema,
     },
@@ -311,7 +327,7 @@ function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
   ] as const)
     verb(
       word,
-      { summary, answer: view.blobPinnedSchema },
+      { summary, role: 'admin', answer: view.blobPinnedSchema },
       async ({ params }): Promise<view.BlobPinnedJson> => {
         const { cid, pinned } = await blobs.pin(params.cid, word === 'pin');
         return { cid, pinned };

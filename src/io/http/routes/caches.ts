@@ -43,6 +43,7 @@ export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/caches',
     {
       summary: 'List the dependency caches on all reachable nodes',
+      role: 'viewer',
       answer: cacheListSchema,
     },
     async () => presentCaches(await api.caches()),
@@ -51,6 +52,7 @@ export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
     'remove',
     {
       summary: 'Delete dependency caches by key',
+      role: 'admin',
       description: 'Also applies to nodes that are offline. The response lists the deleted caches.',
       body: keysBodySchema,
       answer: cacheListSchema,

@@ -48,6 +48,7 @@ export function clusterRoutes(
     '/api/v1/status',
     {
       summary: 'Show the leader, the voters and how many nodes can fail',
+      role: 'viewer',
       answer: view.statusSchema,
     },
     () => view.presentStatus(api.status(), httpUrl()),
@@ -58,6 +59,7 @@ export function clusterRoutes(
     '/api/v1/join',
     {
       summary: 'Get the commands for adding a node',
+      role: 'admin',
       answer: view.joinSchema,
     },
     (): view.JoinJson => ({ commands: [...joinCommands()] }),
@@ -66,13 +68,14 @@ export function clusterRoutes(
     ['/api/v1/nodes', 'List all known nodes'],
     ['/api/workers', 'Alias of /api/v1/nodes'],
   ] as const)
-    route(app, 'GET', path, { summary, answer: view.nodeListSchema }, listNodes);
+    route(app, 'GET', path, { summary, role: 'viewer', answer: view.nodeListSchema }, listNodes);
   route(
     app,
     'GET',
     '/api/v1/nodes/:node',
     {
       summary: 'Get a node',
+      role: 'viewer',
       answer: view.nodeViewSchema,
     },
     ({ params: { node } }) => view.presentNode(findNode(api.nodes(), node)),
@@ -81,7 +84,7 @@ export function clusterRoutes(
     app,
     'GET',
     '/api/v1/nodes/:node/modules',
-    { summary: 'List the modules running on a node', answer: view.nodeWorkSchema },
+    { summary: 'List the modules running on a node', role: 'viewer', answer: view.nodeWorkSchema },
     async ({ params: { node } }) =>
       view.presentNodeWork(await api.nodeWork(findNode(api.nodes(), node).nodeId)),
   );
@@ -91,6 +94,7 @@ export function clusterRoutes(
     '/api/v1/activity',
     {
       summary: 'Show the executions and leaders of the last ten minutes',
+      role: 'viewer',
       answer: view.activitySchema,
     },
     async () => view.presentActivity(await api.activity()),
@@ -101,6 +105,7 @@ export function clusterRoutes(
     '/api/v1/nodes/:node/history',
     {
       summary: "Show a node's resource usage over the last ten minutes",
+      role: 'viewer',
       answer: view.nodeHistorySchema,
     },
     ({ params: { node } }) =>
@@ -110,7 +115,7 @@ export function clusterRoutes(
     app,
     'GET',
     '/api/v1/nodes/:node/loss',
-    { summary: 'Predict the impact of losing a node', answer: view.nodeLossSchema },
+    { summary: 'Predict the impact of losing a node', role: 'viewer', answer: view.nodeLossSchema },
     async ({ params: { node } }) =>
       view.presentLoss(await api.nodeLoss(findNode(api.nodes(), node).nodeId)),
   );
@@ -131,18 +136,29 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
   };
   verb(
     'drain',
-    { summary: 'Stop scheduling modules on a node', headers: keyHeader, answer: drainedSchema },
+    {
+      summary: 'Stop scheduling modules on a node',
+      role: 'admin',
+      headers: keyHeader,
+      answer: drainedSchema,
+    },
     ({ params: { node }, headers }) => drain(node, true, keyOf(headers)),
   );
   verb(
     'undrain',
-    { summary: 'Resume scheduling modules on a node', headers: keyHeader, answer: drainedSchema },
+    {
+      summary: 'Resume scheduling modules on a node',
+      role: 'admin',
+      headers: keyHeader,
+      answer: drainedSchema,
+    },
     ({ params: { node }, headers }) => drain(node, false, keyOf(headers)),
   );
   verb(
     'vouch',
     {
       summary: 'Confirm that an unreachable node is off (manual fencing)',
+      role: 'admin',
       description: 'Exclusive modules then stop waiting for the node.',
       headers: keyHeader,
       body: vouchBodySchema,
@@ -157,6 +173,7 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
     'recover',
     {
       summary: 'Recover from a permanent loss of quorum',
+      role: 'admin',
       description: 'Continues all runs without the unreachable nodes.',
       headers: keyHeader,
       answer: view.statusSchema,
@@ -177,7 +194,7 @@ function healthRoutes(
     app,
     'GET',
     '/livez',
-    { summary: 'Check that the process responds', answer: view.healthSchema },
+    { summary: 'Check that the process responds', role: 'anyone', answer: view.healthSchema },
     () => ({ status: 'healthy' }),
   );
   for (const path of healthPaths.filter((other) => other !== '/livez')) {
@@ -189,7 +206,7 @@ function healthRoutes(
       app,
       'GET',
       path,
-      { summary, query: readyQuerySchema, answer: view.healthSchema },
+      { summary, role: 'anyone', query: readyQuerySchema, answer: view.healthSchema },
       async ({ query: { verbose }, request }, reply) => {
         const cluster = api.status();
         // The advice for a damaged log contains the path of the data directory, so hide it from

@@ -21,6 +21,7 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     '/api/v1/runs/:run/files',
     {
       summary: "Download a run's artifacts as a zip archive",
+      role: 'viewer',
       description: 'The archive contains `MODULE/OUTPUT/…` and `run.json`.',
       query: runFilesQuerySchema,
       answer: 'bytes',

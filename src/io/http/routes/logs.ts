@@ -38,6 +38,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     '/api/v1/runs/:run/modules/:module/log',
     {
       summary: "Get a module's log",
+      role: 'viewer',
       description:
         'Returns the output of all retained executions. With `Accept: text/event-stream` it sends events: `execution` (starts the output of one execution), `output` (`text`, or `base64` if it is not UTF-8, from byte `offset` to `next`), `lost` (the rest is unavailable; `why` is `node` if the node was lost, `dropped` if the execution was stopped or requeued, `silent` if the node does not respond), `idle` (all output so far was sent) and `final` (with the `phase` of the module). An event ID is a log position, so any node can resume from it. Fails with 404 `BLOB_NOT_FOUND` if only offline nodes have the log; a text response that has already begun ends with the reason and is aborted.',
       query: logQuerySchema,
@@ -71,6 +72,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     '/api/v1/runs/:run/modules/:module/log/hits',
     {
       summary: "Search a module's log",
+      role: 'viewer',
       query: logHitsQuerySchema,
       answer: logHitsSchema,
     },
@@ -94,6 +96,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     '/api/v1/runs/:run/log',
     {
       summary: 'Get the logs of all modules of a run',
+      role: 'viewer',
       description:
         'Each line is prefixed with the name of its module. With `Accept: text/event-stream` it sends the events of the module logs, each with `module`, and ends with `final`, or with `problem` (`code`, `detail`) if a log is unavailable. These events have no ID, so a client that reconnects starts over.',
       query: runLogQuerySchema,

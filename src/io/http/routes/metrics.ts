@@ -18,6 +18,7 @@ export function metricsRoute(app: FastifyInstance, init: MetricsInit): void {
     '/metrics',
     {
       summary: 'Get metrics in the Prometheus text format',
+      role: 'viewer',
       description:
         'Counting starts at the first scrape. Labels hold the names of the first 64 pipelines; later ones are labelled `other`.',
       answer: 'text',

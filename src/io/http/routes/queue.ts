@@ -20,6 +20,7 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/queue',
     {
       summary: 'Show the queue',
+      role: 'viewer',
       description:
         'Includes pauses, waiting modules by priority, free slots and the holders of limits. Reads from the leader unless `consistency=local` is set.',
       query: runQuerySchema,
@@ -33,6 +34,7 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/queue/explain',
     {
       summary: 'Explain why ready modules are not running',
+      role: 'viewer',
       description: 'Covers the oldest 100 runs and groups their modules by reason.',
       answer: queueExplanationSchema,
     },
@@ -43,6 +45,7 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
     'pause',
     {
       summary: 'Pause scheduling in the whole cluster',
+      role: 'admin',
       description: 'Running modules continue.',
       headers: keyHeader,
       body: reasonBodySchema,
@@ -53,7 +56,7 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
   );
   verb(
     'resume',
-    { summary: 'Resume scheduling', headers: keyHeader, answer: queuePausedSchema },
+    { summary: 'Resume scheduling', role: 'admin', headers: keyHeader, answer: queuePausedSchema },
     async ({ headers }) =>
       withWarning(api, presentQueuePaused(await api.resumeQueue(keyOf(headers)))),
   );

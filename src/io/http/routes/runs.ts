@@ -56,7 +56,12 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     app,
     'GET',
     '/api/v1/runs',
-    { summary: 'List runs, newest first', query: runsQuerySchema, answer: runListSchema },
+    {
+      summary: 'List runs, newest first',
+      role: 'viewer',
+      query: runsQuerySchema,
+      answer: runListSchema,
+    },
     ({ query }) => listRuns(api, query),
   );
   route(
@@ -65,6 +70,7 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     '/api/v1/runs/:run',
     {
       summary: 'Get a run with its modules',
+      role: 'viewer',
       query: runQuerySchema,
       answer: runView.runViewSchema,
     },
@@ -76,7 +82,12 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     app,
     'DELETE',
     '/api/v1/runs/:run',
-    { summary: 'Delete a finished run from all nodes', headers: keyHeader, answer: removedSchema },
+    {
+      summary: 'Delete a finished run from all nodes',
+      role: 'admin',
+      headers: keyHeader,
+      answer: removedSchema,
+    },
     async ({ params: { run }, headers }) => {
       const removed = await api.remove(run, keyOf(headers));
       return 'phase' in removed ? runView.presentSummary(removed) : removed;
@@ -92,6 +103,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
     'cancel',
     {
       summary: 'Cancel a run',
+      role: 'runner',
       headers: keyHeader,
       body: reasonBodySchema,
       answer: cancelledSchema,
@@ -103,6 +115,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
     'pause',
     {
       summary: 'Pause a run',
+      role: 'runner',
       description: 'Running modules continue.',
       headers: keyHeader,
       body: reasonBodySchema,
@@ -113,7 +126,12 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
   );
   verb(
     'resume',
-    { summary: 'Resume a paused run', headers: keyHeader, answer: queue.runPausedSchema },
+    {
+      summary: 'Resume a paused run',
+      role: 'runner',
+      headers: keyHeader,
+      answer: queue.runPausedSchema,
+    },
     async ({ params: { run }, headers }) =>
       withWarning(api, queue.presentRunPaused(await api.resume(run, keyOf(headers)))),
   );
@@ -121,6 +139,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
     'rerun',
     {
       summary: 'Rerun a finished run as a new run',
+      role: 'runner',
       headers: keyHeader,
       body: rerunBodySchema,
       answer: runView.acceptedSchema,
@@ -148,6 +167,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/table',
     {
       summary: 'Get all modules of a run in columnar form',
+      role: 'viewer',
       description:
         'About a tenth of the size of the full run. Includes the first failures with the end of their logs.',
       query: runQuerySchema,
@@ -162,6 +182,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/modules/:module',
     {
       summary: 'Get a module',
+      role: 'viewer',
       query: runQuerySchema,
       answer: runView.moduleSchema,
     },
@@ -174,6 +195,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/modules/:module/executions',
     {
       summary: 'List the executions of a module',
+      role: 'viewer',
       description:
         "Includes retries, executions lost with their node, and hedged executions. The execution that determines the module's result is retained, along with the last eight others. Times use the cluster's clock.",
       answer: runView.moduleExecutionsSchema,
@@ -187,6 +209,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/modules',
     {
       summary: 'List the modules of a run',
+      role: 'viewer',
       query: runQuerySchema,
       answer: runView.moduleListSchema,
     },
@@ -199,6 +222,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/explain',
     {
       summary: 'Explain why the ready modules of a run are not running',
+      role: 'viewer',
       answer: queue.runExplanationSchema,
     },
     async ({ params: { run } }) => queue.presentRunExplanation(await api.explainRun(run)),
@@ -209,6 +233,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/progress',
     {
       summary: 'Show the progress and estimated remaining time of a run',
+      role: 'viewer',
       answer: eventView.runProgressSchema,
     },
     async ({ params: { run } }) => eventView.presentProgress(await api.progress(run)),
@@ -219,6 +244,7 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/runs/:run/modules/:module/explain',
     {
       summary: 'Explain why a module is not running, node by node',
+      role: 'viewer',
       answer: queue.moduleExplanationSchema,
     },
     async ({ params: { run, module } }) =>
@@ -243,6 +269,7 @@ function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): v
     {
       ...events,
       summary: 'Stream the events of a run',
+      role: 'viewer',
       description:
         'Sends `run` (queued, paused, resumed, next in its `concurrency` group, finished), `module` and `copy` (a hedged execution started, or one of the two ended). The stream ends with `final`.',
       query: runEventsQuerySchema,
@@ -259,6 +286,7 @@ function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): v
     {
       ...events,
       summary: 'Stream the events of all runs',
+      role: 'viewer',
       description:
         'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`), at the start and on every change, without an ID; and a comment every second.',
       query: allEventsQuerySchema,

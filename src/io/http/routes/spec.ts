@@ -28,6 +28,7 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     '/api/v1/runs/:run/spec',
     {
       summary: 'Get the compiled specification of a run',
+      role: 'viewer',
       description:
         'The result can be submitted as `spec`. Fails with 410 if the run finished too long ago.',
       answer: runSpecSchema,
@@ -40,6 +41,7 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     '/api/v1/runs/:run/pipeline',
     {
       summary: 'Get the pipeline file and parameters of a run',
+      role: 'viewer',
       description:
         'The file is returned as written, without evaluating expressions. The source of a TypeScript pipeline is not stored.',
       answer: runPipelineSchema,
@@ -63,6 +65,7 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     '/api/v1/runs/:run/modules/:module/spec',
     {
       summary: "Get a module's command, environment variables and inputs",
+      role: 'viewer',
       answer: moduleDefinitionSchema,
     },
     async ({ params: { run, module: name } }): Promise<ModuleDefinitionJson> => {

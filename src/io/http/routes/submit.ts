@@ -55,6 +55,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     '/api/v1/runs',
     {
       summary: 'Submit a run',
+      role: 'runner',
       description:
         "The body is a compiled run (`spec`, which `skein run` sends) or the text of a pipeline file. A pipeline with `uses: ./file.ts` or `source` needs the sender's files, so submit it with `skein run` or set `from`. The run is accepted once a majority of the voters has it on disk. `Location` points to the run.",
       headers: keyHeader,
@@ -77,6 +78,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     '/api/v1/pipelines::check',
     {
       summary: 'Validate a pipeline without running it',
+      role: 'runner',
       description:
         'Returns 200 for valid and invalid pipelines, with the problems, the parameters and the predicted placement (for up to 2,000 modules). Parameters do not need values yet.',
       body: pipelineBodySchema,

@@ -63,6 +63,7 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     '/api/v1/tables',
     {
       summary: 'List the replicated tables and their schemas',
+      role: 'viewer',
       description:
         'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
       answer: tableListSchema,
@@ -84,6 +85,7 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       ...read,
       summary: 'List the rows of a table',
+      role: 'viewer',
       description:
         'Rows are sorted by key. Reads from the leader unless `consistency=local` is set.',
     },
@@ -97,6 +99,7 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       ...read,
       summary: 'Get the rows of one key',
+      role: 'viewer',
       description:
         'A key has several rows if each side of a partition created one. Fails with 404 if it has none.',
     },
@@ -117,6 +120,7 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       ...write,
       summary: 'Create or update a row',
+      role: 'admin',
       description:
         'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
       body: rowBodySchema,
@@ -133,6 +137,7 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       ...write,
       summary: 'Delete the rows of a key',
+      role: 'admin',
       description: 'Also succeeds if the key has no rows.',
     },
     async ({ params: { table, key }, query, headers }) => {

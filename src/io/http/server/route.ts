@@ -6,10 +6,13 @@ import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { SkeinError } from '../../../errors.ts';
+import type { RequiredRole } from '../auth/roles.ts';
 import { checked } from './problem.ts';
 
 export interface Operation {
   readonly summary: string;
+  /** The least role that may call the route (`auth/roles.ts`). */
+  readonly role: RequiredRole;
   /** Details that the summary and the schemas do not cover, in Markdown. */
   readonly description?: string;
   readonly query?: z.ZodObject;
@@ -21,8 +24,6 @@ export interface Operation {
    */
   readonly readsBody?: true;
   readonly bodyBytesMax?: number;
-  /** Set if the route never requires a token. */
-  readonly isOpen?: true;
   /**
    * The response: JSON that matches this schema, a stream of `events`, the `bytes` of a file,
    * `text`, or `nothing`.
@@ -107,7 +108,7 @@ export function route<const P extends string, const O extends Operation>(
     ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
     config: {
       longBody: body === 'bytes',
-      isOpen: operation.isOpen === true,
+      isOpen: operation.role === 'anyone',
       operations: [{ method, path: shown(path), operation }],
     },
     handler: (request, reply) =>

@@ -192,7 +192,11 @@ function documentRoute(app: FastifyInstance, version: string, served: Served): v
     app,
     'GET',
     '/api/v1/openapi.json',
-    { summary: 'Get the OpenAPI 3.1 document', answer: z.looseObject({ openapi: z.string() }) },
+    {
+      summary: 'Get the OpenAPI 3.1 document',
+      role: 'viewer',
+      answer: z.looseObject({ openapi: z.string() }),
+    },
     () => (document ??= openApiDocument(version, served.operations)),
   );
 }
