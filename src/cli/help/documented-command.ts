@@ -37,6 +37,19 @@ export class DocumentedCommand extends Command {
     return this;
   }
 
+  /** Returns the subcommand with this name or alias. */
+  subcommand(name: string): DocumentedCommand | undefined {
+    return this.commands.find((each) => each.name() === name || each.aliases().includes(name));
+  }
+
+  /** Returns the subcommand that runs if the arguments name none. For the program, it is `up`. */
+  defaultSubcommand(): DocumentedCommand | undefined {
+    // Commander has no accessor for the subcommand that was declared with `isDefault`.
+    const declared: unknown = Reflect.get(this, '_defaultCommandName');
+    if (typeof declared === 'string') return this.subcommand(declared);
+    return this.parent === null ? this.subcommand('up') : undefined;
+  }
+
   /** Returns this command and all commands below it, parents first. */
   tree(): DocumentedCommand[] {
     return [this, ...this.commands.flatMap((command) => command.tree())];

@@ -51,7 +51,8 @@ export function helpPageOf(command: DocumentedCommand): HelpPage {
   };
 }
 
-function fullName(command: Command): string {
+/** Returns the words that invoke a command, such as `skein runs list`. */
+export function fullName(command: Command): string {
   return command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`;
 }
 

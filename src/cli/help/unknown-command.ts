@@ -1,0 +1,71 @@
+/**
+ * Rejects unknown commands and suggests the nearest one. This runs before commander, which would
+ * answer `skein nonsense --help` with the general help and exit code 0.
+ */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { SkeinError } from '../../errors.ts';
+import { suggest } from '../../pipeline/text/suggest.ts';
+import type { DocumentedCommand } from './documented-command.ts';
+import { fullName } from './help-page.ts';
+
+export function refuseUnknownCommand(
+  program: DocumentedCommand,
+  argv: readonly string[],
+  cwd: string,
+): void {
+  let command = program;
+  for (const word of argv) {
+    const isGroup = command.commands.length > 0;
+    if (word === '--help' || word === '-h' || (isGroup && word === 'help')) continue;
+    // The word after any other option may be its value.
+    if (word.startsWith('-')) return;
+    const next = command.subcommand(word);
+    if (next !== undefined) command = next;
+    else if (isGroup && command.registeredArguments.length === 0)
+      throw unknownCommand(command, word, nearestCommand(command, word, cwd));
+    else return refuseMistakenFile(command, word, cwd);
+  }
+}
+
+/** Catches `skein run list`, where `list` is not a file but a subcommand of a similar command. */
+function refuseMistakenFile(command: DocumentedCommand, word: string, cwd: string): void {
+  if (command.registeredArguments[0]?.name() !== 'file' || existsSync(resolve(cwd, word))) return;
+  const meant = similarSibling(command)?.subcommand(word);
+  if (meant === undefined) return;
+  throw new SkeinError(
+    'OPTION_INVALID',
+    `there is no file or directory '${word}' (did you mean \`${fullName(meant)}\`?)`,
+    {
+      hint: `\`${fullName(command)}\` takes a file. Run \`${fullName(meant)} --help\` for the other command.`,
+    },
+  );
+}
+
+function nearestCommand(group: DocumentedCommand, word: string, cwd: string): string | undefined {
+  const names = group.commands.map((command) => command.name());
+  const misspelt = suggest(word, names);
+  if (misspelt !== undefined) return misspelt;
+  // The word may be a command of another group, as in `skein list` or `skein runs status`.
+  const root = group.parent === null ? group : (group.parent as DocumentedCommand);
+  const elsewhere = root.tree().flatMap((command) => command.subcommand(word) ?? []);
+  if (elsewhere.length > 0)
+    return elsewhere.map((command) => `\`${fullName(command)}\``).join(' or ');
+  if (/\.(?:ya?ml|json|ts)$/.test(word) && existsSync(resolve(cwd, word)))
+    return `\`skein run ${word}\``;
+  return word === '' ? undefined : names.find((name) => name.startsWith(word));
+}
+
+function similarSibling(command: DocumentedCommand): DocumentedCommand | undefined {
+  const parent = command.parent as DocumentedCommand | null;
+  const names = parent?.commands.map((sibling) => sibling.name()) ?? [];
+  return parent?.subcommand(suggest(command.name(), names) ?? '');
+}
+
+function unknownCommand(group: DocumentedCommand, word: string, meant?: string): SkeinError {
+  return new SkeinError(
+    'OPTION_INVALID',
+    `unknown command '${word}'${meant === undefined ? '' : ` (did you mean ${meant}?)`}`,
+    { hint: `Run \`${fullName(group)} --help\` to list the commands.` },
+  );
+}
