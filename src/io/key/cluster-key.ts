@@ -16,6 +16,8 @@ export const CLUSTER_KEY_BYTES = 32;
 const TEXT_LENGTH = 43;
 const FILE_BYTES_MAX = 4096;
 const PSK_INFO = 'skein private network v1';
+const FINGERPRINT_INFO = 'skein key fingerprint v1';
+const FINGERPRINT_BYTES = 8;
 
 export interface ClusterKeyInit {
   /** The key as text (SKEIN_KEY). If it is empty or absent, the key file is read. */
@@ -115,6 +117,13 @@ export function parseKey(text: string, origin: string): Uint8Array {
 
 export function formatKey(key: Uint8Array): string {
   return Buffer.from(key).toString('base64url');
+}
+
+/** Returns a name for a key that is safe to log, because the key cannot be derived from it. */
+export function fingerprintOf(text: string): string {
+  const key = Buffer.from(text, 'base64url');
+  const bytes = hkdfSync('sha256', key, new Uint8Array(0), FINGERPRINT_INFO, FINGERPRINT_BYTES);
+  return Buffer.from(bytes).toString('hex');
 }
 
 function keyProblem(text: string): string | undefined {

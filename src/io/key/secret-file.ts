@@ -6,9 +6,11 @@ import {
   linkSync,
   mkdirSync,
   openSync,
+  renameSync,
+  rmSync,
   statSync,
   unlinkSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
@@ -19,7 +21,7 @@ import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
  * @returns False if another process created the file first.
  */
 export function createSecretFile(path: string, text: string): boolean {
-  const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`;
+  const temporary = temporaryName(path);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   writeSynced(temporary, `${text}\n`);
   try {
@@ -33,10 +35,37 @@ export function createSecretFile(path: string, text: string): boolean {
   }
 }
 
+/**
+ * Creates or replaces a file atomically, and syncs it to disk. After a crash, the file has either
+ * its old or its new content. Throws file system errors.
+ */
+export function replaceSecretFile(path: string, text: string): void {
+  const temporary = temporaryName(path);
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  try {
+    writeSynced(temporary, `${text}\n`);
+    renameSync(temporary, path);
+  } finally {
+    rmSync(temporary, { force: true });
+  }
+  // Windows cannot sync directories, but it journals renames.
+  if (process.platform === 'win32') return;
+  const directory = openSync(dirname(path), 'r');
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
+}
+
+function temporaryName(path: string): string {
+  return `${path}.${process.pid}.${randomBytes(4).toString('hex')}`;
+}
+
 function writeSynced(path: string, content: string): void {
   const file = openSync(path, 'wx', 0o600);
   try {
-    writeSync(file, content);
+    writeFileSync(file, content);
     fsyncSync(file);
   } finally {
     closeSync(file);

@@ -1,0 +1,55 @@
+/** Saves a cluster key as this user's key, so that nodes started without options use it. */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { SkeinError } from '../../errors.ts';
+import { dataRoot, defaultDataDirNames } from '../paths.ts';
+import { acceptKey } from './accepted-key.ts';
+import { defaultKeyFile, formatKey, parseKey } from './cluster-key.ts';
+import { replaceSecretFile } from './secret-file.ts';
+
+export interface SaveKeyInit {
+  /** The key as text. Secret. */
+  readonly key: string;
+  /** The key file. Empty or absent means `defaultKeyFile(env)`. */
+  readonly keyFile?: string;
+  /**
+   * The data directory that switches to the key at its next start, keeping its runs. Empty or
+   * absent means all default data directories.
+   */
+  readonly dataDir?: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+export interface SavedKey {
+  /** The absolute path of the key file. */
+  readonly path: string;
+  /** The file that keeps the previous key, or '' if no other key was replaced. */
+  readonly previousPath: string;
+}
+
+/**
+ * Writes the key file. A running node keeps its key until it restarts.
+ * @throws SkeinError OPTION_INVALID if the key is malformed or a file cannot be written.
+ */
+export function saveClusterKey({ key, keyFile = '', dataDir = '', env }: SaveKeyInit): SavedKey {
+  const text = formatKey(parseKey(key, 'The key'));
+  const path = resolve(keyFile === '' ? defaultKeyFile(env) : keyFile);
+  const root = dataRoot(env);
+  const dataDirs =
+    dataDir === '' ? defaultDataDirNames(root).map((name) => join(root, name)) : [resolve(dataDir)];
+  try {
+    const before = existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
+    const previousPath = before === '' || before === text ? '' : `${path}.previous`;
+    if (previousPath !== '') replaceSecretFile(previousPath, before);
+    for (const dir of dataDirs) if (existsSync(dir)) acceptKey(dir, text);
+    if (before !== text) replaceSecretFile(existsSync(path) ? realpathSync(path) : path, text);
+    return { path, previousPath };
+  } catch (cause) {
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `The cluster key cannot be saved in ${path}: ${(cause as Error).message}`,
+      { option: 'key-file', path },
+      { cause },
+    );
+  }
+}
