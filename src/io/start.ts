@@ -146,6 +146,13 @@ async function assemble(
           readElsewhere: (body) => submissions.read(body),
           check: (body, nodes) => submissions.check(body, nodes),
           joinCommands: () => joinLines(transport, key, options).map(({ text }) => text),
+          keys: {
+            show: () => ({
+              key: key.text,
+              clusterName: options.clusterName,
+              addresses: transport.joinAddresses(),
+            }),
+          },
           version: VERSION,
           token: access.token,
           isTrusted: access.isTrusted,

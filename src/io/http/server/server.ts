@@ -23,6 +23,7 @@ import { route, type DeclaredOperation } from './route.ts';
 import { clusterRoutes, healthPaths } from '../routes/cluster.ts';
 import { queueRoutes } from '../routes/queue.ts';
 import { fileRoutes } from '../routes/files.ts';
+import { keyRoutes, type KeyService } from '../routes/key.ts';
 import { logRoutes } from '../routes/logs.ts';
 import type { EncodedSpec } from '../../../protocol/spec-codec.ts';
 import { checkPipelineText } from '../../submissions/check.ts';
@@ -93,6 +94,11 @@ export interface HttpInit {
    * @default none
    */
   readonly joinCommands?: () => readonly string[];
+  /**
+   * Gives access to the cluster key.
+   * @default none
+   */
+  readonly keys?: KeyService;
   /**
    * Returns the URL of the HTTP server, for the status response.
    * @default ''
@@ -172,6 +178,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);
   tableRoutes(app, init.api);
+  keyRoutes(app, init.keys, guardInit.isLocalSocket);
   metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });
   const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
