@@ -1,6 +1,6 @@
 /**
  * The options of a node. `resolveOptions` reads them from flags, then environment variables, then
- * defaults. It validates each value, and finally their combinations.
+ * the configuration file, then defaults. It validates each value, and finally their combinations.
  */
 import { availableParallelism } from 'node:os';
 import { isIP } from 'node:net';
@@ -8,6 +8,7 @@ import { SkeinError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
 import type { Timing } from './runtime/init.ts';
+import type { ConfigFile } from './options/config-file.ts';
 import {
   definitions,
   otherVariables,
@@ -247,28 +248,32 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 interface Given {
   readonly text: string;
   /**
-   * The flag or environment variable that supplied the value, such as `--slots` or `SKEIN_SLOTS`,
-   * for error messages.
+   * The flag, environment variable or line of the file that supplied the value, such as `--slots`
+   * or `SKEIN_SLOTS`, for error messages.
    */
   readonly origin: string;
 }
 
 /**
- * Builds a node's options from flags and environment variables.
+ * Builds a node's options from flags, environment variables and the configuration file.
  * @throws SkeinError OPTION_INVALID, which quotes the value and its origin
  */
-export function resolveOptions(flags: FlagValues, env: Environment): NodeOptions {
+export function resolveOptions(
+  flags: FlagValues,
+  env: Environment,
+  file?: ConfigFile,
+): NodeOptions {
   const fallback = defaultOptions();
   const one = <T>(
     flag: OptionFlag,
     parse: (text: string, origin: string) => T,
     otherwise: T,
   ): T => {
-    const given = givenOnce(flags, env, flag);
+    const given = givenOnce(flags, env, flag) ?? givenInFile(file, flag)[0];
     return given === undefined ? otherwise : parse(given.text, given.origin);
   };
   const many = <T>(flag: OptionFlag, parse: (text: string, origin: string) => T): T[] =>
-    givenMany(flags, env, flag).map((given) => parse(given.text, given.origin));
+    givenMany(flags, env, file, flag).map((given) => parse(given.text, given.origin));
   const port = (flag: 'p2p-port' | 'http-port', otherwise: PortOption): PortOption =>
     one(flag, (text, origin) => ({ port: parsePort(text, origin), fixed: true }), otherwise);
   const profile = one(
@@ -400,10 +405,22 @@ function givenOnce(flags: FlagValues, env: Environment, flag: OptionFlag): Given
   return text === undefined || text === '' ? undefined : { text, origin: variable };
 }
 
-function givenMany(flags: FlagValues, env: Environment, flag: OptionFlag): Given[] {
+function givenInFile(file: ConfigFile | undefined, flag: OptionFlag): Given[] {
+  const entry = file?.entries.get(flag);
+  if (file === undefined || entry === undefined) return [];
+  return entry.values.map((text) => ({ text, origin: `${file.path}:${entry.line}: ${flag}` }));
+}
+
+/** Returns the values of the first source that has any. Lists from several sources are not merged. */
+function givenMany(
+  flags: FlagValues,
+  env: Environment,
+  file: ConfigFile | undefined,
+  flag: OptionFlag,
+): Given[] {
   const value = flags[flag];
   const variable = variableOf(flag);
-  const given =
+  const direct =
     value === undefined
       ? (env[variable] ?? '')
           .split(',')
@@ -413,6 +430,7 @@ function givenMany(flags: FlagValues, env: Environment, flag: OptionFlag): Given
           text,
           origin: `--${flag}`,
         }));
+  const given = direct.length > 0 ? direct : givenInFile(file, flag);
   if (given.length > OPTION_VALUES_MAX)
     throw new SkeinError(
       'OPTION_INVALID',

@@ -18,3 +18,5 @@ export const RETENTION_MS_MAX = 3650 * 86_400_000;
  * out waiting for a piece.
  */
 export const BLOB_BANDWIDTH_MIN = 64 * 1024;
+/** The maximum size of the configuration file. */
+export const CONFIG_BYTES_MAX = 1024 * 1024;

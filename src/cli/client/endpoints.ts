@@ -33,8 +33,9 @@ export interface EndpointFlags {
 }
 
 /**
- * Returns the endpoints named on the command line or, if there are none, the sockets of all local
- * nodes followed by SKEIN_API. It is called for each connection, because nodes start and stop.
+ * Returns the endpoints named on the command line, or else those in SKEIN_API, or else the sockets
+ * of the local nodes. A local node is never the fallback for a named one, because it may belong to
+ * another cluster. This is called for each connection, because nodes start and stop.
  * @throws SkeinError OPTION_INVALID
  */
 export function findEndpoints(flags: EndpointFlags, io: Pick<CliIo, 'env' | 'cwd'>): Endpoint[] {
@@ -46,12 +47,13 @@ export function findEndpoints(flags: EndpointFlags, io: Pick<CliIo, 'env' | 'cwd
     .split(',')
     .filter((text) => text.trim() !== '')
     .map((text) => urlEndpoint(text.trim(), 'SKEIN_API', io.env));
+  if (byVariable.length > 0) return byVariable.slice(0, ENDPOINTS_MAX);
   const folder = io.env['SKEIN_DATA_DIR'];
   const local =
     folder === undefined || folder === ''
       ? localSockets(io.env)
       : [socketEndpoint(resolve(io.cwd, folder), io.env)];
-  return [...local, ...byVariable].slice(0, ENDPOINTS_MAX);
+  return local.slice(0, ENDPOINTS_MAX);
 }
 
 function localSockets(env: CliIo['env']): Endpoint[] {
