@@ -11,6 +11,7 @@ import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
 import type { CliIo } from './io.ts';
+import { configuredLocations } from '../options/config-file.ts';
 import { normaliseEnvironment, expandPath } from '../options/normalise.ts';
 import { addKey } from './commands/key.ts';
 import { addLog } from './commands/log.ts';
@@ -23,6 +24,7 @@ import { addPipeline } from './commands/pipeline.ts';
 import { addQueue } from './commands/queue.ts';
 import { addRun } from './commands/run.ts';
 import { addRuns, addShortCuts } from './commands/runs.ts';
+import { addConfig } from './commands/setup/config.ts';
 import { addStatus } from './commands/status.ts';
 import { addUp, nodeOptionsSection, type UpContext } from './commands/up.ts';
 import { addVersion } from './commands/version.ts';
@@ -37,14 +39,31 @@ export interface MainInit {
   readonly startNode: UpContext['startNode'];
 }
 
+/**
+ * Most commands see the data directory, key file and token file of the configuration file as
+ * environment variables. These commands read the file themselves, or must not depend on it.
+ */
+const withoutConfiguredLocations: ReadonlySet<string> = new Set([
+  'up',
+  'config',
+  'join',
+  'doctor',
+  'version',
+  'completion',
+]);
+
 /** Runs the command line and returns the exit code. Errors are printed, never thrown. */
 export async function main({ argv, io: given, startNode }: MainInit): Promise<number> {
   let io = given;
   try {
-    io = { ...given, env: normaliseEnvironment(given.env) };
+    const env = { ...normaliseEnvironment(given.env) };
+    io = { ...given, env };
     const context: UpContext = { io, startNode, exitCode: exitCodes.ok };
     refuseKeys(argv);
-    await buildProgram(context).parseAsync([...withDefaultCommand(argv)], { from: 'user' });
+    const program = buildProgram(context).hook('preAction', ({ args: [name = ''] }) => {
+      if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));
+    });
+    await program.parseAsync([...withDefaultCommand(argv)], { from: 'user' });
     return context.exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return commanderExit(io, error);
@@ -70,6 +89,7 @@ const commandGroups: Readonly<
   'Core commands': [addUp, addRun, addLogs, addStatus, addOpen],
   'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
   'Cluster commands': [addNode, addKey, addCluster, addLog],
+  'Configuration commands': [addConfig],
   'Storage commands': [addBlob, addCache],
   'Other commands': [addVersion],
 };

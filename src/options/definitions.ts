@@ -62,6 +62,15 @@ const optionDefinitions = [
       'Detect this program at startup, so that `node view` lists it. Programs that runs require are detected automatically.',
   },
   {
+    flag: 'config',
+    env: 'SKEIN_CONFIG',
+    value: 'FILE',
+    group: 'Node',
+    fallback: '$XDG_CONFIG_HOME/skein/config.yaml',
+    meaning:
+      'Read options from this configuration file. Flags and environment variables override it.',
+  },
+  {
     flag: 'bootstrap',
     env: 'SKEIN_BOOTSTRAP',
     value: 'ADDR',

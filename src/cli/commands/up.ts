@@ -9,6 +9,7 @@ import {
   type FlagValues,
   type NodeOptions,
 } from '../../options.ts';
+import { loadConfig } from '../../options/config-file.ts';
 import { definitions, type OptionDefinition } from '../../options/definitions.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { VERSION } from '../../version.ts';
@@ -30,7 +31,7 @@ export function addUp(program: DocumentedCommand, context: UpContext): void {
     details: [
       'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
       'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
-      'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`.',
+      'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
     ],
     sections: [
       {
@@ -102,7 +103,8 @@ function camel(flag: string): string {
 }
 
 async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<ExitCode> {
-  const options = resolveOptions(flags, io.env);
+  const file = loadConfig(io.env, typeof flags.config === 'string' ? flags.config : undefined);
+  const options = resolveOptions(flags, io.env, file);
   const isPretty =
     options.logFormat === 'pretty' || (options.logFormat === 'auto' && io.stdout.isTTY);
   let { name } = options;
