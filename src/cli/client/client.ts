@@ -10,20 +10,27 @@ import {
   type IncomingMessage,
   type RequestOptions,
 } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { TLSSocket } from 'node:tls';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import { STALENESS_HEADER } from '../../io/http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
+import { TlsRefusal, connectTls } from './tls.ts';
 
 export interface ClientInit {
   /** Returns the nodes to try. It is called again for each round of attempts. */
   readonly endpoints: () => readonly Endpoint[];
+  /**
+   * The pinned certificate fingerprints. If there are any, an endpoint with a URL is used only if it
+   * serves HTTPS with one of them.
+   * @default []
+   */
+  readonly fingerprints?: readonly string[];
   /**
    * Timeout of one read attempt.
    * @default 15 s
@@ -368,6 +375,7 @@ export class Client {
       .toSorted((a, b) => Number(b.shown === this.#last) - Number(a.shown === this.#last));
     const failures: string[] = [];
     let starting = false;
+    let hint: string | undefined;
     let mayBeDelivered = false;
     for (const endpoint of endpoints) {
       if ((endpoint.problem ?? '') !== '') {
@@ -384,6 +392,7 @@ export class Client {
         call.signal?.throwIfAborted();
         // Another node cannot be tried: the upload was partly sent, or its source cannot be read.
         if (isSkeinError(error)) throw error;
+        if (error instanceof TlsRefusal) hint ??= error.hint;
         starting ||= isClosed(error);
         failures.push(`${endpoint.shown}: ${reasonOf(error)}`);
         mayBeDelivered ||= isClosed(error) || error instanceof Silence;
@@ -397,10 +406,24 @@ export class Client {
     throw new SkeinError('API_UNREACHABLE', `Cannot reach a node (${tried})`, {
       answered: starting,
       mayBeDelivered,
+      ...(hint === undefined ? {} : { hint }),
     });
   }
 
-  #once(endpoint: Endpoint, method: string, path: string, call: Call): Promise<IncomingMessage> {
+  /** Returns a verified connection to the endpoint, or undefined if it needs no TLS. */
+  async #secured({ url }: Endpoint, { signal }: Call): Promise<TLSSocket | undefined> {
+    const { fingerprints = [], requestMs = REQUEST_MS } = this.#init;
+    if (url === undefined || (url.protocol === 'http:' && fingerprints.length === 0))
+      return undefined;
+    return connectTls(url, fingerprints, requestMs, signal);
+  }
+
+  async #once(
+    endpoint: Endpoint,
+    method: string,
+    path: string,
+    call: Call,
+  ): Promise<IncomingMessage> {
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
     const headers: Record<string, string> = { accept: 'application/json', ...call.headers };
     if (body !== undefined) headers['content-type'] = 'application/json';
@@ -408,21 +431,25 @@ export class Client {
     if (call.bytes !== undefined) headers['content-type'] = 'application/octet-stream';
     if ((endpoint.token ?? '') !== '') headers['authorization'] = `Bearer ${endpoint.token}`;
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+    const secure = await this.#secured(endpoint, call);
     const options: RequestOptions = {
       method,
       headers,
+      ...(secure === undefined
+        ? { agent: false }
+        : { createConnection: () => secure, protocol: 'http:', defaultPort: 443 }),
       ...(call.signal === undefined ? {} : { signal: call.signal }),
     };
     const request =
       endpoint.url === undefined
         ? httpRequest(
-            { ...options, path, socketPath: endpoint.socketPath, host: 'localhost', agent: false },
+            { ...options, path, socketPath: endpoint.socketPath, host: 'localhost' },
             resolve,
           )
         : // The path is passed separately, because URL parsing would resolve a `..` segment.
-          (endpoint.url.protocol === 'https:' ? httpsRequest : httpRequest)(
+          httpRequest(
             endpoint.url,
-            { ...options, path: endpoint.url.pathname.replace(/\/$/, '') + path, agent: false },
+            { ...options, path: endpoint.url.pathname.replace(/\/$/, '') + path },
             resolve,
           );
     const patience =
@@ -433,7 +460,8 @@ export class Client {
     request.once('response', (begun) => (response = begun));
     const { bytes } = call;
     if (bytes === undefined) request.on('error', reject).end(body);
-    const isOurTurn = bytes === undefined ? () => false : sendBytes(request, bytes, reject);
+    const isOurTurn =
+      bytes === undefined ? () => false : sendBytes(request, secure !== undefined, bytes, reject);
     // The timeout handler below restarts this timer if the client itself causes the idleness:
     // received data is still unread, or the upload is waiting for input.
     request.setTimeout(patience);
@@ -456,6 +484,7 @@ export class Client {
  */
 function sendBytes(
   request: ClientRequest,
+  isConnected: boolean,
   bytes: () => Readable,
   failed: (error: unknown) => void,
 ): () => boolean {
@@ -474,12 +503,11 @@ function sendBytes(
       );
   };
   request.on('error', broken);
-  request.once('socket', (socket) => {
-    socket.once('connect', () => {
-      sending = true;
-      pipeline(bytes(), request).then(() => (sent = true), broken);
-    });
-  });
+  const send = (): void => {
+    sending = true;
+    pipeline(bytes(), request).then(() => (sent = true), broken);
+  };
+  request.once('socket', (socket) => (isConnected ? send() : socket.once('connect', send)));
   request.flushHeaders();
   return () => sending && !sent && request.writableLength === 0;
 }

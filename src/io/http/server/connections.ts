@@ -17,6 +17,8 @@ export class Connections {
   /** The connections that have not authenticated yet, by remote address, oldest first. */
   readonly #anonymous = new Map<string, Set<Socket>>();
   readonly #requested = new WeakSet<Socket>();
+  /** The TCP socket beneath each TLS socket. The other fields hold only TCP sockets. */
+  readonly #beneath = new WeakMap<Socket, Socket>();
 
   constructor(countMax = HTTP_CONNECTIONS_MAX) {
     this.#countMax = countMax;
@@ -24,16 +26,26 @@ export class Connections {
 
   watch(server: Server): void {
     server.on('connection', (socket: Socket) => this.#opened(socket));
-    server.on('request', ({ socket }: IncomingMessage) => this.#requested.add(socket));
+    server.on('request', ({ socket }: IncomingMessage) => this.#requested.add(this.#tcpOf(socket)));
+  }
+
+  /** Records that requests on `secure` belong to the connection `tcp`. */
+  secured(secure: Socket, tcp: Socket): void {
+    this.#beneath.set(secure, tcp);
   }
 
   /** Marks a connection as authenticated, so that it is never evicted to admit a new connection. */
-  authenticated(socket: Socket): void {
+  authenticated(requester: Socket): void {
+    const socket = this.#tcpOf(requester);
     const address = this.#addresses.get(socket);
     if (address === undefined) return;
     const sockets = this.#anonymous.get(address);
     sockets?.delete(socket);
     if (sockets?.size === 0) this.#anonymous.delete(address);
+  }
+
+  #tcpOf(socket: Socket): Socket {
+    return this.#beneath.get(socket) ?? socket;
   }
 
   #opened(socket: Socket): void {

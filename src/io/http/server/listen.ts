@@ -3,7 +3,7 @@
  * Unix socket for the local user.
  */
 import { createServer, type Server } from 'node:http';
-import type { Server as NetServer, Socket } from 'node:net';
+import { isIP, type Server as NetServer, type Socket } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import type { PortOption } from '../../../options.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -16,6 +16,8 @@ import {
   REQUEST_TIMEOUT_MS,
 } from '../limits.ts';
 import { buildServer, type HttpInit } from './server.ts';
+import { hostNamesOf, type Certificate, type CertificateFiles } from '../tls/certificate-files.ts';
+import { acceptTls } from '../tls/shared-port.ts';
 
 export interface ListenInit extends Omit<
   HttpInit,
@@ -29,6 +31,11 @@ export interface ListenInit extends Omit<
   readonly host: string;
   readonly port: PortOption;
   /**
+   * The certificate with which the port also serves HTTPS.
+   * @default plain HTTP only
+   */
+  readonly certificate?: CertificateFiles | undefined;
+  /**
    * The Unix socket: a path to bind, or a server that is already bound (the data directory's lock).
    * The caller keeps ownership of a bound server; closing HTTP only stops handling its connections.
    */
@@ -36,8 +43,13 @@ export interface ListenInit extends Omit<
 }
 
 export interface HttpListener {
-  /** The base URL of the server, such as `http://127.0.0.1:8080`. */
+  /**
+   * The base URL of the server, such as `http://127.0.0.1:8080`. With a certificate, it uses HTTPS
+   * unless it is a loopback address.
+   */
   readonly url: string;
+  /** The HTTPS address, and the SHA-256 fingerprint of the certificate at startup. */
+  readonly https?: { readonly url: string; readonly fingerprint: string };
   readonly port: number;
   /**
    * Ends event streams, gives open requests a moment to finish, and closes the server. Idempotent.
@@ -49,14 +61,16 @@ export interface HttpListener {
 export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   const localSockets = new WeakSet<object>();
   const connections = new Connections(init.connectionsMax);
+  const certificate = init.certificate?.current();
+  const certified = certificate === undefined ? [] : hostNamesOf(certificate);
   let url = '';
   const app = buildServer({
     ...init,
-    allowedHosts: [...(init.allowedHosts ?? []), init.host, hostname()],
+    allowedHosts: [...(init.allowedHosts ?? []), init.host, hostname(), ...certified],
     localSockets,
     onAuthenticated: (socket) => connections.authenticated(socket),
     httpUrl: () => url,
-    pageUrls: () => [url, ...otherUrls(init.host, portOf(tcp))],
+    pageUrls: () => pageUrls(init.host, portOf(tcp), init.certificate?.current()),
   });
   await app.ready();
   const newServer = (): Server =>
@@ -65,6 +79,10 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
       (request, response) => app.routing(request, response),
     );
   const tcp = newServer();
+  const closeHandshakes =
+    init.certificate === undefined
+      ? undefined
+      : acceptTls(tcp, init.certificate, (secure, socket) => connections.secured(secure, socket));
   connections.watch(tcp);
   const local = newServer();
   local.maxConnections = HTTP_CONNECTIONS_MAX;
@@ -74,7 +92,7 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
     init.socket !== undefined && 'server' in init.socket ? init.socket.server : undefined;
 
   const port = await bindTcp(tcp, init.host, init.port);
-  url = `http://${shownHost(init.host)}:${port}`;
+  url = pageUrls(init.host, port, certificate)[0]!;
   if (init.socket !== undefined && 'path' in init.socket)
     await bindPath(local, init.socket.path, tcp);
   bound?.on('connection', hand);
@@ -83,10 +101,14 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   const close = async (): Promise<void> => {
     bound?.off('connection', hand);
     const closed = Promise.all([tcp, local].map(closeServer));
+    closeHandshakes?.();
     await app.close();
     await closed;
   };
-  return { url, port, close: () => (closing ??= close()) };
+  const listener = { url, port, close: () => (closing ??= close()) };
+  if (certificate === undefined) return listener;
+  const httpsUrl = httpsUrls(init.host, port, certificate)[0]!;
+  return { ...listener, https: { url: httpsUrl, fingerprint: certificate.leaf.fingerprint256 } };
 }
 
 /**
@@ -157,13 +179,38 @@ function portOf(server: Server): number {
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** Returns the URLs that other hosts can use, if the server listens on all addresses. */
-function otherUrls(host: string, port: number): string[] {
+/** Returns the URLs of the web UI, the local one first. With a certificate, only loopback uses plain HTTP. */
+function pageUrls(host: string, port: number, certificate: Certificate | undefined): string[] {
+  const own = shownHost(host);
+  const others = otherAddresses(host);
+  if (certificate === undefined) return [own, ...others].map((name) => `http://${name}:${port}`);
+  if (!/^(?:127\.|localhost$|\[::1\]$)/.test(own)) return httpsUrls(host, port, certificate);
+  return [
+    `http://${own}:${port}`,
+    ...(others.length > 0 ? httpsUrls(host, port, certificate) : []),
+  ];
+}
+
+/** Returns at least one HTTPS URL, and prefers hosts for which the certificate is valid. */
+function httpsUrls(host: string, port: number, certificate: Certificate): string[] {
+  const others = otherAddresses(host);
+  const bound = others.length > 0 ? others : [shownHost(host)];
+  const covered = bound.filter((shown) => {
+    const name = shown.replaceAll(/^\[|(?:%.*)?\]$/g, '');
+    const { leaf } = certificate;
+    return (isIP(name) === 0 ? leaf.checkHost(name) : leaf.checkIP(name)) !== undefined;
+  });
+  const hosts = [covered, hostNamesOf(certificate).slice(0, 1)].find(({ length }) => length > 0);
+  return (hosts ?? bound).map((name) => `https://${name}:${port}`);
+}
+
+/** Returns the addresses that other hosts can use, if the server listens on all addresses. */
+function otherAddresses(host: string): string[] {
   if (host !== '0.0.0.0' && host !== '::') return [];
   return Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .filter(({ internal, family }) => !internal && family === 'IPv4')
-    .map(({ address }) => `http://${address}:${port}`);
+    .map(({ address }) => address);
 }
 
 function shownHost(host: string): string {
