@@ -71,11 +71,12 @@ function optionValues({ argChoices, flags, description }: Option): Completions {
 }
 
 /**
- * Returns the values that a description lists after a colon, as in "Set the format: `a` or `b`".
+ * Returns the values that a description lists, as in "Set the format: `a` or `b`" or
+ * "Choose what happens. `a`: this. `b`: that".
  * Node options declare no choices to commander, because their values may also come from elsewhere.
  */
 function listedIn(description: string): string[] {
-  const list = /: (`[a-z]+`.*)/.exec(description)?.[1] ?? '';
+  const list = /(?:: |^Choose .*?\. )(`[a-z]+`.*)/.exec(description)?.[1] ?? '';
   return [...new Set(list.match(/(?<=`)[a-z]+(?=`)/g))];
 }
 
