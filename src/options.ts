@@ -110,6 +110,21 @@ export interface NodeOptions {
    */
   readonly httpTokenFile: string;
   /**
+   * The PEM file with the certificate chain for HTTPS, which is served on the HTTP port.
+   * @default ''
+   */
+  readonly tlsCert?: string;
+  /**
+   * The PEM file with the private key of `tlsCert`.
+   * @default ''
+   */
+  readonly tlsKey?: string;
+  /**
+   * Whether to serve HTTPS with a self-signed certificate, which is kept in the data directory.
+   * @default false
+   */
+  readonly tlsSelfSigned?: boolean;
+  /**
    * Whether to discover other nodes with multicast DNS.
    * @default true
    */
@@ -221,6 +236,9 @@ export function defaultOptions(): NodeOptions {
     httpAllowHost: [],
     httpToken: '',
     httpTokenFile: '',
+    tlsCert: '',
+    tlsKey: '',
+    tlsSelfSigned: false,
     mdns: true,
     vote: true,
     takeover: 'two',
@@ -294,6 +312,9 @@ export function resolveOptions(
     httpAllowHost: [...new Set(many('http-allow-host', parseHostName))],
     httpToken: parseToken(env['SKEIN_HTTP_TOKEN']),
     httpTokenFile: one('http-token-file', parsePath, fallback.httpTokenFile),
+    tlsCert: one('tls-cert', parsePath, ''),
+    tlsKey: one('tls-key', parsePath, ''),
+    tlsSelfSigned: one('tls-self-signed', parseSwitch, false),
     mdns: !one('no-mdns', parseSwitch, !fallback.mdns),
     vote: !one('no-vote', parseSwitch, !fallback.vote),
     takeover: one('takeover', (text, origin) => oneOf(text, origin, takeovers), fallback.takeover),

@@ -5,6 +5,7 @@ import { parseTimeout } from '../options/values.ts';
 import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
 import { Client } from './client/client.ts';
 import { findEndpoints, type EndpointFlags } from './client/endpoints.ts';
+import { pinnedFingerprints } from './client/tls.ts';
 import type { ExitCode } from './exit-codes.ts';
 import type { DocumentedCommand } from './help/documented-command.ts';
 import { age } from './output/format.ts';
@@ -48,6 +49,14 @@ export function withNode<T extends Command>(command: T): T {
         '--data-dir <dir>',
         'Connect to the local node that uses this data directory',
       ).helpGroup(CONNECTION_OPTIONS),
+    )
+    .addOption(
+      new Option(
+        '--tls-fingerprint <sha256>',
+        'Trust only the HTTPS certificate with this fingerprint; repeat the option for several nodes',
+      )
+        .argParser(collect)
+        .helpGroup(CONNECTION_OPTIONS),
     );
 }
 
@@ -61,7 +70,8 @@ export function clientFor(io: CliIo, flags: EndpointFlags): Client {
     isTold = true;
     line(io.stderr, `This data is ${age(ageMs)} old: the node cannot reach a quorum.`);
   };
-  return new Client({ endpoints: () => findEndpoints(flags, io), stale });
+  const fingerprints = pinnedFingerprints(flags.tlsFingerprint, io.env);
+  return new Client({ endpoints: () => findEndpoints(flags, io), fingerprints, stale });
 }
 
 export function collect(value: string, before: readonly string[] | undefined): readonly string[] {

@@ -43,6 +43,8 @@ export interface RunningNode {
    * disabled.
    */
   readonly httpUrl: string;
+  /** The HTTPS address and the certificate's SHA-256 fingerprint at startup, if HTTPS is enabled. */
+  readonly https?: { readonly url: string; readonly fingerprint: string };
   /** A description of who may use the HTTP API, or '' if HTTP over TCP is disabled. */
   readonly httpAccess: string;
   /** The HTTP token, set only if this start generated it and clients will need it. Secret. */

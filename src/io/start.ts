@@ -38,6 +38,8 @@ import { zstdCompressor } from './blobs/zstd.ts';
 import { httpAccess, type HttpAccess } from './http/auth/access.ts';
 import { openLogDirectory } from './log-directory/directories.ts';
 import { listenHttp, type HttpListener } from './http/server/listen.ts';
+import type { CertificateFiles } from './http/tls/certificate-files.ts';
+import { loadNodeCertificate } from './http/tls/node-certificate.ts';
 import { loadClusterKey, type ClusterKey } from './key/cluster-key.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
@@ -93,6 +95,8 @@ interface Basis {
   readonly identity: NodeKey;
   /** The access policy of the HTTP API. It is undefined if the node serves no HTTP. */
   readonly access: HttpAccess | undefined;
+  /** The certificate for HTTPS. It is undefined if the node serves no HTTPS. */
+  readonly certificate: CertificateFiles | undefined;
   readonly name: string;
   readonly clock: Clock;
   readonly troubles: NodeConditions;
@@ -130,6 +134,7 @@ async function assemble(
     allowedHosts: [name, ...options.httpAllowHost],
     host: options.httpHost,
     port: options.httpPort,
+    certificate: basis.certificate,
     socket: { server: dataDir.server },
   };
   const place = submissionStore(api, blobs);
@@ -185,6 +190,7 @@ async function assemble(
     addresses: transport.addresses(),
     joinLines: joinLines(transport, key, options),
     httpUrl: http?.url ?? '',
+    ...(http?.https === undefined ? {} : { https: http.https }),
     httpAccess: access?.shown ?? '',
     ...(access?.newToken === undefined ? {} : { newHttpToken: access.newToken }),
     socketPath: dataDir.socketPath,
@@ -256,6 +262,7 @@ async function settle(
     dataDir,
     identity,
     access,
+    certificate: access && loadNodeCertificate(options, dataDir.path, observer),
     name,
     clock,
     troubles,

@@ -153,6 +153,31 @@ const optionDefinitions = [
       'Read the HTTP token from this file, which is created at the first start. Other users and hosts need the token.',
   },
   {
+    flag: 'tls-cert',
+    env: 'SKEIN_TLS_CERT',
+    value: 'FILE',
+    group: 'HTTP',
+    fallback: 'none',
+    meaning:
+      'Serve HTTPS as well as HTTP on the HTTP port, with the certificate chain in this PEM file. A renewed file is used without a restart.',
+  },
+  {
+    flag: 'tls-key',
+    env: 'SKEIN_TLS_KEY',
+    value: 'FILE',
+    group: 'HTTP',
+    fallback: 'none',
+    meaning: 'Read the private key of `--tls-cert` from this PEM file.',
+  },
+  {
+    flag: 'tls-self-signed',
+    env: 'SKEIN_TLS_SELF_SIGNED',
+    group: 'HTTP',
+    fallback: 'off',
+    meaning:
+      'Serve HTTPS as well as HTTP on the HTTP port, with a self-signed certificate that is kept in the data directory. Clients pin the fingerprint that the node prints.',
+  },
+  {
     flag: 'cluster-name',
     env: 'SKEIN_CLUSTER_NAME',
     value: 'NAME',
@@ -295,6 +320,7 @@ export const definitions: readonly OptionDefinition[] = optionDefinitions;
  */
 export const otherVariables: readonly string[] = [
   'SKEIN_API',
+  'SKEIN_TLS_FINGERPRINT',
   'SKEIN_RUN_ID',
   'SKEIN_MODULE',
   'SKEIN_ATTEMPT',

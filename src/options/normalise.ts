@@ -12,7 +12,11 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const pathVariables = new Set(
   definitions.filter(({ value }) => value === 'FILE' || value === 'DIR').map(({ env }) => env),
 );
-const variables = new Set([...definitions.map(({ env }) => env), 'SKEIN_API']);
+const variables = new Set([
+  ...definitions.map(({ env }) => env),
+  'SKEIN_API',
+  'SKEIN_TLS_FINGERPRINT',
+]);
 
 /**
  * Returns the environment with quotes and carriage returns removed from Skein's variables, and `~/`

@@ -30,6 +30,8 @@ export interface EndpointFlags {
   readonly api?: readonly string[];
   /** The value of `--data-dir DIR`. */
   readonly dataDir?: string;
+  /** The values of `--tls-fingerprint SHA256`, which is repeatable. */
+  readonly tlsFingerprint?: readonly string[];
 }
 
 /**

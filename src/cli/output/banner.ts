@@ -33,13 +33,20 @@ export function startBlock(
 }
 
 function httpRows(
-  { httpUrl, httpAccess, newHttpToken }: RunningNode,
+  { httpUrl, https, httpAccess, newHttpToken }: RunningNode,
   paint: Paint,
 ): [string, string][] {
   if (httpUrl === '') return [];
   const token: [string, string][] =
     newHttpToken === undefined ? [] : [['Token', `${newHttpToken} (newly generated)`]];
-  return [['Web UI', paint('bold', httpUrl)], ['Access', httpAccess], ...token];
+  const tls: [string, string][] =
+    https === undefined
+      ? []
+      : [
+          ['HTTPS', https.url],
+          ['SHA-256', https.fingerprint],
+        ];
+  return [['Web UI', paint('bold', httpUrl)], ...tls, ['Access', httpAccess], ...token];
 }
 
 /**
@@ -99,6 +106,7 @@ export function startData(node: RunningNode, version: string): Record<string, un
     peer: node.nodeId,
     cluster: node.clusterName,
     httpUrl: node.httpUrl,
+    ...(node.https && { httpsUrl: node.https.url, tlsFingerprint: node.https.fingerprint }),
     httpAccess: node.httpAccess,
     addresses: node.addresses,
     join: node.joinLines.map((join) => join.text),

@@ -44,7 +44,9 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
       },
     );
   }
-  if (origin !== undefined && originHost(origin) !== host.toLowerCase())
+  // A page that was loaded over plain HTTP from the same port may have been altered in transit.
+  const isDowngraded = request.protocol === 'https' && origin?.startsWith('https:') === false;
+  if (isDowngraded || (origin !== undefined && originHost(origin) !== host.toLowerCase()))
     throw new SkeinError(
       'UNAUTHORISED',
       `Cross-origin requests from ${quoted(origin)} are not allowed`,

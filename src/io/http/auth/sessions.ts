@@ -10,6 +10,7 @@ import { SkeinError } from '../../../errors.ts';
 import { isToken } from './guard.ts';
 import { LOGIN_BODY_BYTES_MAX } from '../limits.ts';
 import { route, verbs } from '../server/route.ts';
+import { cookieFor, cookieValues } from '../tls/secure-cookie.ts';
 
 /** A session lasts 12 hours, so one login covers a working day. */
 const SESSION_S = 12 * 3600;
@@ -71,10 +72,7 @@ export class Sessions {
    * capture it.
    */
   holds(cookies: string | undefined, user: number | undefined): boolean {
-    const id = (cookies ?? '')
-      .split(/; */)
-      .find((cookie) => cookie.startsWith(`${this.#cookie}=`))
-      ?.slice(this.#cookie.length + 1);
+    const id = cookieValues(cookies, this.#cookie).find((value) => this.#sessions.has(value));
     const session = this.#sessions.get(id ?? '');
     if (session === undefined) return false;
     if (session.until > this.#now()) return session.user === user;
@@ -134,7 +132,10 @@ export function sessionRoute(
         throw new SkeinError('UNAUTHORISED', 'The token is not valid for this node', {
           status: 403,
         });
-      reply.header('set-cookie', sessions.begin(await userOf(request.raw.socket)));
+      reply.header(
+        'set-cookie',
+        cookieFor(request, sessions.begin(await userOf(request.raw.socket))),
+      );
       return { isOpen: true };
     },
   );
