@@ -48,7 +48,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Logs', /^\/api\/v1\/runs\/.*\/log/],
   ['Events', /^\/api\/v1\/.*events/],
   ['Queue', /^\/api\/v1\/queue/],
-  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|nodes|activity|cluster))/],
+  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|nodes|activity|cluster))/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Replicated tables', /^\/api\/v1\/tables/],
   ['Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],
