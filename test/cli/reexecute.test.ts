@@ -3,7 +3,7 @@
  * signals and the exit code, or reports the required version.
  */
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import {
   existsSync,
@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { transformSync } from 'esbuild';
 import { majorMin, oldNode } from '../support/old-node.ts';
@@ -71,7 +71,7 @@ function start(
 } {
   const child = spawn(old ?? '', [script, ...argv], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, ...env },
+    env: { ...process.env, XDG_DATA_HOME: join(dirname(script), 'data'), ...env },
   });
   let text = '';
   const watchers = new Set<() => void>();
@@ -126,6 +126,24 @@ test('without a newer one: one line that says what is needed', { skip }, async (
     );
   }
 });
+
+test(
+  'the advised command names the directory in which Node.js is then found',
+  { skip },
+  async (t) => {
+    const script = packageWith(t, report, 'none');
+    const env = { XDG_DATA_HOME: join(dirname(script), "user's data") };
+    const advised = start(script, [], env);
+    await advised.ended;
+    const [, quoted] =
+      /npm install --prefix (.+) node@npm:node-\S+@24\n/.exec(advised.output()) ?? [];
+    const prefix = execFileSync('sh', ['-c', `printf %s ${quoted}`], { encoding: 'utf8' });
+    assert.equal(prefix, join(env.XDG_DATA_HOME, 'skein-node'));
+    mkdirSync(join(prefix, 'node_modules'), { recursive: true });
+    symlinkSync(join(root, 'node_modules', 'node'), join(prefix, 'node_modules', 'node'));
+    assert.deepEqual(await start(script, [], env).ended, [7, null]);
+  },
+);
 
 test('signals are passed on, and a death by signal is one here too', { skip }, async (t) => {
   const polite = packageWith(
