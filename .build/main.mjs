@@ -70,8 +70,10 @@ function installTools() {
   const isHere = (/** @type {string} */ name) =>
     existsSync(path.join(root, 'node_modules', ...name.split('/')));
   const { devDependencies } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
+  // Only `package.mjs` uses postject.
+  const needed = Object.keys(devDependencies).filter((name) => name !== 'postject');
   if (!isHere('typescript')) run('npm', ['ci', ...quietly]);
-  else if (!Object.keys(devDependencies).every(isHere)) run('npm', ['install', ...quietly]);
+  else if (!needed.every(isHere)) run('npm', ['install', ...quietly]);
 }
 
 async function bundle() {

@@ -4,6 +4,7 @@
  */
 import { hintOf } from '../error-hints.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
+import { withExecutableName } from '../io/program-name.ts';
 import { painter } from './output/format.ts';
 import { hasColour, line, type CliIo } from './io.ts';
 
@@ -19,7 +20,7 @@ export function printError(io: CliIo, error: unknown): void {
   line(io.stderr, `${paint('red', 'error')} ${error.code}: ${error.message}`);
   for (const place of placesOf(error)) line(io.stderr, `  ${place}`);
   const hint = typeof error.data['hint'] === 'string' ? error.data['hint'] : hintOf(error.code);
-  if (hint !== '') line(io.stderr, `${paint('dim', 'hint')}: ${hint}`);
+  if (hint !== '') line(io.stderr, `${paint('dim', 'hint')}: ${withExecutableName(hint)}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { programName } from '../../src/io/program-name.ts';
+import { executableName, programName } from '../../src/io/program-name.ts';
 
 test('installed, the program calls itself skein; in a checkout it says what starts it there', () => {
   const checkout = 'file:///srv/ada/skein/dist/node.js';
@@ -9,4 +9,11 @@ test('installed, the program calls itself skein; in a checkout it says what star
   assert.equal(programName('/usr/lib/node_modules/skein/dist/node.js', installed), 'skein');
   assert.equal(programName('/srv/ada/server.js', installed), 'skein');
   assert.equal(programName('/srv/ada/skein/dist/node.js', checkout), 'node dist/node.js');
+});
+
+test('the single executable is named so that a shell finds it', () => {
+  assert.equal(executableName('skein', '/usr/bin'), 'skein');
+  assert.equal(executableName('/usr/local/bin/skein', '/usr/bin:/usr/local/bin/'), 'skein');
+  assert.equal(executableName('./skein-x64', ':/usr/bin'), './skein-x64');
+  assert.equal(executableName('/opt/my tools/skein', '/usr/bin'), "'/opt/my tools/skein'");
 });

@@ -1,0 +1,62 @@
+/**
+ * The entry point of the single executable that `.build/package.mjs` builds. It unpacks the program
+ * into the user's cache directory, and runs it from there.
+ */
+import { basename, dirname, isAbsolute, join } from 'node:path';
+import { getRawAsset } from 'node:sea';
+import { pathToFileURL } from 'node:url';
+import { cacheRoot } from '../../io/paths.ts';
+import { stderr } from '../../terminal/standard-streams.ts';
+import { unpack, type PackedFile } from './unpack.ts';
+
+interface Manifest {
+  /** The version and a hash of all files. It names the directory, so builds never share one. */
+  readonly id: string;
+  readonly files: readonly PackedFile[];
+}
+
+const USAGE_EXIT_CODE = 2;
+/** How often a long-running process restores files that were deleted from the cache. */
+const RESTORE_EVERY_MS = 5000;
+/** The programs that a node starts with `process.execPath`, which is this executable. */
+const CHILD_PROGRAM = /[\\/]dist[\\/](?:supervisor|host)\.js$/;
+
+const contentOf = (path: string): Uint8Array => new Uint8Array(getRawAsset(path));
+const { id, files } = JSON.parse(Buffer.from(contentOf('manifest.json')).toString()) as Manifest;
+
+const hasSourceMaps = process.argv[2] === '--enable-source-maps';
+const [first = '', ...rest] = process.argv.slice(hasSourceMaps ? 3 : 2);
+if (isAbsolute(first) && CHILD_PROGRAM.test(first)) runChildProgram(first, rest);
+else runCommandLine();
+
+function runCommandLine(): void {
+  const root = unpackOrExit(join(cacheRoot(), 'program', id));
+  setInterval(() => {
+    try {
+      unpack(root, files, contentOf);
+    } catch {
+      // The next attempt may succeed, and whatever needs a missing file reports its own error.
+    }
+  }, RESTORE_EVERY_MS).unref();
+  void import(pathToFileURL(join(root, 'dist', 'node.js')).href);
+}
+
+function runChildProgram(script: string, args: readonly string[]): void {
+  const root = dirname(dirname(script));
+  // After an upgrade, a node of the previous version may still be running and start its own files.
+  if (basename(root) === id) unpackOrExit(root);
+  process.setSourceMapsEnabled(hasSourceMaps);
+  process.argv = [process.execPath, script, ...args];
+  void import(pathToFileURL(script).href);
+}
+
+function unpackOrExit(directory: string): string {
+  try {
+    return unpack(directory, files, contentOf);
+  } catch (error) {
+    stderr.write(
+      `skein cannot unpack its files into ${directory}: ${(error as Error).message}\nSet XDG_CACHE_HOME to a directory that only this user can write to.\n`,
+    );
+    return process.exit(USAGE_EXIT_CODE);
+  }
+}
