@@ -177,7 +177,9 @@ export class SupervisorLink {
     const child = spawn(process.execPath, [programPath('supervisor')], {
       cwd: workDir,
       env: supervisorEnvironment(process.env),
-      stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+      // On Windows, a pending read blocks writes unless the pipe is overlapped. Elsewhere it is a
+      // plain pipe.
+      stdio: ['ignore', 'ignore', 'pipe', 'overlapped'],
       detached: true,
       windowsHide: true,
     });

@@ -1,6 +1,8 @@
 /** Sends SIGKILL to whole process trees, including daemons that left their group and session. */
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { ProcessTable } from './process-table.ts';
 import type { ProcessRow, TreeQuery } from './process-table.ts';
+import { WindowsKiller } from './windows-killer.ts';
 
 /** The killer gives up on processes that survive this many scans of the process table. */
 const PASSES_MAX = 200;
@@ -17,12 +19,37 @@ interface Request {
 export class ProcessKiller {
   #requests: Request[] = [];
   #working = false;
+  readonly #windows = process.platform === 'win32' ? new WindowsKiller(killQuietly) : undefined;
+
+  /**
+   * Spawns the root of a tree. Its process ID is the tree's entry in `TreeQuery.groups`.
+   * @param ps On Windows, the `ps.exe` that belongs to the program, if it is a shell.
+   */
+  spawnRoot(
+    program: string,
+    args: readonly string[],
+    options: SpawnOptions,
+    ps?: string,
+  ): ChildProcess {
+    const spawnedAt = Date.now();
+    const child = spawn(program, args, {
+      ...options,
+      // With its own session and process group, the whole tree can be signalled, and signals to the
+      // supervisor's group do not reach it. On Windows, a detached process has no console, so each
+      // program that it starts would open a window.
+      detached: this.#windows === undefined,
+      windowsHide: true,
+    });
+    this.#windows?.track(child, spawnedAt, ps);
+    return child;
+  }
 
   /**
    * Resolves to true once the whole tree is dead, or to false if a process survived
    * (uninterruptible I/O, or no permission).
    */
   kill(query: TreeQuery): Promise<boolean> {
+    if (this.#windows !== undefined) return this.#windows.kill(query.groups);
     return new Promise((resolve) => {
       this.#requests.push({ query, resolve, passes: 0 });
       if (this.#working) return;

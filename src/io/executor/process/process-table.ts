@@ -121,9 +121,11 @@ export function recordTree(query: TreeQuery): void {
 
 /**
  * Lists the living processes from /proc, or with `ps` on other systems. Throws on failure, because
- * an empty list would mean that all have exited.
+ * an empty list would mean that all have exited. On Windows the list is always empty: listing is too
+ * slow there to block on, and shows neither groups nor marks. See windows-killer.ts.
  */
 export function readProcesses(): ProcessRow[] {
+  if (process.platform === 'win32') return [];
   return process.platform === 'linux' ? withSpareDescriptors(readProc) : readPs();
 }
 

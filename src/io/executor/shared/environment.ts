@@ -7,13 +7,16 @@ import { MARKER_VARIABLE } from './messages.ts';
 
 /**
  * Returns the part of the node's environment that modules inherit. It omits the node's SKEIN_*
- * options, which may include the cluster key, and Node.js's internal variables.
+ * options, which may include the cluster key, and Node.js's internal variables. Windows ignores the
+ * case of names and usually writes `Path`, which becomes `PATH`.
  */
 export function baseEnvironment(
   env: Readonly<Record<string, string | undefined>>,
+  platform = process.platform,
 ): Record<string, string> {
   const kept: Record<string, string> = {};
-  for (const [name, value] of Object.entries(env)) {
+  for (const [written, value] of Object.entries(env)) {
+    const name = platform === 'win32' ? written.toUpperCase() : written;
     if (
       value === undefined ||
       name.startsWith('SKEIN_') ||
@@ -22,10 +25,20 @@ export function baseEnvironment(
       name === 'NODE_UNIQUE_ID'
     )
       continue;
-    kept[name] = value;
+    kept[name === 'PATH' ? name : written] = value;
   }
   kept['CI'] = 'true';
   return kept;
+}
+
+/** Merges layers of variables. On Windows, a later name replaces one that differs only in case. */
+export function mergeEnvironments(
+  layers: readonly Readonly<Record<string, string>>[],
+  platform = process.platform,
+): Record<string, string> {
+  if (platform !== 'win32') return Object.assign({}, ...layers) as Record<string, string>;
+  const entries = layers.flatMap((layer) => Object.entries(layer));
+  return Object.fromEntries(new Map(entries.map((each) => [each[0].toUpperCase(), each])).values());
 }
 
 /**

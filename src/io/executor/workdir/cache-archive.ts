@@ -70,7 +70,11 @@ async function tar(
   over: AbortSignal,
   flow: (input: Writable, output: Readable) => Promise<void>,
 ): Promise<void> {
-  const child = spawn('tar', args, { stdio: ['pipe', 'pipe', 'pipe'], signal: over });
+  const child = spawn('tar', args, {
+    stdio: ['pipe', 'pipe', 'pipe'],
+    signal: over,
+    windowsHide: true,
+  });
   let said = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     said = (said + text).slice(0, MESSAGE_LENGTH_MAX);

@@ -164,7 +164,8 @@ export class CommandJob implements Job {
       case 'preparing':
         return this.#end(this.#stopped(code));
       case 'running':
-        if (mode === 'now') void this.#kill(state.process, code);
+        // Windows has no SIGTERM, so a grace period would only delay the kill.
+        if (mode === 'now' || process.platform === 'win32') void this.#kill(state.process, code);
         else this.#terminate(state.process, code);
         return;
       case 'stopping':

@@ -2,7 +2,6 @@
  * The process of one `run:` module: a shell in its own session and process group, and the pipe for
  * its output.
  */
-import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Progress } from '../../../../ports/executor.ts';
@@ -12,6 +11,7 @@ import type { CommandEnd } from './launcher.ts';
 import type { Launchers } from './launchers.ts';
 import { spillLongValues } from './long-values.ts';
 import type { MemoryUse, MemoryWatch } from '../../process/memory-watch.ts';
+import { mergeEnvironments } from '../../shared/environment.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
@@ -19,11 +19,13 @@ import { killQuietly } from '../../process/process-killer.ts';
 import { groupLives, recordTree } from '../../process/process-table.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
-import { shellArguments, type Shell } from './shell.ts';
+import { shellArguments, shellPaths, type Shell } from './shell.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
+
+const NO_SHELL = `neither bash nor sh was found on PATH${process.platform === 'win32' ? '; install Git for Windows, which includes bash, and restart the node' : ''}`;
 
 export interface CommandTools extends JobTools {
   /** The shell for commands, or undefined if the node has neither bash nor sh. */
@@ -89,9 +91,14 @@ type Start = Omit<LaunchRequest, 'output'>;
  */
 function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
   const { shell } = tools;
-  if (shell === undefined) throw new Error('neither bash nor sh was found on PATH');
+  if (shell === undefined) throw new Error(NO_SHELL);
   const { openFiles, env: nodeEnv } = tools.init;
-  const whole = { ...nodeEnv, ...env, ...folder.env, [MARKER_VARIABLE]: mark };
+  const whole = mergeEnvironments([
+    nodeEnv,
+    env,
+    shellPaths(folder.env),
+    { [MARKER_VARIABLE]: mark },
+  ]);
   const { env: short, read } = spillLongValues(whole, Object.keys(env), folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
   const argv = [shell.path, ...shellArguments(shell, command, folder.path, `${limit}${read}`)];
@@ -121,20 +128,17 @@ function launched(
 function spawned(
   { argv: [program = '', ...args], env, cwd }: Start,
   pipe: OutputPipe,
-  { onStartFailed }: CommandInit,
+  { onStartFailed, tools }: CommandInit,
   onEnd: (end: CommandEnd) => void,
 ): number | undefined {
   let child: ChildProcess;
   try {
-    child = spawn(program, args, {
-      cwd,
-      env,
-      stdio: ['ignore', pipe.target, pipe.target],
-      // With its own session and process group, the whole command can be signalled, and signals to
-      // the supervisor's group do not reach it.
-      detached: true,
-      windowsHide: true,
-    });
+    child = tools.killer.spawnRoot(
+      program,
+      args,
+      { cwd, env, stdio: ['ignore', pipe.target, pipe.target] },
+      tools.shell?.ps,
+    );
   } catch (error) {
     pipe.attach(undefined);
     pipe.close();
@@ -215,7 +219,7 @@ export class CommandProcess {
    * Sends SIGKILL to the background processes that remain in the group after the shell has exited.
    */
   killGroup(): void {
-    if (!this.exit.isAlone) killQuietly(-this.pid);
+    if (!this.exit.isAlone && process.platform !== 'win32') killQuietly(-this.pid);
   }
 
   /** Sends SIGKILL to the whole process tree, until no killable process is left. */

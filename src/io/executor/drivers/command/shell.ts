@@ -4,12 +4,15 @@
  * ends the module. Without bash it is `sh -e`, which has no pipefail.
  */
 import { accessSync, constants, writeFileSync } from 'node:fs';
-import { delimiter, isAbsolute, join } from 'node:path';
+import { delimiter, isAbsolute, join, posix, win32 } from 'node:path';
+import { searchDirectories } from '../../shared/search-path.ts';
 
 export interface Shell {
   readonly name: keyof typeof scripts;
   readonly path: string;
   readonly arguments: readonly string[];
+  /** On Windows, the `ps.exe` that lists the processes of this shell's runtime. */
+  readonly ps?: string | undefined;
 }
 
 /**
@@ -44,20 +47,66 @@ const builtins: ReadonlySet<string> = new Set(
 );
 
 /** Returns bash or, failing that, sh. Returns undefined if neither is found. */
-export function findShell(path: string): Shell | undefined {
-  const suffix = process.platform === 'win32' ? '.exe' : '';
-  const folders = path.split(delimiter).filter((folder) => folder !== '');
-  if (process.platform !== 'win32') folders.push('/bin', '/usr/bin');
+export function findShell(
+  path: string,
+  { platform = process.platform, env = process.env, canRun = isExecutable } = {},
+): Shell | undefined {
+  const isWindows = platform === 'win32';
+  const listed = searchDirectories(path, platform);
+  const folders = isWindows
+    ? windowsShellFolders(listed, env, canRun)
+    : [...listed, '/bin', '/usr/bin'];
   for (const [name, flags] of [
     ['bash', ['--noprofile', '--norc', '-eo', 'pipefail']],
     ['sh', ['-e']],
   ] as const) {
     for (const folder of folders) {
-      const file = join(folder, name + suffix);
-      if (isExecutable(file)) return { name, path: file, arguments: flags };
+      const file = isWindows ? win32.join(folder, `${name}.exe`) : posix.join(folder, name);
+      if (!canRun(file)) continue;
+      if (!isWindows) return { name, path: file, arguments: flags };
+      const ps = ['ps.exe', '../usr/bin/ps.exe']
+        .map((each) => win32.join(folder, each))
+        .find(canRun);
+      return { name, path: file, arguments: flags, ps };
     }
   }
   return undefined;
+}
+
+/**
+ * Returns the directories that may hold a shell on Windows. Git for Windows puts only `git.exe` on
+ * PATH. The `bash.exe` of Windows itself is skipped, because it runs commands inside WSL, where the
+ * module's paths and environment variables do not exist.
+ */
+function windowsShellFolders(
+  listed: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+  canRun: (file: string) => boolean,
+): string[] {
+  const besideGit = listed
+    .filter((folder) => canRun(win32.join(folder, 'git.exe')))
+    .map((folder) => win32.join(folder, '../bin'));
+  const installed = [
+    [env['ProgramFiles'], 'Git/bin'],
+    [env['LOCALAPPDATA'], 'Programs/Git/bin'],
+  ].flatMap(([root, below = '']) => (root === undefined ? [] : [win32.join(root, below)]));
+  const isWsl = (folder: string): boolean =>
+    /[\\/](?:system32|sysnative|windowsapps)[\\/]*$/i.test(folder);
+  return [...listed.filter((folder) => !isWsl(folder)), ...besideGit, ...installed];
+}
+
+/**
+ * Writes the paths in these variables with `/`, which Windows accepts too. Shell code such as
+ * `${SKEIN_OUTPUT%/*}` depends on it.
+ */
+export function shellPaths(
+  variables: Readonly<Record<string, string>>,
+  platform = process.platform,
+): Readonly<Record<string, string>> {
+  if (platform !== 'win32') return variables;
+  return Object.fromEntries(
+    Object.entries(variables).map(([name, path]) => [name, path.replaceAll('\\', '/')]),
+  );
 }
 
 /**

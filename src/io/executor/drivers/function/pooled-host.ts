@@ -2,7 +2,6 @@
  * The supervisor's handle on one pooled process. It starts the process, gives it one job at a time,
  * and kills it with all its descendants.
  */
-import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -104,13 +103,15 @@ export class PooledHost implements JobHost {
     );
     let child: ChildProcess | undefined;
     try {
-      child = spawn(process.execPath, ['--enable-source-maps', programPath('host'), bundleFile], {
-        cwd: this.#folder,
-        env: { ...this.#tools.init.env, [MARKER_VARIABLE]: this.#mark },
-        stdio: ['ignore', this.#pipe.target, this.#pipe.target, 'pipe'],
-        detached: true,
-        windowsHide: true,
-      });
+      child = this.#tools.killer.spawnRoot(
+        process.execPath,
+        ['--enable-source-maps', programPath('host'), bundleFile],
+        {
+          cwd: this.#folder,
+          env: { ...this.#tools.init.env, [MARKER_VARIABLE]: this.#mark },
+          stdio: ['ignore', this.#pipe.target, this.#pipe.target, 'overlapped'],
+        },
+      );
     } finally {
       this.#pipe.attach(child);
     }
