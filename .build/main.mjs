@@ -149,7 +149,8 @@ function run(program, args) {
   const { status, error } = spawnSync(program, args, {
     cwd: root,
     stdio: ['ignore', 'inherit', 'inherit'],
-    shell: process.platform === 'win32',
+    // npm is a batch file on Windows. A shell would split any other program's path at its spaces.
+    shell: process.platform === 'win32' && program === 'npm',
   });
   if (error) throw error;
   if (status !== 0) process.exit(status ?? 1);

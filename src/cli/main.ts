@@ -7,9 +7,11 @@ import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
 import { printError } from './errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from './exit-codes.ts';
+import { COMPLETE_COMMAND, completionReply } from './help/completions.ts';
 import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
+import { refuseUnknownCommand } from './help/unknown-command.ts';
 import type { CliIo } from './io.ts';
 import { configuredLocations } from '../options/config-file.ts';
 import { normaliseEnvironment, expandPath } from '../options/normalise.ts';
@@ -27,6 +29,8 @@ import { addRuns, addShortCuts } from './commands/runs.ts';
 import { addConfig } from './commands/setup/config.ts';
 import { addStatus } from './commands/status.ts';
 import { addUp, nodeOptionsSection, type UpContext } from './commands/up.ts';
+import { addCompletion } from './commands/setup/completion.ts';
+import { addInit } from './commands/setup/init.ts';
 import { addVersion } from './commands/version.ts';
 
 export interface MainInit {
@@ -59,8 +63,14 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     const env = { ...normaliseEnvironment(given.env) };
     io = { ...given, env };
     const context: UpContext = { io, startNode, exitCode: exitCodes.ok };
+    const program = buildProgram(context);
+    if (argv[0] === COMPLETE_COMMAND) {
+      io.stdout.write(completionReply(program, argv.slice(1)));
+      return exitCodes.ok;
+    }
     refuseKeys(argv);
-    const program = buildProgram(context).hook('preAction', ({ args: [name = ''] }) => {
+    refuseUnknownCommand(program, argv, io.cwd);
+    program.hook('preAction', ({ args: [name = ''] }) => {
       if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));
     });
     await program.parseAsync([...withDefaultCommand(argv)], { from: 'user' });
@@ -86,12 +96,12 @@ export function withDefaultCommand(argv: readonly string[]): readonly string[] {
 const commandGroups: Readonly<
   Record<string, readonly ((program: DocumentedCommand, context: UpContext) => void)[]>
 > = {
-  'Core commands': [addUp, addRun, addLogs, addStatus, addOpen],
+  'Core commands': [addUp, addInit, addRun, addLogs, addStatus, addOpen],
   'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
   'Cluster commands': [addNode, addKey, addCluster, addLog],
   'Configuration commands': [addConfig],
   'Storage commands': [addBlob, addCache],
-  'Other commands': [addVersion],
+  'Other commands': [addCompletion, addVersion],
 };
 
 export function buildProgram(context: UpContext): DocumentedCommand {
@@ -165,8 +175,7 @@ function refuseKeys(argv: readonly string[]): void {
  * error.
  */
 function commanderExit(io: CliIo, error: CommanderError): ExitCode {
-  if (error.code === 'commander.helpDisplayed' || error.code === 'commander.version')
-    return exitCodes.ok;
+  if (error.exitCode === 0) return exitCodes.ok;
   if (error.code !== 'commander.help') {
     const [message = '', ...suggestion] = error.message.replace(/^error: /, '').split('\n');
     const meant = suggestion

@@ -18,7 +18,7 @@ const verbs = new Set(
 
 /** Returns the arguments of the first command in a shell line, which ends at a pipe or a redirection. */
 function argumentsOf(commandLine: string): string[] {
-  const [first = ''] = commandLine.split(/ [|>] /);
+  const [first = ''] = commandLine.split(/ (?:\||>>?) /);
   const [program, ...words] = Array.from(
     first.matchAll(/"([^"]*)"|\S+/g),
     ([word, quoted]) => quoted ?? word,

@@ -2,8 +2,13 @@
 import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { baseEnvironment } from '../executor/shared/environment.ts';
+import {
+  invocationOf,
+  programFileNames,
+  searchDirectories,
+} from '../executor/shared/search-path.ts';
 
 /**
  * Every node looks for these tools at startup. It looks for other tools only if they are named with
@@ -132,10 +137,9 @@ export function isKnownTool(name: string): boolean {
 
 export function findTool(name: string, path: string): string | undefined {
   if (!/^[\w.+-]+$/.test(name)) return undefined;
-  const suffixes = process.platform === 'win32' ? ['.exe', '.com'] : [''];
-  for (const folder of path.split(delimiter)) {
-    for (const suffix of folder === '' ? [] : suffixes) {
-      const file = join(folder, name + suffix);
+  for (const folder of searchDirectories(path)) {
+    for (const fileName of programFileNames(name)) {
+      const file = join(folder, fileName);
       try {
         accessSync(file, constants.X_OK);
         return file;
@@ -150,7 +154,9 @@ export function findTool(name: string, path: string): string | undefined {
 /** Runs a program and returns its stdout and stderr, or undefined if it fails or times out. */
 export function runProbe(file: string, args: readonly string[]): Promise<string | undefined> {
   return new Promise((resolve) => {
+    const start = invocationOf(file, args);
     const options = {
+      windowsVerbatimArguments: start.windowsVerbatimArguments,
       cwd: tmpdir(),
       env: { ...baseEnvironment(process.env), LC_ALL: 'C' },
       timeout: PROBE_MS,
@@ -159,7 +165,7 @@ export function runProbe(file: string, args: readonly string[]): Promise<string 
       windowsHide: true,
     } as const;
     try {
-      const child = execFile(file, [...args], options, (error, stdout, stderr) =>
+      const child = execFile(start.file, start.args, options, (error, stdout, stderr) =>
         resolve(error === null ? `${stdout}\n${stderr}`.trim() : undefined),
       );
       child.stdin?.end();
