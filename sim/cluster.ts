@@ -503,6 +503,8 @@ export class Cluster {
     if (note.event === 'cell-founded') this.#founded(node);
     if (note.event === 'cell-founded' || note.event === 'cell-joining') this.#hadCell.add(node);
     this.onNote?.(node, note);
+    // The simulated executor already traces every execution.
+    if (note.event.startsWith('module-') || note.event === 'modules-summarised') return;
     if (note.level !== 'debug') this.line(node.name, `${note.event}: ${note.message}`);
   }
 

@@ -19,6 +19,7 @@ import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
 import { resumeApart } from '../scenarios/resume-apart.ts';
+import { offlineListed } from '../scenarios/offline-listed.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
 import { cancelResent } from '../scenarios/cancel-resent.ts';
 import { publishedApart } from '../scenarios/published-apart.ts';
@@ -78,6 +79,7 @@ export const cellDrills = {
   eitherOfTwo,
   resumeApart,
   rowsWithoutRuns,
+  offlineListed,
   cancelResent,
   publishedApart,
   groupApart,

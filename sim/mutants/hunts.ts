@@ -186,6 +186,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'tombstones-dropped', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
   { mutant: 'tables-not-sent', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
   { mutant: 'run-pauses-not-merged', invariants: ['S47'], drill: 'resumeApart', seed: '1' },
+  { mutant: 'offline-nodes-forgotten', invariants: ['S47'], drill: 'offlineListed', seed: '1' },
   { mutant: 'rows-do-not-establish', invariants: ['S47'], drill: 'rowsWithoutRuns', seed: '1' },
   { mutant: 'resent-write-applied', invariants: ['S40', 'S46'], drill: 'cancelResent', seed: '1' },
   { mutant: 'foreign-success-dropped', invariants: ['S48'], drill: 'publishedApart', seed: '1' },

@@ -27,6 +27,7 @@ import { joinAsWorker } from './join-as-worker.ts';
 import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
 import { resumeApart } from './resume-apart.ts';
+import { offlineListed } from './offline-listed.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
 import { cancelResent } from './cancel-resent.ts';
 import { publishedApart } from './published-apart.ts';
@@ -115,6 +116,7 @@ export const scenarios: readonly Scenario[] = [
   twoApart,
   resumeApart,
   rowsWithoutRuns,
+  offlineListed,
   cancelResent,
   publishedApart,
   groupApart,

@@ -53,6 +53,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   LIMIT_EXCEEDED: conflict,
   DATA_DIR_LOCKED: conflict,
   NODE_CLONED: conflict,
+  NODE_ONLINE: conflict,
   LOG_DAMAGED: conflict,
   LOG_NEWER: conflict,
   UNAUTHORISED: unauthorised,

@@ -86,3 +86,6 @@ export const CACHE_DESCRIPTION_LENGTH_MAX = 200;
 export const CACHE_KEYS_PER_MESSAGE_MAX = 100;
 /** Maximum number of blobs in one inventory request. */
 export const INVENTORY_BLOBS_MAX = 256;
+
+/** The maximum number of offline nodes in a keepalive reply. */
+export const OFFLINE_NODES_SENT_MAX = 16;

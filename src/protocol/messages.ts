@@ -30,6 +30,7 @@ import {
   type CustomCodecShape,
   type Infer,
 } from '../records/shape.ts';
+import { tables } from '../records/tables.ts';
 import { assignFields, readAssign, type AssignItem } from './assign-codec.ts';
 import { readOne, readResult, readRunning, resultFields, runningFields } from './command-codec.ts';
 import {
@@ -38,6 +39,7 @@ import {
   LIST_LENGTH_MAX,
   BEACON_MERGES_MAX,
   MESSAGE_BYTES_MAX,
+  OFFLINE_NODES_SENT_MAX,
   NAME_LENGTH_MAX,
   SNAPSHOT_CHUNK_BYTES,
   TEXT_LENGTH_MAX,
@@ -243,6 +245,14 @@ export const workMessage = union({
         checking: flag,
         outOfSpace: flag,
       }),
+    ),
+    /** The nodes that went offline most recently, if any. Only nodes without a log receive it. */
+    offline: added(
+      5,
+      list(
+        struct({ nodeId: text<NodeId>(TEXT_LENGTH_MAX), ...tables.nodes.value.fields }),
+        OFFLINE_NODES_SENT_MAX,
+      ),
     ),
   }),
   /**

@@ -2,7 +2,8 @@
  * Declares the replicated tables: cluster-wide state that survives snapshots, takeovers and merges
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
-import { struct, text, type StructShape } from './shape.ts';
+import { CPU_PER_MODULE_MAX, NAME_LENGTH_MAX } from './limits.ts';
+import { flag, struct, text, whole, type StructShape } from './shape.ts';
 
 export interface TableDefinition {
   /**
@@ -25,6 +26,11 @@ export interface TableDefinition {
 const PAUSE_REASON_LENGTH_MAX = 240;
 /** Maximum number of nodes that can be drained at the same time. */
 export const DRAINED_NODES_MAX = 10_000;
+/**
+ * Number of offline nodes that stay listed. Beyond it, those offline the longest are forgotten.
+ * @limit cluster
+ */
+export const OFFLINE_NODES_MAX = 256;
 
 /** The only key in the `pauses` table. Its row exists while the queue is paused. */
 export const PAUSE_KEY = 'queue';
@@ -36,6 +42,22 @@ export const tables = {
     key: `the word "${PAUSE_KEY}"`,
     value: struct({ reason: text(PAUSE_REASON_LENGTH_MAX) }),
     keysMax: 1,
+  },
+  /** The nodes that have joined. Only the reducer writes these rows (`rules/joined-nodes.ts`). */
+  nodes: {
+    kind: 'object',
+    key: 'node id',
+    value: struct({
+      name: text(NAME_LENGTH_MAX),
+      os: text(NAME_LENGTH_MAX),
+      arch: text(NAME_LENGTH_MAX),
+      slots: whole(0, CPU_PER_MODULE_MAX),
+      /** When the node's session last began or ended, in wall-clock ms. */
+      seenAt: whole(0, Number.MAX_SAFE_INTEGER),
+      /** Whether the node left gracefully. */
+      stopped: flag,
+    }),
+    keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 

@@ -21,6 +21,7 @@ import type {
   RunSpec,
 } from '../core/cell/spec/types.ts';
 import type { ExplainedGroup, Explanation } from '../core/plan/explain/explain.ts';
+import type { Health } from '../core/plan/explain/health.ts';
 import type { LeadLoss } from '../core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../core/plan/explain/loss.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
@@ -512,6 +513,8 @@ export interface NodeView {
   readonly nodeId: NodeId;
   readonly name: string;
   readonly state: NodeState;
+  /** Set if the node is offline because it was shut down. */
+  readonly stopped?: true;
   readonly role: VoteRole;
   /** Whether this is the responding node. */
   readonly self: boolean;
@@ -594,9 +597,23 @@ export type CellPhase =
   | 'stopping'
   | 'damaged';
 
+/** The health of the cluster, judged by the nodes that have joined and have not been removed. */
+export interface ClusterHealth extends Health {
+  /** The number of reachable nodes. */
+  readonly online: number;
+  /** The unreachable nodes. `stopped` is true for those that were shut down. */
+  readonly offline: readonly {
+    readonly nodeId: NodeId;
+    readonly name: string;
+    readonly stopped: boolean;
+  }[];
+}
+
 /** The state of the cluster, as seen by the responding node. */
 export interface ClusterStatus {
   readonly clusterName: string;
+  /** What is wrong, what still works and what to do. Older nodes omit it. */
+  readonly health?: ClusterHealth;
   /** The responding node. */
   readonly node: {
     readonly nodeId: NodeId;
@@ -1247,6 +1264,12 @@ export interface NodeApi {
    * @param by The person who confirmed it.
    */
   vouch(node: string, by: string, options?: WriteOptions): Promise<void>;
+  /**
+   * Forgets an offline node. It is listed again if it returns.
+   * @param node A node name, a peer ID or a unique prefix.
+   * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, VERSION_MISMATCH
+   */
+  removeNode?(node: string, options?: WriteOptions): Promise<void>;
   /** Declares the unreachable nodes permanently lost and continues all runs without them. */
   recoverCluster(options?: WriteOptions): Promise<void>;
   /** Returns the warning that applies to a write accepted now, or undefined if there is no partition. */

@@ -53,6 +53,7 @@ import type {
 import { cacheViews } from './caches/view.ts';
 import { withoutLeader, withGossip } from './client/views/explanations.ts';
 import type { NodeRuntime } from './node-runtime.ts';
+import { healthView, isOffline } from './client/views/health-view.ts';
 import { mergeViews } from './client/views/merge-views.ts';
 import { nodeViews } from './client/views/node-views.ts';
 import { listOfViews } from './client/views/run-list.ts';
@@ -687,6 +688,27 @@ export class RuntimeNodeApi implements NodeApi {
     });
   }
 
+  /** The write ID uses the node name as given, because a removed node's name no longer resolves. */
+  removeNode(node: string, options: WriteOptions = {}): Promise<void> {
+    const operation = ['removeNode', node];
+    return this.#withKey(options, async (key) => {
+      if (await this.#isRepeat(options, operation)) return;
+      // A reinstalled machine has the name of its former self, so prefer an offline node.
+      const nodes = this.nodes();
+      const offline = nodes.filter((one) => isOffline(this.#runtime, one));
+      const [named, another] = offline.filter(({ name }) => name === node);
+      const id = named !== undefined && another === undefined ? named.nodeId : this.#findNode(node);
+      if (!offline.some(({ nodeId }) => nodeId === id))
+        throw new SkeinError('NODE_ONLINE', `${this.#runtime.context.nameOf(id)} is online`);
+      const write = writeId(key, operation);
+      await this.#write({ type: 'delete', table: 'nodes', key: id, row: '', write }).catch(
+        (error: unknown) => {
+          throw isSkeinError(error, 'VERSION_MISMATCH') ? tablesUnavailable() : error;
+        },
+      );
+    });
+  }
+
   #findAbsentNode(text: string): NodeId {
     const state = this.#runtime.replica?.state;
     const absent = (state === undefined ? [] : absentNodes(state)).map((nodeId) => ({
@@ -782,7 +804,7 @@ export class RuntimeNodeApi implements NodeApi {
     const troubles = nodes.flatMap(({ nodeId, name, state, troubles: own = [] }) =>
       state === 'dead' ? [] : own.map((trouble): NodeTrouble => ({ nodeId, name, ...trouble })),
     );
-    return {
+    const status: ClusterStatus = {
       clusterName: context.init.clusterName,
       node: { nodeId: context.self, name: context.init.name, phase, version: context.init.version },
       ...(asOf !== undefined && { asOf }),
@@ -794,7 +816,7 @@ export class RuntimeNodeApi implements NodeApi {
       standbys,
       quorum,
       lossesTolerated: spare,
-      ...this.#safety(voters, standbys, machines, replication),
+      ...this.#safety(voters, standbys, nodes, replication),
       ...this.#apart(),
       ...(merges.length === 0 ? {} : { merges }),
       commitIndex: replica?.raft.commitIndex ?? 0,
@@ -815,6 +837,7 @@ export class RuntimeNodeApi implements NodeApi {
       ...(troubles.length === 0 ? {} : { troubles }),
       ...(replication && { replication }),
     };
+    return { ...status, health: healthView(this.#runtime, status, nodes) };
   }
 
   #replication(): Replication | undefined {
@@ -842,19 +865,24 @@ export class RuntimeNodeApi implements NodeApi {
   #safety(
     voters: ClusterStatus['voters'],
     standbys: ClusterStatus['standbys'],
-    machines: number,
+    nodes: readonly NodeView[],
     replication: Replication | undefined,
   ): Pick<ClusterStatus, 'advice' | 'safer'> {
-    const { phase, host, replica, hasQuorum: quorum } = this.#runtime;
+    const { context, discovery, phase, host, replica, hasQuorum: quorum } = this.#runtime;
     if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
     if (phase === 'damaged') return { advice: host.damageText, safer: '' };
     const alive = (seats: ClusterStatus['voters']): number =>
       seats.filter((seat) => seat.alive).length;
+    const online = nodes.filter((node) => !isOffline(this.#runtime, node));
     const { losses, safer } = safetyOf({
       voters: voters.length,
       alive: alive(voters),
       standbys: alive(standbys),
-      machines,
+      machines: online.length,
+      offline: nodes.length - online.length,
+      hasNonVoter: online.some(({ nodeId, self }) =>
+        self ? !context.init.vote : discovery.node(nodeId)?.beacon.votes === false,
+      ),
       oneCopy: replica?.oneCopy,
       quorum,
       ...(replication && { files: replication }),

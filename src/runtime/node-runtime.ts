@@ -421,6 +421,10 @@ export class NodeRuntime {
     return this.#finder.leaderHint();
   }
 
+  comingTakeover(offline: readonly NodeId[]): ReturnType<CellFinder['comingTakeover']> {
+    return this.#finder.comingTakeover(offline);
+  }
+
   get load(): number {
     return this.#load;
   }

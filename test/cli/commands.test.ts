@@ -324,7 +324,7 @@ test('status tells leader, voters and how many losses can be taken', async (t) =
       'Leader:    node1 (NodeAAAA), term 3',
       'Voters:    node1 (NodeAAAA), node2 (NodeBBBB), node3 (NodeCCCC)',
       'Standbys:  none',
-      'Tolerance: any one may be lost; with five machines any two may be lost',
+      'Tolerance: any one may be lost\n           with five machines any two may be lost',
       'Nodes:     3 with 1/12 slots in use',
       'Runs:      0 active, 0 finished',
       'Log:       41 of 41 committed entries applied',

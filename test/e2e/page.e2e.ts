@@ -196,7 +196,7 @@ scenario('the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
     leader.kill('SIGKILL');
     const names = cluster.others(leader).map(({ name }) => name);
     await page.getByText(new RegExp(`Leader: (?:${names.join('|')}) · `)).waitFor();
-    await page.getByText(`${leader.name} unreachable`).waitFor();
+    await page.getByRole('status').getByText(`${leader.name} is offline`).waitFor();
     await page.close();
   });
 

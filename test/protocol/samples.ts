@@ -399,6 +399,9 @@ export const workMessages: WorkMessage[] = [
       checking: true,
       outOfSpace: false,
     },
+    offline: [
+      { nodeId: node, name: 'chen', os: 'linux', arch: 'x64', slots: 4, seenAt: 9, stopped: true },
+    ],
   },
   { type: 'runSpec', cell, run: 5, runId, offset: 0, total: 3, bytes: new Uint8Array([1, 2, 3]) },
   {

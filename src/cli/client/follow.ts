@@ -14,6 +14,7 @@ import { isHumanReadable, printData, type Format } from '../output/output.ts';
 import { followPrinter, type FollowPrinter } from '../output/printers.ts';
 import { failureBlocks, groupNames, summaryBlock } from '../output/render.ts';
 import { LogFollower, jsonLines, LogReader, namedLines } from './run-logs.ts';
+import { OutageWatch } from './outage-watch.ts';
 import { RunTracker } from './tracker.ts';
 import { sendWrite } from './write.ts';
 
@@ -116,6 +117,7 @@ class Follower {
   readonly #printer: FollowPrinter;
   /** Streams the output of the modules. It is undefined without `--logs`. */
   readonly #logs: LogFollower | undefined;
+  readonly #outages: OutageWatch;
   readonly #over = new AbortController();
   /** Resolves to true if Ctrl-C is pressed a second time within `CANCEL_WINDOW_MS`. */
   readonly #again = Promise.withResolvers<boolean>();
@@ -152,6 +154,9 @@ class Follower {
         new LogReader(client, view.runId, { follow: true, signal: this.#over.signal }),
         format === 'jsonl' ? jsonLines(io) : namedLines(io, view, { titles: this.#tracker }),
       );
+    this.#outages = new OutageWatch(client, (notice, isNews) =>
+      this.#printer.outage(notice, isNews),
+    );
     this.#idleSince = Date.now();
   }
 
@@ -176,7 +181,9 @@ class Follower {
       // of at the first periodic check.
       if ((this.#view.concurrency?.waitsFor ?? '') !== '')
         void this.#checkPlacement(ended('unplaced'));
+      if (isHumanReadable(this.#options.format)) this.#outages.start();
       await this.#consume();
+      this.#outages.stop();
       await this.#readLogs();
       this.#printer.end();
       clearInterval(check);
@@ -184,6 +191,7 @@ class Follower {
       clearTimeout(timeout);
       return await this.#finish();
     } finally {
+      this.#outages.stop();
       this.#printer.end();
       clearInterval(check);
       clearTimeout(timeout);
@@ -194,6 +202,7 @@ class Follower {
 
   async #consume(): Promise<void> {
     for await (const event of this.#client.events(`${this.#path}/events`, 0, this.#over.signal)) {
+      this.#outages.heard();
       if (event.event === 'final') this.#final = JSON.parse(event.data) as RunJson;
       else this.#take(JSON.parse(event.data) as RunEventJson);
     }

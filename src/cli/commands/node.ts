@@ -1,4 +1,4 @@
-/** `skein node list|view|drain|undrain|vouch`: inspects and manages nodes. */
+/** `skein node list|view|drain|undrain|vouch|remove`: inspects and manages nodes. */
 import type { Command } from 'commander';
 import type {
   NodeJson,
@@ -9,8 +9,9 @@ import type {
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
-import { age, oneLine, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
-import type { CliIo } from '../io.ts';
+import type { Paint } from '../output/render.ts';
+import { age, oneLine, painter, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
+import { hasColour, type CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
 import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../command.ts';
@@ -26,7 +27,7 @@ interface VouchFlags extends NodeFlags {
 
 export const addNode: AddCommand = (program, context) => {
   const node = program.command('node').document({
-    summary: 'List, inspect and drain nodes',
+    summary: 'List, inspect, drain and remove nodes',
   });
   withNode(
     node
@@ -34,7 +35,9 @@ export const addNode: AddCommand = (program, context) => {
       .alias('ls')
       .document({
         summary: 'List all known nodes',
-        details: ['The node that answers the request is marked with `*`.'],
+        details: [
+          'The node that answers the request is marked with `*`. An offline node stays listed until it returns or is removed.',
+        ],
         examples: [
           ['List the nodes', 'skein node list'],
           ['Include labels, tools and addresses', 'skein node list -o wide'],
@@ -85,7 +88,25 @@ export const addNode: AddCommand = (program, context) => {
       )
       .addOption(outputOption()),
   ).action(action(context, (name: string, flags: VouchFlags) => vouch(context.io, name, flags)));
+  addRemove(node, context);
 };
+
+function addRemove(node: Parameters<AddCommand>[0], context: CommandContext): void {
+  withWrite(
+    node
+      .command('remove <node>')
+      .alias('rm')
+      .document({
+        summary: 'Forget an offline node',
+        details: [
+          'The node is no longer listed, and no longer counts against the health of the cluster. Run this on any other node. A node that is online must be stopped first.',
+          'A removed node that returns with the cluster key joins again. Removing a node does not confirm that it is off; see `skein node vouch`.',
+        ],
+        examples: [['Forget a node that will not return', 'skein node remove anser']],
+      })
+      .addOption(outputOption()),
+  ).action(action(context, (name: string, flags: NodeFlags) => remove(context.io, name, flags)));
+}
 
 function addDrain(command: Command, context: CommandContext, verb: 'drain' | 'undrain'): void {
   withWrite(command.addOption(outputOption())).action(
@@ -103,7 +124,7 @@ const columns: Column<NodeJson>[] = [
   { head: 'NAME', cell: (node) => `${oneLine(node.name)}${node.self ? '*' : ''}` },
   { head: 'PEER', cell: (node) => shortPeer(node.nodeId) },
   { head: 'ROLE', cell: (node) => node.role },
-  { head: 'STATE', cell: (node) => node.state },
+  { head: 'STATE', cell: stateText },
   { head: 'SLOTS', cell: (node) => `${node.slotsUsed}/${node.capabilities.slots}` },
   { head: 'LOAD', cell: (node) => node.load.toFixed(2) },
   { head: 'SEEN', cell: (node) => (node.self ? 'now' : age(node.lastSeenMs)) },
@@ -118,6 +139,20 @@ const columns: Column<NodeJson>[] = [
   { head: 'ADDRESSES', cell: (node) => oneLine(node.addresses.join(',')), wide: true },
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
 ];
+
+function stateText({ state, stopped }: NodeJson): string {
+  return state !== 'dead' ? state : stopped ? 'offline (shut down)' : 'offline';
+}
+
+/** Shows a column in red for offline nodes. */
+function redIfOffline(column: Column<NodeJson>, paint: Paint): Column<NodeJson> {
+  if (column.head !== 'NAME' && column.head !== 'STATE') return column;
+  const cell = (node: NodeJson): string =>
+    node.state === 'dead' || node.state === 'suspect'
+      ? paint('red', column.cell(node))
+      : column.cell(node);
+  return { ...column, cell };
+}
 
 /** Lists the external programs on a node. Skein's built-in capabilities are omitted. */
 function toolsText({ tools }: NodeJson['capabilities']): string {
@@ -134,12 +169,14 @@ function pairs(values: Readonly<Record<string, string>>): string {
 
 async function list(io: CliIo, flags: NodeFlags): Promise<ExitCode> {
   const whole = await clientFor(io, flags).get<NodeListJson>('/api/v1/nodes');
+  const paint = painter(hasColour(io, io.stdout));
+  const shown = columns.map((column) => redIfOffline(column, paint));
   printList(io, flags.output, {
     whole,
     rows: whole.nodes,
     columns: whole.nodes.some(({ troubles }) => troubles !== undefined)
-      ? [...columns, conditionsColumn]
-      : columns,
+      ? [...shown, conditionsColumn]
+      : shown,
     name: (node) => node.name,
     empty: 'No nodes.',
   });
@@ -162,7 +199,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Node', `${oneLine(node.name)} (${node.nodeId})${node.self ? ', serving this request' : ''}`],
     [
       'State',
-      `${node.state}, ${node.role}${node.self ? '' : `, last seen ${age(node.lastSeenMs)} ago`}`,
+      `${stateText(node)}, ${node.role}${node.self ? '' : `, last seen ${age(node.lastSeenMs)} ago`}`,
     ],
     ...(node.troubles ?? []).map((trouble): [string, string] => [
       'Condition',
@@ -219,6 +256,28 @@ async function vouch(io: CliIo, name: string, flags: VouchFlags): Promise<ExitCo
     name,
     () =>
       `${oneLine(name)} is confirmed to be off; modules will stop waiting for it in a few seconds`,
+  );
+  return exitCodes.ok;
+}
+
+async function remove(io: CliIo, name: string, flags: NodeFlags): Promise<ExitCode> {
+  const status = await sendWrite<StatusJson>(
+    io,
+    clientFor(io, flags),
+    `/api/v1/nodes/${encodeURIComponent(name)}:remove`,
+    { requestKey: flags.requestKey },
+  );
+  const shown = oneLine(name);
+  const isAwaited = status.apart?.nodes.some((node) => node.name === name) === true;
+  const next = status.apart?.yields
+    ? 'Earlier runs still wait for it. If it is permanently lost: skein cluster recover'
+    : `Exclusive modules still wait for it. If it is off: skein node vouch ${shown}`;
+  printOne(
+    io,
+    flags.output,
+    status,
+    name,
+    () => `${shown} was removed; it is listed again if it returns${isAwaited ? `\n${next}` : ''}`,
   );
   return exitCodes.ok;
 }

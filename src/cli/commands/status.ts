@@ -1,4 +1,4 @@
-/** `skein status`: shows the leader, the voters, and how many nodes can fail. */
+/** `skein status`: shows the cluster's health, its leader, and how many nodes can fail. */
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
@@ -19,6 +19,7 @@ import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
 interface StatusFlags extends EndpointFlags {
   readonly output: Format;
+  readonly check?: boolean;
 }
 
 export const addStatus: AddCommand = (program, context) => {
@@ -28,16 +29,19 @@ export const addStatus: AddCommand = (program, context) => {
       .document({
         summary: 'Show cluster health and how many nodes can fail',
         details: [
-          'The output includes the leader, the voters, files with only one copy, and any partition, merge, pause or node condition. The exit code is 3 if the cluster has no quorum.',
+          'The output begins with what is wrong, what still works and what to do. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
+          'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition or unavailable files.',
         ],
         examples: [
           ['Show the status through a local node', 'skein status'],
+          ['Check the cluster from a script or a monitoring system', 'skein status --check'],
           [
             'Get the status from a remote node as JSON',
             'skein status --api http://anser:8080 -o json',
           ],
         ],
       })
+      .option('--check', 'Exit with code 1 if something is wrong')
       .addOption(outputOption()),
   ).action(action(context, (flags: StatusFlags) => status(context.io, flags)));
 };
@@ -47,11 +51,46 @@ async function status(io: CliIo, flags: StatusFlags): Promise<ExitCode> {
   printOne(io, flags.output, found, found.node.name, () =>
     describeStatus(found, io.now(), painter(hasColour(io, io.stdout))),
   );
+  if (flags.check === true) return isHealthy(found) ? exitCodes.ok : exitCodes.runFailed;
   return found.quorum ? exitCodes.ok : exitCodes.unreachable;
+}
+
+function isHealthy(found: StatusJson): boolean {
+  const { health, quorum, voters, standbys, apart, troubles = [] } = found;
+  if (health !== undefined) return health.severity === 'ok';
+  // An older node does not report its health, so judge it by what it does report.
+  const allAlive = [...voters, ...standbys].every(({ alive }) => alive);
+  return quorum && allAlive && apart === undefined && troubles.length === 0;
+}
+
+const severityColours = { ok: 'green', warning: 'yellow', error: 'red' } as const;
+const HEAD_WIDTH = 11;
+
+function healthRows({ health }: StatusJson, paint: Paint): [string, string][] {
+  if (health === undefined) return [];
+  const summary = paint(severityColours[health.severity], oneLine(health.summary));
+  const rows: [string, string][] = [['Health', lines(summary, ...health.details.map(oneLine))]];
+  const offline = health.offline.map(({ name, nodeId, stopped }) =>
+    paint('red', `${nodeLabel(oneLine(name), nodeId)}${stopped ? ', shut down' : ''}`),
+  );
+  return offline.length === 0 ? rows : [...rows, ['Offline', lines(...offline)]];
+}
+
+/** Joins the lines of one row, aligned below each other. */
+function lines(...texts: readonly string[]): string {
+  return texts.join(`\n${' '.repeat(HEAD_WIDTH)}`);
+}
+
+function nodesText({ nodes, slots, health }: StatusJson): string {
+  const usage = `with ${slots.used}/${slots.total} slots in use`;
+  return health === undefined || health.offline.length === 0
+    ? `${nodes} ${usage}`
+    : `${health.online} of ${health.online + health.offline.length} online, ${usage}`;
 }
 
 function describeStatus(status: StatusJson, now: number, paint: Paint): string {
   const rows: [string, string][] = [
+    ...healthRows(status, paint),
     [
       'Cluster',
       `${oneLine(status.clusterName)}${status.cellId === '' ? '' : `, cell ${status.cellId.slice(0, 8)}`}`,
@@ -69,12 +108,12 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
     ['Voters', membersText(status.voters, paint)],
     ['Standbys', membersText(status.standbys, paint)],
     ['Tolerance', losses(status, paint)],
-    ['Nodes', `${status.nodes} with ${status.slots.used}/${status.slots.total} slots in use`],
+    ['Nodes', nodesText(status)],
     ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
     ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
   ];
   if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
-  if (status.apart !== undefined)
+  if (status.apart !== undefined && status.health === undefined)
     rows.push(['Partition', paint('yellow', partitionText(status.apart))]);
   for (const merge of status.merges ?? []) rows.push(['Merge', mergeText(merge, paint)]);
   if (status.queuePaused !== null)
@@ -85,7 +124,7 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
       paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${nodeConditionText(trouble)}`),
     ]);
   if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);
-  return rows.map(([head, text]) => `${`${head}:`.padEnd(11)}${text}`).join('\n');
+  return rows.map(([head, text]) => `${`${head}:`.padEnd(HEAD_WIDTH)}${text}`).join('\n');
 }
 
 function files(replication: NonNullable<StatusJson['replication']>, paint: Paint): string {
@@ -133,5 +172,5 @@ function losses(status: StatusJson, paint: Paint): string {
   const { advice, safer = '', quorum, lossesTolerated, replication } = status;
   const filesAtRisk = replication?.checking === true || (replication?.singleCopyFiles ?? 0) > 0;
   const colour = !quorum ? 'red' : lossesTolerated === 0 || filesAtRisk ? 'yellow' : 'green';
-  return `${paint(colour, oneLine(advice))}${safer === '' ? '' : `; ${oneLine(safer)}`}`;
+  return lines(paint(colour, oneLine(advice)), ...(safer === '' ? [] : [oneLine(safer)]));
 }

@@ -27,6 +27,11 @@ export interface FollowPrinter {
    * @param isNews Whether the cause has changed, and not just its duration.
    */
   waits(why: string, isNews: boolean): void;
+  /**
+   * Called with a notice while the node or its quorum is unreachable, and with '' afterwards.
+   * @param isNews Whether the cause has changed, and not just its countdown.
+   */
+  outage(notice: string, isNews: boolean): void;
   /** Called when the run is paused or resumed. */
   paused(on: boolean, reason: string): void;
   /** Stops all updates and leaves only plain text on the terminal. */
@@ -59,6 +64,7 @@ const silentPrinter: FollowPrinter = {
   runEvent() {},
   copy() {},
   waits() {},
+  outage() {},
   paused() {},
   end() {},
 };
@@ -100,6 +106,9 @@ function linePrinter(io: CliIo): FollowPrinter {
     waits(why, isNews) {
       if (why !== '' && isNews) line(io.stdout, `waiting: ${why}`);
     },
+    outage(notice, isNews) {
+      if (isNews) line(io.stderr, notice === '' ? 'The cluster is reachable again.' : notice);
+    },
     paused: (on, reason) => line(io.stdout, pausedWords(on, reason)),
     end: () => clearInterval(heartbeat),
   };
@@ -122,11 +131,13 @@ function livePrinter(io: CliIo): FollowPrinter {
   let repaint: NodeJS.Timeout | undefined;
   let ticks: NodeJS.Timeout | undefined;
   let waiting = '';
+  let outage = '';
   const draw = (): void => {
     clearTimeout(repaint);
     repaint = undefined;
-    if (known !== undefined)
-      block.paint(liveBlock(known.view, known.tracker, io.now(), paint, waiting));
+    if (known === undefined) return;
+    const modules = liveBlock(known.view, known.tracker, io.now(), paint, waiting);
+    block.paint(outage === '' ? modules : `${modules}\n  ${paint('yellow', `! ${outage}`)}`);
   };
   const soon = (): void => void (repaint ??= setTimeout(draw, REPAINT_MS));
   return {
@@ -148,6 +159,10 @@ function livePrinter(io: CliIo): FollowPrinter {
     },
     waits(why) {
       waiting = why;
+      soon();
+    },
+    outage(notice) {
+      outage = notice;
       soon();
     },
     paused(on, reason) {

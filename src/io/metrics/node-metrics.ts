@@ -152,6 +152,16 @@ export class NodeMetrics {
       [{ cicd_worker_state: 'available' }, here - busy],
       [{ cicd_worker_state: 'offline' }, nodes.length - here],
     ]);
+    const { severity = 'ok', offline = [] } = status.health ?? {};
+    this.#set('skein_healthy', 'Whether `skein status --check` passes on this node', [
+      [{}, Number(severity === 'ok')],
+    ]);
+    this.#set(
+      'skein_node_offline',
+      'Set to 1 for each node that has joined and is offline',
+      offline.map(({ name, nodeId }) => [{ node: name, node_id: nodeId }, 1]),
+      ['node', 'node_id'],
+    );
     if (self?.memoryUsed !== undefined)
       this.#set('skein_memory_used_bytes', 'Memory in use on the host of this node', [
         [{}, self.memoryUsed],
@@ -237,10 +247,15 @@ export class NodeMetrics {
     }
   }
 
-  #set(name: string, help: string, samples: readonly Sample[]): void {
+  /** @param labelNames Needed for a gauge that may have no samples. */
+  #set(
+    name: string,
+    help: string,
+    samples: readonly Sample[],
+    labelNames = Object.keys(samples[0]?.[0] ?? activeLabels),
+  ): void {
     let gauge = this.#gauges.get(name);
     if (gauge === undefined) {
-      const labelNames = Object.keys(samples[0]?.[0] ?? activeLabels);
       gauge = new Gauge({ name, help, labelNames, registers: [this.#registry] });
       this.#gauges.set(name, gauge);
     }

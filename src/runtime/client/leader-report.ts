@@ -43,6 +43,13 @@ export class LeaderReport {
     return this.#of(cell)?.replication;
   }
 
+  /** Returns the offline nodes, or undefined if the cell's level is too low to record them. */
+  offline(cell: CellId | ''): Answer['offline'] {
+    const { replication, offline = [] } = this.#of(cell) ?? {};
+    // An empty list is not sent. `replication` is sent from the same level on.
+    return replication && offline;
+  }
+
   #of(cell: CellId | ''): Answer | undefined {
     return this.#answer?.cell === cell ? this.#answer : undefined;
   }

@@ -15,11 +15,11 @@ export function partitionWarning(
   for (const { nodeId, name } of status.apart?.nodes ?? []) names.set(nodeId, name);
   const members = new Set([...status.voters, ...status.standbys].map(({ nodeId }) => nodeId));
   for (const view of views) {
-    members.delete(view.nodeId);
+    if (view.self || runtime.discovery.node(view.nodeId) !== undefined) members.delete(view.nodeId);
     if (mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
   }
-  // Some members have no view, because this node started during the partition and never received
-  // their beacons. Take their names from the log.
+  // Some members have no beacon, because this node started during the partition and never received
+  // one. Take their names from the log.
   for (const nodeId of members)
     if (runtime.host.isMember && !runtime.context.isThere(nodeId))
       names.set(nodeId, runtime.replica?.state.nodeNames.get(nodeId) ?? nodeId.slice(-8));

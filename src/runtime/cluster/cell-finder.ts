@@ -447,11 +447,26 @@ export class CellFinder {
    * may have been replaced long ago.
    */
   #goOn(): void {
-    const { host } = this.#parts();
+    this.#parts().host.takeOver(this.#wouldYield());
+  }
+
+  #wouldYield(): boolean {
     const wasThere =
       this.#hasHeardLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
-    const isSecond = host.isSecondOfTwo && wasThere;
-    host.takeOver(this.#context.init.takeover !== 'always' && !isSecond);
+    const isSecond = this.#parts().host.isSecondOfTwo && wasThere;
+    return this.#context.init.takeover !== 'always' && !isSecond;
+  }
+
+  /** Predicts the takeover that follows if the `offline` nodes stay unreachable, if there is one. */
+  comingTakeover(offline: readonly NodeId[]): { inMs: number; yields: boolean } | undefined {
+    const { replica, isMember } = this.#parts().host;
+    const { init, timing } = this.#context;
+    if (init.takeover === 'never' || replica === undefined || !isMember) return undefined;
+    const { voters } = replica.config;
+    const lost = voters.filter((voter) => offline.includes(nodeOfMember(voter)));
+    if (2 * lost.length < voters.length || replica.levelInLog < MERGE_LEVEL) return undefined;
+    const inMs = Math.max(0, timing.stalledMs - this.#silentMs(this.#context.now()));
+    return { inMs, yields: this.#wouldYield() };
   }
 
   /**

@@ -2,6 +2,7 @@
  * Manages the Raft configuration on the leader. It collects the state of the members and lets the
  * pure rules in src/core/raft/autopilot.ts decide the next change.
  */
+import { isUnlisted } from '../../core/cell/rules/joined-nodes.ts';
 import type { MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import { nextMembershipStep, type AutopilotMember } from '../../core/raft/autopilot.ts';
@@ -274,8 +275,11 @@ export class Autopilot {
           ? session.lastHeardAt
           : -Infinity;
       const heard = Math.max(this.#ackedAtOf(member), bySession, this.#startedAt);
-      if (replaced) dead.set(member, Infinity);
-      else if (now - heard > 2 * this.#context.timing.electionMs) dead.set(member, now - heard);
+      const isSilent = now - heard > 2 * this.#context.timing.electionMs;
+      // Do not keep a place for a node that an operator has removed.
+      const isRemoved = isSilent && isUnlisted(this.#replica.state, nodeOfMember(member));
+      if (replaced || isRemoved) dead.set(member, Infinity);
+      else if (isSilent) dead.set(member, now - heard);
     }
     return dead;
   }

@@ -1,7 +1,9 @@
 /**
  * Computes the cluster-wide data in the leader's keepalive replies: the tools that runs require,
- * and the majority's wall time.
+ * the offline nodes and the majority's wall time.
  */
+import { offlineNodes, type JoinedNode } from '../../core/cell/rules/joined-nodes.ts';
+import { OFFLINE_NODES_SENT_MAX } from '../../protocol/limits.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
@@ -19,6 +21,8 @@ export class KeepaliveInfo {
   #toolsAt = 0;
   #polled: PolledClock | undefined;
   #pollAt = 0;
+  #offline: readonly JoinedNode[] = [];
+  #offlineAt = 0;
 
   constructor(context: NodeContext, replica: Replica, sessions: LeaderSessions) {
     this.#context = context;
@@ -43,6 +47,15 @@ export class KeepaliveInfo {
     this.#toolsAt = now + POLL_EVERY_MS;
     this.#tools = wantedTools(this.#replica.state);
     return this.#tools;
+  }
+
+  /** Returns the nodes that went offline most recently. They are recomputed at most once a second. */
+  offline(): readonly JoinedNode[] {
+    const now = this.#context.now();
+    if (now < this.#offlineAt) return this.#offline;
+    this.#offlineAt = now + POLL_EVERY_MS;
+    this.#offline = offlineNodes(this.#replica.state).slice(0, OFFLINE_NODES_SENT_MAX);
+    return this.#offline;
   }
 
   /**

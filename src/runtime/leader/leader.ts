@@ -354,6 +354,9 @@ export class Leader {
       this.planning.planSoon();
     }
     const { replication } = this;
+    const { voters, standbys } = this.#replica.config;
+    const storesLog = [...voters, ...standbys].some((member) => member === session?.member);
+    const offline = storesLog ? [] : this.#survey.offline();
     this.#context.sendWork(from, {
       type: 'keepaliveReply',
       cell: this.#replica.cell,
@@ -364,10 +367,11 @@ export class Leader {
       contacts: this.#hooks.contacts(),
       ...this.#survey.clocks(),
       tools: this.#survey.tools(),
-      voters: this.#replica.config.voters.length,
+      voters: voters.length,
       live: this.#state.runs.size - this.#state.finished.size,
       finished: this.#state.finished.size,
       ...(replication && { replication }),
+      ...(replication && offline.length > 0 && { offline }),
     });
   }
 

@@ -18,6 +18,7 @@ import type { InputGate } from './input-gate.ts';
 import type { WorkerLease } from './lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
 import { Backoff, type BackoffReason } from './backoff.ts';
+import { ModuleLog } from './module-log.ts';
 import { SpecCache } from './spec-cache.ts';
 
 /**
@@ -76,6 +77,7 @@ export interface ExecutionsInit {
 export class Executions {
   readonly #init: ExecutionsInit;
   readonly #specs: SpecCache;
+  readonly #log: ModuleLog;
   readonly #running = new Map<Fence, Running>();
   /**
    * Executions that were started in this node's previous cell. They are kept separately, because
@@ -101,6 +103,7 @@ export class Executions {
 
   constructor(init: ExecutionsInit) {
     this.#init = init;
+    this.#log = new ModuleLog(init.context);
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
   }
 
@@ -323,9 +326,14 @@ export class Executions {
       this.#init.sessionId(),
       item.fence,
     );
-    this.#init.hooks.inputs.start(executionOf(item, runId, spec), filesOfClaim(item, spec), {
+    const execution = executionOf(item, runId, spec);
+    const logEnd = this.#log.started(execution);
+    this.#init.hooks.inputs.start(execution, filesOfClaim(item, spec), {
       mayBegin,
-      done: (outcome) => this.#finished(running, outcome),
+      done: (outcome) => {
+        logEnd(outcome);
+        this.#finished(running, outcome);
+      },
       kept: (files) =>
         void (
           this.#running.get(item.fence) === running &&

@@ -25,10 +25,13 @@ export function NodeHeading({ node }: { node: ClusterNode }) {
   const { name, role, state, self, lastSeenMs } = node;
   return (
     <>
-      <strong>{name}</strong>
+      <strong class={isOnline(node) ? '' : 'offline'}>{name}</strong>
       {self ? <span class="soft"> (this node)</span> : null}
       <span class={`role ${role}`}>{isOnline(node) ? roles[role] : ''}</span>
-      <span class={state === 'alive' ? '' : 'warning'}>{absences[state]}</span>
+      <span class={state === 'alive' ? '' : isOnline(node) ? 'warning' : 'offline'}>
+        {absences[state]}
+        {node.stopped ? ' (shut down)' : ''}
+      </span>
       {isOnline(node) ? null : <span class="soft line">last seen {duration(lastSeenMs)} ago</span>}
     </>
   );

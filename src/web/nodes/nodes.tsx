@@ -54,7 +54,9 @@ export function NodesPage() {
             <NodeHeading node={node} />
             {isOnline(node) ? (
               <Details node={node} everyMs={Math.max(LOOK_MS, LOOK_MS_EACH * known.length)} />
-            ) : null}
+            ) : (
+              <RemoveNode node={node} />
+            )}
           </li>
         ))}
       </ul>
@@ -122,6 +124,33 @@ function UnreachableNodes() {
         </p>
       )}
     </section>
+  );
+}
+
+/** A button that forgets an offline node. */
+function RemoveNode({ node: { nodeId, name } }: { node: ClusterNode }) {
+  const fault = useSignal('');
+  const remove = async (): Promise<void> => {
+    try {
+      await write(`nodes/${nodeId}:remove`);
+      fault.value = '';
+    } catch (error) {
+      fault.value = error instanceof Error ? error.message : String(error);
+    }
+  };
+  return (
+    <div class="details">
+      <div class="row">
+        <button type="button" aria-label={`Remove ${name}`} onClick={() => void remove()}>
+          Remove
+        </button>
+      </div>
+      {fault.value === '' ? null : (
+        <p role="alert" class="reason">
+          {fault.value}
+        </p>
+      )}
+    </div>
   );
 }
 

@@ -45,7 +45,7 @@ export function NeedsAttention() {
   const waits = useQuery('waits', [], WAITS_EVERY_MS);
   const list: ComponentChildren[] = [
     ...queueNeeds(),
-    ...voterNeeds(),
+    ...offlineNodes(),
     ...troubles(),
     ...fullDisks(),
     ...(waits?.groups ?? [])
@@ -89,13 +89,15 @@ function queueNeeds(): ComponentChildren[] {
   ];
 }
 
-function voterNeeds(): ComponentChildren[] {
-  const missing = (status.value?.voters ?? []).filter(({ alive }) => !alive);
-  return missing.map(({ nodeId, name }) => (
+function offlineNodes(): ComponentChildren[] {
+  return (status.value?.health?.offline ?? []).map(({ nodeId, name, stopped }) => (
     <li key={nodeId}>
-      Voter <strong>{name}</strong> is not responding. Restart it, or add a node to replace it.{' '}
-      <Link to="/machines?add=yes" class="button">
-        Add a node
+      <strong class="offline">{name} is offline.</strong>{' '}
+      {stopped
+        ? 'It was shut down, and will rejoin when started.'
+        : 'Check its power and network. It will rejoin automatically.'}{' '}
+      <Link to={`/machines?machine=${encodeURIComponent(name)}`} class="button">
+        View node
       </Link>
     </li>
   ));

@@ -54,14 +54,23 @@ function sentence(): { readonly tone: 'good' | 'warn' | 'bad'; readonly text: st
   return clusterSentence(known);
 }
 
+function asSentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}
+
 function clusterSentence(known: StatusJson): ReturnType<typeof sentence> {
   const { leader, quorum, voters, lossesTolerated, advice, slots, nodes: count } = known;
-  const { asOf, queuePaused } = known;
+  const { asOf, queuePaused, health } = known;
   const missing = voters.filter(({ alive }) => !alive).map(({ name }) => name);
   if (!quorum) {
     const silentMs = asOf === undefined ? 0 : now.value - Date.parse(asOf);
     if (silentMs < ELECTION_MS)
       return { tone: 'bad', text: '✗ No leader. An election is in progress.' };
+    if (health?.code === 'no-quorum' && health.offline.length > 0)
+      return {
+        tone: 'bad',
+        text: `✗ ${asSentence(health.summary)} This node (${known.node.name}) lost quorum ${duration(silentMs)} ago. The data shown is from that time.`,
+      };
     const who =
       missing.length === 0
         ? ''
@@ -70,6 +79,11 @@ function clusterSentence(known: StatusJson): ReturnType<typeof sentence> {
       tone: 'bad',
       text: `✗ This node (${known.node.name}) lost quorum ${duration(silentMs)} ago. The data shown is from that time.${who}`,
     };
+  }
+  if (health?.severity === 'error') {
+    const online = `${health.online} of ${amount(health.online + health.offline.length, 'node')} online`;
+    const paused = queuePaused === null ? '' : ' · queue paused';
+    return { tone: 'bad', text: `✗ ${health.summary} · ${online} · Leader: ${leader}${paused}` };
   }
   const parts = [
     `Leader: ${leader}`,

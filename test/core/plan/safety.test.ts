@@ -17,7 +17,7 @@ test('one machine, and two', () => {
     assert.match(said({ ...two, oneCopy }), /^either node can fail: the other continues alone/);
   assert.match(said({ ...two, oneCopy: true }), /still copying the log/);
   assert.match(said(two), /\| add a third node for immediate failover.* \(`--slots 0` /);
-  assert.match(said({ machines: 2 }), /--no-vote/);
+  assert.match(said({ machines: 2, hasNonVoter: true }), /--no-vote/);
 });
 
 test('three, five, and some of them gone', () => {

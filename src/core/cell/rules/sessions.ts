@@ -17,6 +17,7 @@ import {
   SESSIONS_MAX,
 } from '../spec/limits.ts';
 import { dropClaim, editModule, keepPast, moveClaim, setClaim, setPhase } from '../state/mutate.ts';
+import { recordArrival, recordDeparture } from './joined-nodes.ts';
 import { undrainDeparted } from './pause.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
 import { fitOf } from '../spec/record-check.ts';
@@ -85,6 +86,7 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
   state.sessions.set(session.id, session);
   state.sessionOfNode.set(node, session.id);
   rememberName(state, node, name);
+  if (before === undefined) recordArrival(state, session);
   events.push({ type: 'sessionOpened', session: session.id, node }, ...nodeJoined(state, node));
   for (const claim of running) {
     if (before !== undefined) moveEnding(state, claim, before.id, session.id);
@@ -217,6 +219,7 @@ export function sessionExpire(state: CellState, { session: id, reason }: Session
     return { reply: refuse('REQUEST_INVALID', `session ${id} is not open`), events: [] };
   const events: CellEvent[] = [];
   closeSession(state, session, reason, reason === 'left' ? 'returned' : 'lost', events);
+  recordDeparture(state, session, reason === 'left');
   // A node drains itself before it leaves, but should accept work when it returns.
   if (reason === 'left') events.push(...undrainDeparted(state, session.nodeId));
   return { reply: ok, events };

@@ -26,6 +26,7 @@ type Delete = Omit<Extract<Command, { type: 'delete' }>, 'type' | 'now'>;
 export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
   if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (name === 'nodes') return invalid('a node is added to this table by joining the cluster');
   if (!isValidKey(name, key))
     return invalid(
       `a key in ${name} must be ${tables[name].key}, and ${JSON.stringify(key)} is not`,
@@ -65,6 +66,10 @@ export function putRow(
 
 export function remove(state: CellState, { table: name, key, row }: Delete): Applied {
   if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (name === 'nodes' && state.sessionOfNode.has(key as NodeId)) {
+    const message = `${state.nodeNames.get(key as NodeId) ?? key} is online, or was a few seconds ago`;
+    return { reply: refuse('NODE_ONLINE', message), events: [] };
+  }
   const table = state.tables[name];
   if (!table.rows.has(key)) return { reply: ok, events: [] };
   deleteRows(table, key, row === '' ? undefined : row);

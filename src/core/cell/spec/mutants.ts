@@ -11,6 +11,11 @@ export const cellMutants = [
       'A deletion from a replicated table leaves no tombstone, so a merge brings the row back.',
   },
   {
+    name: 'offline-nodes-forgotten',
+    rule: 'merges: tables',
+    breaks: 'A node is no longer listed once its session has ended.',
+  },
+  {
     name: 'rows-do-not-establish',
     rule: 'merges: tables',
     breaks: 'A cell that has table rows but no runs is wiped when it meets another one.',

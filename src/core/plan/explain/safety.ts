@@ -16,6 +16,16 @@ export interface ClusterCounts {
   /** Number of responding nodes of any kind. */
   readonly machines: number;
   /**
+   * Number of nodes that have joined but are offline.
+   * @default 0
+   */
+  readonly offline?: number;
+  /**
+   * Whether a responding node was started with `--no-vote`.
+   * @default false
+   */
+  readonly hasNonVoter?: boolean;
+  /**
    * Whether the cluster's only voter also has the only complete copy of the log. Only that voter
    * knows, so the field is undefined on other nodes.
    */
@@ -44,7 +54,9 @@ const SMALL_NODE = '`--slots 0` on a Raspberry Pi or a NAS is enough; it uses 13
 
 export function safetyOf(seats: ClusterCounts): Safety {
   const { files, quorum, voters, alive, standbys, machines } = seats;
-  const queue = queueSafety(seats);
+  const { losses, safer } = queueSafety(seats);
+  // While a node is offline, the remedy is to bring it back and not to add another.
+  const queue = { losses, safer: (seats.offline ?? 0) > 0 ? '' : safer };
   if (files === undefined || !quorum || voters === 0 || machines === 1) return queue;
   if (files.singleCopyFiles === 0 && !files.checking)
     return alive - majorityOf(voters) < 2
@@ -93,7 +105,10 @@ function queueSafety(seats: ClusterCounts): Safety {
     : { losses: 'any two nodes can fail', safer: '' };
 }
 
-function oneVoter({ standbys, machines, oneCopy }: ClusterCounts): Safety {
+function oneVoter(seats: ClusterCounts): Safety {
+  const { standbys, machines, oneCopy, offline = 0, hasNonVoter = false } = seats;
+  if (machines === 1 && offline > 0)
+    return { losses: 'no other node is online: if this one fails, all work waits', safer: '' };
   if (machines === 1)
     return {
       losses: 'single node: if it fails, all work waits until it returns',
@@ -102,7 +117,9 @@ function oneVoter({ standbys, machines, oneCopy }: ClusterCounts): Safety {
   if (standbys === 0)
     return {
       losses: 'only the leader stores the log: if it fails, all work waits until it returns',
-      safer: 'start another node without --no-vote so that it stores the log too',
+      safer: hasNonVoter
+        ? 'start another node without --no-vote so that it stores the log too'
+        : '',
     };
   return {
     losses:

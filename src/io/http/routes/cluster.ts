@@ -169,6 +169,23 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       return view.presentStatus(api.status(), httpUrl());
     },
   );
+  verb(
+    'remove',
+    {
+      summary: 'Forget an offline node',
+      role: 'admin',
+      description:
+        'Fails with 409 `NODE_ONLINE` if the node is online. A removed node that returns is listed again.',
+      headers: keyHeader,
+      answer: view.statusSchema,
+    },
+    async ({ params: { node }, headers }) => {
+      if (api.removeNode === undefined)
+        throw new SkeinError('VERSION_MISMATCH', 'this node does not support removing nodes');
+      await api.removeNode(node, keyOf(headers));
+      return view.presentStatus(api.status(), httpUrl());
+    },
+  );
   verbs(app, '/api/v1/cluster')(
     'recover',
     {

@@ -65,7 +65,7 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
       summary: 'List the replicated tables and their schemas',
       role: 'viewer',
       description:
-        'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
+        'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
       answer: tableListSchema,
     },
     () => ({

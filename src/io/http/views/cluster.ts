@@ -1,5 +1,6 @@
 /** Response schemas for the cluster and its nodes. */
 import * as z from 'zod';
+import { healthCodes } from '../../../core/plan/explain/health.ts';
 import { type Capabilities, nodeCapabilities } from '../../../records/capabilities.ts';
 import { schemaOf } from '../../../records/json-schema.ts';
 import type {
@@ -22,6 +23,10 @@ export const nodeViewSchema = z
     nodeId: z.string(),
     name: z.string(),
     state: z.enum(['alive', 'suspect', 'draining', 'dead']),
+    stopped: z
+      .literal(true)
+      .exactOptional()
+      .meta({ description: 'Set if the node is offline because it was shut down' }),
     role: z.enum(['leader', 'voter', 'standby', 'worker']),
     self: z.boolean(),
     addresses: z.array(z.string()),
@@ -151,6 +156,19 @@ const seat = z.strictObject({ nodeId: z.string(), name: z.string(), alive: z.boo
 export const statusSchema = z
   .strictObject({
     clusterName: z.string(),
+    health: z
+      .strictObject({
+        code: z.enum(healthCodes),
+        severity: z.enum(['ok', 'warning', 'error']),
+        summary: z.string().meta({ description: 'The state in a few words' }),
+        details: z.array(z.string()).meta({ description: 'What still works and what to do' }),
+        online: count.meta({ description: 'The number of reachable nodes' }),
+        offline: z.array(
+          z.strictObject({ nodeId: z.string(), name: z.string(), stopped: z.boolean() }),
+        ),
+      })
+      .exactOptional()
+      .meta({ description: 'Health, judged by the nodes that have joined and were not removed' }),
     node: z.strictObject({
       nodeId: z.string(),
       name: z.string(),
@@ -322,11 +340,14 @@ export function presentLoss({ successors, summary, ...loss }: NodeLoss): NodeLos
 
 /** @param httpUrl The URL of this node's HTTP server, or '' if it listens only on its socket. */
 export function presentStatus(
-  { troubles, asOf, apart, merges, ...cluster }: ClusterStatus,
+  { health, troubles, asOf, apart, merges, ...cluster }: ClusterStatus,
   httpUrl: string,
 ): StatusJson {
   return {
     ...cluster,
+    ...(health && {
+      health: { ...health, details: [...health.details], offline: [...health.offline] },
+    }),
     ...(asOf !== undefined && { asOf: new Date(asOf).toISOString() }),
     ...(troubles && { troubles: [...troubles] }),
     ...(apart && { apart: { ...apart, nodes: [...apart.nodes] } }),

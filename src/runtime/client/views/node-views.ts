@@ -1,7 +1,9 @@
 /**
- * Builds the list of nodes from beacons and, if available, from sessions. This node is always
- * included.
+ * Builds the list of nodes from beacons and from the cell's record of the nodes that have joined.
+ * This node is always included.
  */
+import { isUnlisted, joinedNode, type JoinedNode } from '../../../core/cell/rules/joined-nodes.ts';
+import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
 import type { NodeCondition } from '../../../core/lib/node-condition.ts';
 import { nodeOfMember } from '../../../core/lib/ids.ts';
@@ -17,10 +19,14 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
   for (const known of discovery.nodes()) {
     const { beacon } = known;
     const lastSeenMs = Math.round(context.now() - known.seenAt);
+    const state = stateOf(runtime, beacon.node, lastSeenMs, beacon.stopping);
+    const isGone = state === 'dead' || state === 'suspect';
+    if (isGone && isForgotten(runtime, beacon.node, lastSeenMs, beacon.stopping)) continue;
     views.push({
       nodeId: beacon.node,
       name: beacon.name,
-      state: stateOf(runtime, beacon.node, lastSeenMs, beacon.stopping),
+      state,
+      ...(isGone && beacon.stopping && { stopped: true }),
       role: roleOf(runtime, beacon.node),
       self: false,
       addresses: beacon.addresses,
@@ -34,9 +40,65 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       ...troubled(troublesOf(runtime, told, beacon.node, beacon.troubles)),
     });
   }
+  for (const joined of withoutBeacon(runtime)) views.push(offlineView(runtime, joined));
   return views.sort((a, b) =>
     a.name === b.name ? compare(a.nodeId, b.nodeId) : compare(a.name, b.name),
   );
+}
+
+/** Whether an unreachable node has been removed from the cluster, or never joined it. */
+function isForgotten(
+  runtime: NodeRuntime,
+  node: NodeId,
+  lastSeenMs: number,
+  stopping: boolean,
+): boolean {
+  const { current, context, leaderReport, cell } = runtime;
+  if (current !== undefined) return isUnlisted(current.state, node);
+  const offline = leaderReport.offline(cell);
+  if (offline === undefined || offline.length === OFFLINE_NODES_SENT_MAX) return false;
+  // The leader lists a silent node as offline only once its session has expired.
+  const silentAtReportMs = lastSeenMs - leaderReport.silentMs(context.now());
+  const isExpired = silentAtReportMs > (stopping ? 0 : 2 * context.timing.sessionTtlMs);
+  return isExpired && !offline.some(({ nodeId }) => nodeId === node);
+}
+
+/** Returns the offline nodes that have joined, but of which this node has no beacon. */
+function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
+  const { current, context, discovery, host, leaderReport, cell } = runtime;
+  const isUnseen = (node: NodeId): boolean =>
+    discovery.node(node) === undefined && !context.isThere(node);
+  if (current === undefined)
+    return (leaderReport.offline(cell) ?? []).filter(({ nodeId }) => isUnseen(nodeId));
+  const { state } = current;
+  // A follower that has just started has not received the beacons of all online nodes yet.
+  const trustsSessions =
+    host.leader === undefined &&
+    runtime.hasQuorum &&
+    context.now() - context.startedAt < discovery.silentMs;
+  return ([...state.tables.nodes.rows.keys()] as NodeId[])
+    .filter((node) => isUnseen(node) && !(trustsSessions && state.sessionOfNode.has(node)))
+    .map((node) => joinedNode(state, node)!);
+}
+
+/** Describes an offline node by its row, which has only the basic capabilities. */
+function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
+  const { nodeId, name, os, arch, slots, seenAt, stopped } = joined;
+  return {
+    nodeId,
+    name,
+    state: 'dead',
+    ...(stopped && { stopped }),
+    role: roleOf(runtime, nodeId),
+    self: false,
+    addresses: [],
+    capabilities: { os, arch, slots, memory: 0, gpus: [], tools: {}, labels: {}, functions: [] },
+    slotsUsed: 0,
+    load: 0,
+    receiveBytesPerSecond: 0,
+    lastSeenMs: Math.max(0, Math.round(runtime.context.ports.clock.wall() - seenAt)),
+    version: '',
+  };
 }
 
 function compare(a: string, b: string): number {

@@ -1,0 +1,113 @@
+/**
+ * Maintains the `nodes` table, which lists every node that has joined and has not been removed. A
+ * listed node without a session is offline.
+ *
+ * The rows are written when sessions open and close, so they cost no log entries. They do not make
+ * a cell established: a new cell that only knows its own nodes still closes without a merge.
+ */
+import { OFFLINE_NODES_MAX } from '../../../records/tables.ts';
+import type { NodeId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import type { CellState, SessionRecord } from '../state/state.ts';
+import { createRow, deleteRows, editRow, type Row } from '../tables/table.ts';
+import { decodeValue, encodeValue, type ValueOf } from '../tables/values.ts';
+
+/**
+ * An embedded or non-voting node that stops within this time of first joining is not listed as
+ * offline, in milliseconds.
+ * @limit cluster
+ */
+export const SHORT_LIVED_MS = 10 * 60_000;
+
+export type JoinedNode = ValueOf<'nodes'> & { readonly nodeId: NodeId };
+
+/** Rows are immutable, and the status reads them several times a second. */
+const decoded = new WeakMap<Row, ValueOf<'nodes'>>();
+
+function valueOf(row: Row): ValueOf<'nodes'> {
+  const value = decoded.get(row) ?? decodeValue('nodes', row.versions[0].value)!;
+  decoded.set(row, value);
+  return value;
+}
+
+/** Returns the record of a node. If a merge left several, the most recent one is used. */
+export function joinedNode(state: CellState, nodeId: NodeId): JoinedNode | undefined {
+  const values = (state.tables.nodes.rows.get(nodeId) ?? []).map(valueOf);
+  const [latest] = values.sort((a, b) => b.seenAt - a.seenAt);
+  return latest && { ...latest, nodeId };
+}
+
+/** Returns the listed nodes that have no session, most recently seen first. */
+export function offlineNodes(state: CellState): JoinedNode[] {
+  const found: JoinedNode[] = [];
+  for (const node of state.tables.nodes.rows.keys() as Iterable<NodeId>)
+    if (!state.sessionOfNode.has(node)) found.push(joinedNode(state, node)!);
+  return found.sort((a, b) => b.seenAt - a.seenAt);
+}
+
+/** Whether the cell lists its nodes, and this one is not among them. */
+export function isUnlisted(state: CellState, node: NodeId): boolean {
+  return (
+    state.level >= TABLES_LEVEL &&
+    !state.sessionOfNode.has(node) &&
+    !state.tables.nodes.rows.has(node)
+  );
+}
+
+/**
+ * Lists a node that had no session before this one. It gets a new row, so that its return survives
+ * a removal on the other side of a partition.
+ */
+export function recordArrival(state: CellState, session: SessionRecord): void {
+  if (state.level < TABLES_LEVEL) return;
+  const table = state.tables.nodes;
+  const [first] = table.rows.get(session.nodeId) ?? [];
+  // A new identity with the name of a stopped node replaces it, as when a container is recreated.
+  if (first === undefined && table.rows.size >= state.sessions.size)
+    for (const { nodeId, name, stopped } of offlineNodes(state))
+      if (stopped && name === session.name) deleteRows(table, nodeId);
+  create(state, session, false, first?.at ?? state.now);
+}
+
+/**
+ * Records that a node's session has ended. The existing row is edited, so that a removal on the
+ * other side of a partition still applies.
+ * @param stopped Whether the node left gracefully.
+ */
+export function recordDeparture(state: CellState, session: SessionRecord, stopped: boolean): void {
+  if (state.level < TABLES_LEVEL) return;
+  const table = state.tables.nodes;
+  const { nodeId, member, capabilities } = session;
+  const rows = table.rows.get(nodeId) ?? [];
+  const joinedAt = rows[0]?.at ?? session.openedAt;
+  const isGuest = member === '' || capabilities.functions.length > 0;
+  const isShortLived = stopped && isGuest && state.now - joinedAt < SHORT_LIVED_MS;
+  if (isShortLived || mutant(state.hooks, 'offline-nodes-forgotten'))
+    return deleteRows(table, nodeId);
+  if (rows.length === 0) create(state, session, stopped, joinedAt);
+  for (const row of rows)
+    editRow(table, nodeId, row, writeOf(state, nodeId), encoded(state, session, stopped));
+  if (table.rows.size - state.sessions.size > OFFLINE_NODES_MAX)
+    for (const oldest of offlineNodes(state).slice(OFFLINE_NODES_MAX))
+      deleteRows(table, oldest.nodeId);
+}
+
+function create(state: CellState, session: SessionRecord, stopped: boolean, at: number): void {
+  const { nodeId } = session;
+  const value = encoded(state, session, stopped);
+  createRow(state.tables.nodes, nodeId, writeOf(state, nodeId), value, at);
+  // A merge must send the tables once. Later changes need not hold it up, because the nodes open
+  // new sessions in the merge target.
+  state.sharedRevision ||= state.appliedIndex;
+}
+
+function writeOf({ cellId, appliedIndex }: CellState, node: NodeId): string {
+  return `${cellId} ${appliedIndex} ${node}`;
+}
+
+function encoded(state: CellState, session: SessionRecord, stopped: boolean): string {
+  const { name, capabilities } = session;
+  const { os, arch, slots } = capabilities;
+  return encodeValue('nodes', { name, os, arch, slots, seenAt: state.now, stopped });
+}

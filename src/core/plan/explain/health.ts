@@ -1,0 +1,153 @@
+/**
+ * Describes the health of the cluster: what is wrong, what still works and what to do. The command
+ * line and the web UI show this text.
+ */
+import { formatCount } from './format.ts';
+
+/**
+ * Identifies the state that a health report describes.
+ * - `healthy`: every node that has joined is online.
+ * - `starting`: this node has not joined a cluster yet.
+ * - `log-damaged`: this node cannot read its log.
+ * - `no-quorum`: this node has lost contact with the leader.
+ * - `cut-off`: this node is on the smaller side of a partition, and accepts only new runs.
+ * - `taken-over`: this side has continued all runs without nodes that may still be running.
+ * - `node-offline`: the cluster has a quorum, but a node is offline.
+ * - `degraded`: all nodes are online, but there is a node condition, a blocked merge or a file
+ *   that is unavailable.
+ */
+export const healthCodes = [
+  'healthy',
+  'starting',
+  'log-damaged',
+  'no-quorum',
+  'cut-off',
+  'taken-over',
+  'node-offline',
+  'degraded',
+] as const;
+
+export interface Health {
+  readonly code: (typeof healthCodes)[number];
+  readonly severity: 'ok' | 'warning' | 'error';
+  /** The state in a few words, such as `gpu-box is offline`. */
+  readonly summary: string;
+  /** Sentences that say what still works and what to do. */
+  readonly details: readonly string[];
+}
+
+export interface HealthFacts {
+  readonly isStarting: boolean;
+  /** The description of the damage to this node's log, or '' if it is intact. */
+  readonly damage: string;
+  readonly quorum: boolean;
+  /** The names of the reachable nodes, including this one. */
+  readonly online: readonly string[];
+  readonly offline: readonly { readonly name: string; readonly stopped: boolean }[];
+  /** Set while this node is waiting to continue without a quorum. */
+  readonly takeover?: { readonly inMs: number; readonly yields: boolean } | undefined;
+  /** Set after a takeover, until the named nodes return or are confirmed to be off. */
+  readonly apart?: { readonly names: readonly string[]; readonly yields: boolean } | undefined;
+  /** Other problems, each in a few words. */
+  readonly problems: readonly string[];
+}
+
+const NAMES_SHOWN_MAX = 3;
+
+export function healthOf(facts: HealthFacts): Health {
+  const { damage, apart, online, offline, problems } = facts;
+  if (damage !== '')
+    return error('log-damaged', 'The log of this node is damaged', [
+      'See what can be recovered: skein log check',
+    ]);
+  if (facts.isStarting) return warning('starting', 'This node is looking for its cluster', []);
+  if (!facts.quorum) return withoutQuorum(facts);
+  if (apart !== undefined)
+    return apart.yields ? cutOff(apart.names) : takenOver(facts, apart.names);
+  if (offline.length > 0) return nodesOffline(facts);
+  const summary = `${formatCount(online.length, 'node')} online`;
+  if (problems.length > 0) return warning('degraded', `${summary}, but ${listed(problems)}`, []);
+  return { code: 'healthy', severity: 'ok', summary, details: [] };
+}
+
+function withoutQuorum({ offline, takeover }: HealthFacts): Health {
+  const names = offline.map(({ name }) => name);
+  const lost = `Can't reach ${names.length === 0 ? 'the leader' : listed(names, 'or')}`;
+  if (takeover === undefined)
+    return warning('no-quorum', lost, [
+      'No new modules start until a majority of the voters has elected a leader.',
+    ]);
+  const wait = formatCount(Math.max(1, Math.ceil(takeover.inMs / 1000)), 'second');
+  return takeover.yields
+    ? warning('no-quorum', `${lost}. This node continues alone in ${wait}.`, [
+        'It will accept new runs. Earlier runs wait for the other nodes.',
+      ])
+    : warning('no-quorum', `${lost}. This node takes over in ${wait}.`, [
+        'No new modules start until then.',
+      ]);
+}
+
+function cutOff(names: readonly string[]): Health {
+  const they = names.length === 1 ? 'It' : 'They';
+  return error('cut-off', `This node is cut off from ${listed(names)}`, [
+    `${they} may still be working. New runs start here; earlier runs wait.`,
+    'Everything merges when the network is back.',
+    `If ${names.length === 1 ? 'it is' : 'they are'} permanently lost: skein cluster recover`,
+  ]);
+}
+
+function takenOver({ online, offline }: HealthFacts, absent: readonly string[]): Health {
+  const names = offline.map(({ name }) => name);
+  const here = online.length === 1 ? 'This node has' : 'The remaining nodes have';
+  const fencing = [
+    `Exclusive modules that may still be running on ${listed(absent, 'or')} are on hold.`,
+    `Once you have checked that it is off: skein node vouch ${absent[0]}`,
+  ];
+  if (absent.every((name) => online.includes(name)))
+    return warning('taken-over', `${listed(absent)} ${verb(absent)} back online`, [
+      'The two sides are merging.',
+    ]);
+  // The absent nodes were removed, which does not prove that they are off.
+  if (names.length === 0)
+    return warning('taken-over', `${listed(absent)} may still be running`, fencing);
+  return error('taken-over', `${listed(names)} ${verb(names)} offline. ${here} taken over.`, [
+    `Runs continue on ${listed(online)}.`,
+    ...fencing,
+  ]);
+}
+
+function nodesOffline({ online, offline }: HealthFacts): Health {
+  const names = offline.map(({ name }) => name);
+  const isOne = names.length === 1;
+  const remedy = offline.every(({ stopped }) => stopped)
+    ? `${isOne ? 'It was' : 'They were'} shut down, and will rejoin when started.`
+    : isOne
+      ? 'Check its power and network. It will rejoin automatically.'
+      : 'Check their power and network. They will rejoin automatically.';
+  return error('node-offline', `${listed(names)} ${verb(names)} offline`, [
+    `Runs continue on ${listed(online)}.`,
+    remedy,
+    `If ${isOne ? 'it' : 'a node'} will not return: skein node remove ${isOne ? names[0] : 'NODE'}`,
+  ]);
+}
+
+function warning(code: Health['code'], summary: string, details: string[]): Health {
+  return { code, severity: 'warning', summary, details };
+}
+
+function error(code: Health['code'], summary: string, details: string[]): Health {
+  return { code, severity: 'error', summary, details };
+}
+
+function verb(names: readonly string[]): string {
+  return names.length === 1 ? 'is' : 'are';
+}
+
+/** Formats a list such as `a, b and c`, or `a, b, c and 4 more`. */
+function listed(items: readonly string[], conjunction = 'and'): string {
+  const more = items.length - NAMES_SHOWN_MAX;
+  const shown = more > 1 ? [...items.slice(0, NAMES_SHOWN_MAX), `${more} more`] : items;
+  return shown.length < 2
+    ? shown.join('')
+    : `${shown.slice(0, -1).join(', ')} ${conjunction} ${shown.at(-1)}`;
+}

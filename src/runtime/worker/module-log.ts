@@ -1,0 +1,119 @@
+/**
+ * Logs one line when a module starts on this node, and one when it ends. Beyond
+ * `MODULES_LOGGED_PER_SECOND_MAX`, modules are only counted, so that logging does not limit
+ * throughput.
+ */
+import type { Outcome } from '../../core/cell/spec/types.ts';
+import type { Execution } from '../../ports/executor.ts';
+import type { NodeContext } from '../context.ts';
+
+/**
+ * Number of modules per second whose start and end a node logs. The rest are summarised.
+ * @limit cluster
+ */
+export const MODULES_LOGGED_PER_SECOND_MAX = 20;
+const SUMMARY_MS = 10_000;
+/** The end of a module that ran for this long is logged even if its start was only counted. */
+const LONG_MS = 10_000;
+
+/** Error codes with which a module is stopped, as opposed to failing by itself. */
+const STOPS: ReadonlySet<string> = new Set([
+  'MODULE_CANCELLED',
+  'MODULE_FENCED',
+  'NODE_EXHAUSTED',
+  'NODE_STOPPING',
+  'SUPERVISOR_LOST',
+]);
+
+type Result = 'succeeded' | 'failed' | 'stopped';
+type Counts = Record<'started' | Result, number>;
+type Logged = Pick<Execution, 'runId' | 'runName' | 'attempt'> & {
+  readonly spec: { readonly name: string };
+};
+
+export class ModuleLog {
+  readonly #context: Pick<NodeContext, 'now' | 'note' | 'after'>;
+  #secondEndsAt = -Infinity;
+  #loggedThisSecond = 0;
+  /** The starts and ends that the next summary reports; undefined if none is due. */
+  #counts: Counts | undefined;
+
+  constructor(context: Pick<NodeContext, 'now' | 'note' | 'after'>) {
+    this.#context = context;
+  }
+
+  /**
+   * Logs the start of an execution.
+   * @returns The function that logs its end.
+   */
+  started({ runId, runName, spec, attempt }: Logged): (outcome: Outcome) => void {
+    const startedAt = this.#context.now();
+    const isLogged = this.#mayLog(startedAt);
+    const module = spec.name;
+    const subject = (): string =>
+      `module ${module} of ${runName}${attempt > 1 ? ` (attempt ${attempt})` : ''}`;
+    if (isLogged)
+      this.#context.note('info', 'module-started', `${subject()} started`, {
+        runId,
+        module,
+        attempt,
+      });
+    else this.#count('started');
+    return (outcome) => {
+      const durationMs = Math.round(this.#context.now() - startedAt);
+      const result = resultOf(outcome);
+      if (!isLogged && durationMs < LONG_MS) return this.#count(result);
+      // The error's message is omitted, because it can quote the module's output.
+      const code = outcome.error?.code;
+      const { exitCode } = outcome;
+      this.#context.note(
+        'info',
+        'module-ended',
+        `${subject()} ${result} after ${(durationMs / 1000).toFixed(1)} s`,
+        {
+          runId,
+          module,
+          attempt,
+          result,
+          durationMs,
+          ...(code !== undefined && { code }),
+          ...(exitCode !== null && exitCode !== 0 && { exitCode }),
+        },
+      );
+    };
+  }
+
+  #mayLog(now: number): boolean {
+    if (now >= this.#secondEndsAt) {
+      this.#secondEndsAt = now + 1000;
+      this.#loggedThisSecond = 0;
+    }
+    this.#loggedThisSecond += 1;
+    return this.#loggedThisSecond <= MODULES_LOGGED_PER_SECOND_MAX;
+  }
+
+  #count(what: keyof Counts): void {
+    if (this.#counts === undefined) {
+      this.#counts = { started: 0, succeeded: 0, failed: 0, stopped: 0 };
+      this.#context.after(SUMMARY_MS, () => this.#summarise());
+    }
+    this.#counts[what] += 1;
+  }
+
+  #summarise(): void {
+    const counts = this.#counts!;
+    this.#counts = undefined;
+    const { started, succeeded, failed, stopped } = counts;
+    this.#context.note(
+      'info',
+      'modules-summarised',
+      `modules not logged individually in the last ${SUMMARY_MS / 1000} s: ${started} started, ${succeeded} succeeded, ${failed} failed, ${stopped} stopped`,
+      counts,
+    );
+  }
+}
+
+function resultOf({ ok, error }: Outcome): Result {
+  if (ok) return 'succeeded';
+  return STOPS.has(error?.code ?? '') ? 'stopped' : 'failed';
+}

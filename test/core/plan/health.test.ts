@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { healthOf, type HealthFacts } from '../../../src/core/plan/explain/health.ts';
+import { safetyOf } from '../../../src/core/plan/explain/safety.ts';
+
+const healthy: HealthFacts = {
+  isStarting: false,
+  damage: '',
+  quorum: true,
+  online: ['a', 'b'],
+  offline: [],
+  problems: [],
+};
+const offline = (...names: string[]): HealthFacts['offline'] =>
+  names.map((name) => ({ name, stopped: false }));
+
+const cases: readonly (readonly [Partial<HealthFacts>, string, RegExp?])[] = [
+  [{}, 'ok: 2 nodes online'],
+  [{ problems: ['a reports disk-full'] }, 'warning: 2 nodes online, but a reports disk-full'],
+  [{ offline: offline('c') }, 'error: c is offline', /on a and b.*power.*skein node remove c$/],
+  [{ offline: [{ name: 'c', stopped: true }] }, 'error: c is offline', /It was shut down/],
+  [{ offline: offline('c', 'd', 'e', 'f', 'g') }, 'error: c, d, e and 2 more are offline'],
+  [{ quorum: false }, "warning: Can't reach the leader"],
+  [
+    { quorum: false, offline: offline('c'), takeover: { inMs: 6100, yields: false } },
+    "warning: Can't reach c. This node takes over in 7 seconds.",
+  ],
+  [
+    { quorum: false, offline: offline('c', 'd'), takeover: { inMs: 0, yields: true } },
+    "warning: Can't reach c or d. This node continues alone in 1 second.",
+  ],
+  [
+    { online: ['a'], offline: offline('c'), apart: { names: ['c'], yields: false } },
+    'error: c is offline. This node has taken over.',
+    /skein node vouch c$/,
+  ],
+  [{ apart: { names: ['c'], yields: false } }, 'warning: c may still be running', /vouch c$/],
+  [
+    { offline: offline('c', 'd'), apart: { names: ['c', 'd'], yields: true } },
+    'error: This node is cut off from c and d',
+    /earlier runs wait.*skein cluster recover$/,
+  ],
+];
+
+for (const [facts, expected, advice] of cases)
+  test(`health: ${expected}`, () => {
+    const { severity, summary, details } = healthOf({ ...healthy, ...facts });
+    assert.equal(`${severity}: ${summary}`, expected);
+    if (advice !== undefined) assert.match(details.join(' '), advice);
+  });
+
+test('a node that is left alone is not advised to add a second node', () => {
+  const alone = { voters: 1, alive: 1, standbys: 0, machines: 1, oneCopy: true, quorum: true };
+  assert.deepEqual(safetyOf({ ...alone, offline: 1 }), {
+    losses: 'no other node is online: if this one fails, all work waits',
+    safer: '',
+  });
+  // The second node is leaving or joining, so `--no-vote` is not the reason.
+  assert.equal(safetyOf({ ...alone, machines: 2 }).safer, '');
+});
