@@ -1,36 +1,106 @@
-/** `skein key show`: prints the command that starts another node with this cluster's key. */
+/** `skein key`: shows, rotates and replaces the cluster key. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { SkeinError } from '../../errors.ts';
+import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
+import type { RotationJson } from '../../io/http/routes/key.ts';
+import { acceptKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
 import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
+import { defaultDataDir } from '../../io/paths.ts';
 import { programName } from '../../io/program-name.ts';
+import { runningNodeKey } from '../client/node-key.ts';
+import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { action, type AddCommand } from '../command.ts';
+import { outputOption, printOne, type Format } from '../output/output.ts';
+import { action, clientFor, type AddCommand } from '../command.ts';
+
+const ADDRESSES_SHOWN_MAX = 3;
 
 interface KeyFlags {
   readonly keyFile?: string;
+  readonly dataDir?: string;
+}
+
+interface RotateFlags extends WriteFlags {
+  readonly force?: boolean;
+  readonly output: Format;
 }
 
 export const addKey: AddCommand = (program, context) => {
-  program
-    .command('key')
-    .document({
-      summary: 'Show the cluster key',
-    })
+  const key = program.command('key').document({ summary: 'Show or change the cluster key' });
+  key
     .command('show')
     .document({
       summary: 'Print a command that starts a node with the cluster key',
       details: [
-        'Anyone who has the key can join the cluster and run commands on its nodes, so keep it secret. If the new node cannot find the cluster by mDNS, add `--bootstrap` with the address of an existing node.',
+        'The command has the key and the addresses of the node that is running on this host. If none is running, it has only the key that a node would start with.',
+        'Anyone who has the key can join the cluster and run commands on its nodes, so keep it secret.',
       ],
       examples: [['Print the command to run on a new node', 'skein key show']],
     })
-    .option('--key-file <file>', 'Read the key from this file instead of the default location')
+    .option('--key-file <file>', 'Print the key in this file instead')
+    .option('--data-dir <dir>', 'Print the key of the node that uses this data directory')
     .action(action(context, (flags: KeyFlags) => show(context.io, flags)));
+  withWrite(
+    key
+      .command('rotate')
+      .document({
+        summary: 'Change the cluster key without stopping the cluster',
+        details: [
+          'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
+        ],
+        examples: [
+          ['Change the key on all nodes', 'skein key rotate'],
+          ['Lock out a node that was lost', 'skein key rotate --force'],
+        ],
+      })
+      .option('--force', 'Rotate without the unreachable nodes, which must then join again')
+      .addOption(outputOption()),
+  ).action(action(context, (flags: RotateFlags) => rotate(context.io, flags)));
+  key
+    .command('accept')
+    .document({
+      summary: 'Let a data directory switch to another cluster key',
+      details: [
+        'A node refuses to start with another key than its cluster had. This command allows the key in `SKEIN_KEY` or in the key file, from the next start on. The runs of the node are kept, and are merged into the cluster that has that key.',
+      ],
+      examples: [['Accept a key file that was replaced', 'skein key accept']],
+    })
+    .option('--key-file <file>', 'Read the key from this file instead of the default location')
+    .option('--data-dir <dir>', 'Change this data directory instead of the default one')
+    .action(action(context, (flags: KeyFlags) => accept(context.io, flags)));
 };
 
-function show(io: CliIo, flags: KeyFlags): ExitCode {
+async function show(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
+  const running = flags.keyFile === undefined ? await runningNodeKey(io, flags) : undefined;
+  const key = running?.key ?? (await recordedKey(io, flags)) ?? givenKey(io, flags);
+  const { addresses = [], clusterName = 'skein' } = running ?? {};
+  const options = [
+    ...addresses.slice(0, ADDRESSES_SHOWN_MAX).flatMap((address) => ['--bootstrap', address]),
+    ...(clusterName === 'skein' ? [] : ['--cluster-name', clusterName]),
+  ];
+  line(io.stdout, [`SKEIN_KEY=${key}`, programName(), ...options.map(shellQuote)].join(' '));
+  return exitCodes.ok;
+}
+
+/** Returns the key in a stopped node's data directory, unless the user has named another key. */
+async function recordedKey(io: CliIo, flags: KeyFlags): Promise<string | undefined> {
+  const isNamed = (io.env['SKEIN_KEY'] ?? '') !== '' || (io.env['SKEIN_KEY_FILE'] ?? '') !== '';
+  if (flags.keyFile !== undefined || (isNamed && flags.dataDir === undefined)) return undefined;
+  const dataDir = namedDataDir(io, flags) ?? knownDataDirs(io.env)[0];
+  if (dataDir === undefined) return undefined;
+  if (flags.dataDir !== undefined) checkExists(dataDir);
+  const { Keyring } = await import('../../io/key/keyring.ts');
+  const keyring = Keyring.read(dataDir);
+  // After `skein join`, the key file has the key that the node will start with.
+  const isOutdated = flags.dataDir === undefined && hasAcceptedKey(dataDir);
+  return isOutdated ? undefined : keyring?.key;
+}
+
+/** Returns the key in SKEIN_KEY or in the key file. */
+function givenKey(io: CliIo, flags: KeyFlags): string {
   const fromEnvironment = flags.keyFile === undefined ? io.env['SKEIN_KEY'] : undefined;
   const keyFile = resolve(
     io.cwd,
@@ -45,6 +115,56 @@ function show(io: CliIo, flags: KeyFlags): ExitCode {
   }
   const key = loadClusterKey({ key: fromEnvironment ?? '', keyFile, env: io.env });
   for (const warning of key.warnings) line(io.stderr, `warning: ${warning}`);
-  line(io.stdout, `SKEIN_KEY=${key.text} ${programName()}`);
+  return key.text;
+}
+
+function namedDataDir(io: CliIo, flags: KeyFlags): string | undefined {
+  const named = flags.dataDir ?? io.env['SKEIN_DATA_DIR'] ?? '';
+  return named === '' ? undefined : resolve(io.cwd, named);
+}
+
+function checkExists(dataDir: string): void {
+  if (existsSync(dataDir)) return;
+  throw new SkeinError('OPTION_INVALID', `There is no data directory at ${dataDir}`, {
+    option: 'data-dir',
+    hint: "Give the node's data directory with --data-dir.",
+  });
+}
+
+function accept(io: CliIo, flags: KeyFlags): ExitCode {
+  const dataDir = namedDataDir(io, flags) ?? defaultDataDir(io.env, 0);
+  checkExists(dataDir);
+  const key = givenKey(io, flags);
+  try {
+    acceptKey(dataDir, key);
+  } catch (cause) {
+    const message = `The data directory ${dataDir} cannot be changed: ${(cause as Error).message}`;
+    throw new SkeinError('OPTION_INVALID', message, { option: 'data-dir' }, { cause });
+  }
+  line(io.stdout, `The node in ${dataDir} switches to this key when it is next started with it.`);
+  return exitCodes.ok;
+}
+
+async function rotate(io: CliIo, flags: RotateFlags): Promise<ExitCode> {
+  const result = await sendWrite<RotationJson>(io, clientFor(io, flags), '/api/v1/key:rotate', {
+    body: { force: flags.force === true },
+    requestKey: flags.requestKey,
+  });
+  const { nodeCount, leftOut, unconfirmed, staleSources } = result;
+  printOne(io, flags.output, result, result.fingerprint, () =>
+    [
+      `Rotated the cluster key on ${nodeCount} ${nodeCount === 1 ? 'node' : 'nodes'}. \`${programName()} key show\` prints the new key.`,
+      ...leftOut.map(
+        (node) => `${node} did not get the new key, and must join again (\`skein invite\`).`,
+      ),
+      ...unconfirmed.map(
+        (node) => `${node} has the new key, but accepts the old one too until it reconnects.`,
+      ),
+      ...staleSources.map(
+        ({ node, source }) =>
+          `${node} still has the old key in ${source}. It ignores that key, also after a restart.`,
+      ),
+    ].join('\n'),
+  );
   return exitCodes.ok;
 }

@@ -27,6 +27,11 @@ export interface ClusterKeyInit {
    */
   readonly keyFile?: string;
   /**
+   * The key to write if the key file does not exist.
+   * @default a newly generated key
+   */
+  readonly initial?: string;
+  /**
    * The environment, for XDG_CONFIG_HOME.
    * @default process.env
    */
@@ -86,13 +91,13 @@ export function loadClusterKey(init: ClusterKeyInit = {}): ClusterKey {
       path,
       warnings: secretFileWarnings(path, 'cluster key'),
     };
-  const created = createKeyFile(path);
+  const created = createKeyFile(path, init.initial ?? formatKey(randomBytes(CLUSTER_KEY_BYTES)));
   const key = readKeyFile(path);
   if (key === undefined)
     throw fileError(path, 'created', new Error('it was deleted immediately after creation'));
   return {
     ...parts(key),
-    source: created ? 'created' : 'file',
+    source: created && init.initial === undefined ? 'created' : 'file',
     path,
     warnings: secretFileWarnings(path, 'cluster key'),
   };
@@ -124,6 +129,11 @@ export function fingerprintOf(text: string): string {
   const key = Buffer.from(text, 'base64url');
   const bytes = hkdfSync('sha256', key, new Uint8Array(0), FINGERPRINT_INFO, FINGERPRINT_BYTES);
   return Buffer.from(bytes).toString('hex');
+}
+
+/** Returns the content of the libp2p swarm key file for a valid key. Secret. */
+export function pskOf(text: string): Uint8Array {
+  return parts(Buffer.from(text, 'base64url')).psk;
 }
 
 function keyProblem(text: string): string | undefined {
@@ -161,9 +171,9 @@ function readKeyFile(path: string): Uint8Array | undefined {
 }
 
 /** @returns False if another process created the file first. */
-function createKeyFile(path: string): boolean {
+function createKeyFile(path: string, key: string): boolean {
   try {
-    return createSecretFile(path, formatKey(randomBytes(CLUSTER_KEY_BYTES)));
+    return createSecretFile(path, key);
   } catch (error) {
     throw fileError(path, 'created', error);
   }

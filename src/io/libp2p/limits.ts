@@ -175,3 +175,8 @@ export const CLONE_CHECK_MS = 2000;
 export const CLONE_PROBE_INTERVAL_MS = 60_000;
 /** The maximum number of addresses that are checked for a clone per `CLONE_PROBE_INTERVAL_MS`. */
 export const CLONE_PROBES_MAX = 64;
+
+/** The time for one request of a key rotation, including a dial. A rotation makes four in a row. */
+export const KEY_REQUEST_TIMEOUT_MS = 7000;
+/** The largest message of a key rotation, which lists the IDs of all nodes. */
+export const KEY_MESSAGE_BYTES_MAX = 1024 * 1024;

@@ -38,7 +38,7 @@ import {
 } from './limits.ts';
 import { libp2pLogger } from './logger.ts';
 import { noiseCipher } from './noise-cipher.ts';
-import { privateNetwork } from './protector.ts';
+import { PrivateNetwork } from './protector.ts';
 import { withFastPath } from './channels/fast-path.ts';
 import { linkLocalTcp } from './link-local-tcp.ts';
 import { avoidDecoderExceptions } from './tuning.ts';
@@ -91,7 +91,12 @@ export interface NodeInit {
 /** @throws SkeinError OPTION_INVALID when no port could be bound. */
 export async function startLibp2p(
   init: NodeInit,
-): Promise<{ readonly node: SkeinLibp2p; readonly listening: Listening }> {
+): Promise<{
+  readonly node: SkeinLibp2p;
+  readonly listening: Listening;
+  readonly network: PrivateNetwork;
+}> {
+  const network = new PrivateNetwork(init.psk);
   const { port: wanted, fixed, hosts = ALL_HOSTS } = init.listen;
   const needed = hosts === ALL_HOSTS ? ['0.0.0.0'] : hosts;
   const tries = fixed && wanted !== 0 ? 1 : PORT_TRIES_MAX + 1;
@@ -99,10 +104,10 @@ export async function startLibp2p(
     const port = wanted === 0 ? await anyPort(needed[0]!) : wanted + i;
     if (!(await isFree(needed, port))) continue;
     const listening = { hosts, port };
-    const node = await createNode(init, listening);
+    const node = await createNode(init, listening, network);
     try {
       await node.start();
-      return { node, listening };
+      return { node, listening, network };
     } catch (error) {
       if (!/EADDRINUSE/.test(String(error))) throw cannotListen(hosts, port, error);
       // Another process took the port between the check and the bind.
@@ -117,7 +122,11 @@ export async function startLibp2p(
   );
 }
 
-async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLibp2p> {
+async function createNode(
+  init: NodeInit,
+  listening: Listening,
+  network: PrivateNetwork,
+): Promise<SkeinLibp2p> {
   const { hosts, port } = listening;
   const muxer = yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } });
   const encrypter = noise({ crypto: noiseCipher });
@@ -138,7 +147,7 @@ async function createNode(init: NodeInit, listening: Listening): Promise<SkeinLi
         inboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
       }),
     ],
-    connectionProtector: privateNetwork(init.psk),
+    connectionProtector: () => network,
     connectionEncrypters: [
       (components: Parameters<typeof encrypter>[0]) =>
         withCloneCheck(encrypter(components), components.peerId, init.clones),

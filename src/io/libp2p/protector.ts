@@ -9,24 +9,19 @@
  * closes, so that CONNECTIONS_MAX connections fit.
  */
 import { preSharedKey, type ProtectorComponents } from '@libp2p/pnet';
-import type { ConnectionProtector, MultiaddrConnection } from '@libp2p/interface';
-import { CIPHER_CHUNK_BYTES } from './limits.ts';
+import type { AbortOptions, ConnectionProtector, MultiaddrConnection } from '@libp2p/interface';
+import { bareAddress } from './addresses.ts';
+import { CIPHER_CHUNK_BYTES, KNOWN_PEERS_MAX } from './limits.ts';
+import { withSecondKey, type Cipher, type Ciphers } from './second-key.ts';
 
-interface Cipher {
-  update(bytes: Uint8Array): Uint8Array;
-  final(): void;
-}
-
-interface BoxFields {
+interface BoxFields extends Ciphers {
   maxMessageSize?: number;
-  inboundXor: Cipher;
-  outboundXor: Cipher;
 }
 
 /** @param psk The content of a swarm key file. */
 export function privateNetwork(
   psk: Uint8Array,
-): (components: ProtectorComponents) => ConnectionProtector {
+): (components?: ProtectorComponents) => ConnectionProtector {
   const create = preSharedKey({ psk });
   return () => {
     const protector = create();
@@ -35,6 +30,56 @@ export function privateNetwork(
         bounded((await protector.protect(connection, options)) as MultiaddrConnection),
     };
   };
+}
+
+/** A private network whose key can be rotated. Each key is the content of a swarm key file. */
+export class PrivateNetwork implements ConnectionProtector {
+  #current: Uint8Array;
+  #next: Uint8Array | undefined;
+  /** The addresses whose next dial uses the next key, because their last one used the current. */
+  readonly #triedCurrent = new Set<string>();
+  readonly #open = new Set<MultiaddrConnection>();
+
+  constructor(psk: Uint8Array) {
+    this.#current = psk;
+  }
+
+  setKeys(current: Uint8Array, next?: Uint8Array): void {
+    this.#current = current;
+    this.#next = next;
+    this.#triedCurrent.clear();
+  }
+
+  /** Closes all connections except those with these remote multiaddrs. */
+  closeAllBut(addresses: readonly string[]): void {
+    const kept = new Set(addresses.map(bareAddress));
+    for (const connection of this.#open)
+      if (!kept.has(bareAddress(connection.remoteAddr.toString())))
+        connection.abort(new Error('the cluster key was rotated'));
+  }
+
+  async protect(
+    connection: MultiaddrConnection,
+    options?: AbortOptions,
+  ): Promise<MultiaddrConnection> {
+    if (connection.status === 'open') this.#open.add(connection);
+    connection.addEventListener('close', () => this.#open.delete(connection));
+    const isInbound = connection.direction === 'inbound';
+    const psk = isInbound ? this.#current : this.#keyToDial(connection.remoteAddr.toString());
+    const protect = (): Promise<MultiaddrConnection> =>
+      privateNetwork(psk)().protect(connection, options) as Promise<MultiaddrConnection>;
+    const second = isInbound ? this.#next : undefined;
+    return second === undefined ? protect() : withSecondKey(connection, second, protect);
+  }
+
+  /** Alternates between the keys, because the peer may already have finished the rotation. */
+  #keyToDial(address: string): Uint8Array {
+    if (this.#next === undefined) return this.#current;
+    if (this.#triedCurrent.delete(address)) return this.#next;
+    if (this.#triedCurrent.size >= KNOWN_PEERS_MAX) this.#triedCurrent.clear();
+    this.#triedCurrent.add(address);
+    return this.#current;
+  }
 }
 
 /**

@@ -45,6 +45,8 @@ import { channels, protocolOf, versionsFromIdentify } from './channels/link.ts';
 import { startLibp2p, type ListenOptions, type SkeinLibp2p } from './node.ts';
 import type { Family } from './discovery/multicast.ts';
 import { TransportLog } from './transport-log.ts';
+import { KEY_CHANNEL_LEVEL, Libp2pKeyChannel, type KeyChannel } from './key-channel.ts';
+import type { PrivateNetwork } from './protector.ts';
 import { PeerTable } from './peer-table.ts';
 import { listensAt } from './port-probe.ts';
 import { redial } from './redial.ts';
@@ -89,6 +91,8 @@ export interface Libp2pTransportInit {
 export interface Libp2pTransport extends Transport {
   /** The port in use, which may be higher than the requested one. */
   readonly port: number;
+  /** The means to rotate the cluster key. */
+  readonly keys: KeyChannel;
   /**
    * Sets whether the node is still looking for a cluster. If so, it sends an mDNS query every
    * second instead of every 10 seconds. This has no effect without mDNS.
@@ -109,7 +113,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   const bootstrap = init.bootstrap.map((text) => parseAddress(text, 'bootstrap'));
   const announce = (init.announce ?? []).map((text) => withoutZone(parseAddress(text, 'announce')));
   const gate = Promise.withResolvers<(channel: Channel, ...stream: InboundStream) => void>();
-  const { node, listening } = await startLibp2p({
+  const { node, listening, network } = await startLibp2p({
     ...init,
     announce,
     clones: cloneCheck(init),
@@ -127,7 +131,10 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
       },
     );
   }
-  return new TransportOnLibp2p({ ...init, bootstrap, announce }, node, listening, gate.resolve);
+  const settings = { ...init, bootstrap, announce };
+  const transport = new TransportOnLibp2p(settings, node, network, listening, gate.resolve);
+  if ((init.level ?? LEVEL) >= KEY_CHANNEL_LEVEL) await transport.keys.listen();
+  return transport;
 }
 
 /** If two processes share a key, the later one stops and the earlier one logs a warning. */
@@ -165,6 +172,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly self: NodeId;
   readonly bootId: string;
   readonly port: number;
+  readonly keys: Libp2pKeyChannel;
   readonly #listening: Listening;
   readonly #init: Libp2pTransportInit;
   readonly #node: SkeinLibp2p;
@@ -184,6 +192,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   constructor(
     init: Libp2pTransportInit,
     node: SkeinLibp2p,
+    network: PrivateNetwork,
     listening: Listening,
     admit: (inbound: (channel: Channel, ...stream: InboundStream) => void) => void,
   ) {
@@ -205,6 +214,19 @@ class TransportOnLibp2p implements Libp2pTransport {
       dial: (address) => void quiet.dialAny(inZones([address], zonesToTry()), ''),
     });
     this.#gossip = new Gossip(node.services.gossip, init.clusterName, this.#notes);
+    this.keys = new Libp2pKeyChannel({
+      node,
+      network,
+      clusterName: init.clusterName,
+      peers: () => this.peers(),
+      dial: async (peer, addresses) => {
+        const known = [...addresses, ...this.addressesOf(peer)].flatMap(
+          (address) => bareAddress(address) ?? [],
+        );
+        const result = await quiet.dialAny(this.#order(peer, [...new Set(known)]), peer);
+        return 'connection' in result ? result.connection : undefined;
+      },
+    });
   }
 
   start(events: TransportEvents): void {
@@ -391,7 +413,10 @@ class TransportOnLibp2p implements Libp2pTransport {
       clock,
       notes,
       events,
-      up: (peer) => dialer.up(peer, hostPort(table.linkAddress(peer))?.host ?? ''),
+      up: (peer) => {
+        this.keys.peerUp();
+        dialer.up(peer, hostPort(table.linkAddress(peer))?.host ?? '');
+      },
       gone: (peer, wasUp) => {
         dialer.gone(peer, wasUp);
         if (wasUp) bootstrap.gone(peer);

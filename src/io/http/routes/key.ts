@@ -2,7 +2,9 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../../errors.ts';
+import type { RotateOptions } from '../../key/rotation.ts';
 import { route } from '../server/route.ts';
+import { keyHeader, keyOf } from '../server/writes.ts';
 
 const keySchema = z
   .object({
@@ -12,10 +14,32 @@ const keySchema = z
   })
   .meta({ id: 'ClusterKey' });
 
+const rotateBodySchema = z
+  .strictObject({
+    force: z.boolean().optional().describe('Rotate even if some nodes are unreachable'),
+  })
+  .optional();
+
+const rotationSchema = z
+  .object({
+    fingerprint: z.string().describe('Identifies the current key without revealing it'),
+    nodeCount: z.int().describe('The number of nodes that have the new key'),
+    leftOut: z.array(z.string()).describe('The unreachable nodes, which must join again'),
+    unconfirmed: z
+      .array(z.string())
+      .describe('The nodes that have the new key, but may accept the old one until they reconnect'),
+    staleSources: z
+      .array(z.object({ node: z.string(), source: z.string() }))
+      .describe('The variables and key files that still hold the old key, which is ignored'),
+  })
+  .meta({ id: 'KeyRotation' });
+
 export type KeyJson = z.output<typeof keySchema>;
+export type RotationJson = z.output<typeof rotationSchema>;
 
 export interface KeyService {
   show(): KeyJson;
+  rotate(options: RotateOptions): Promise<RotationJson>;
 }
 
 export function keyRoutes(
@@ -43,5 +67,19 @@ export function keyRoutes(
         hint: "Run `skein key show` on the node's host, as the node's user.",
       });
     },
+  );
+  route(
+    app,
+    'POST',
+    '/api/v1/key::rotate',
+    {
+      role: 'admin',
+      summary: 'Change the cluster key on all nodes',
+      description: 'The response does not contain the key.',
+      headers: keyHeader,
+      body: rotateBodySchema,
+      answer: rotationSchema,
+    },
+    ({ headers, body }) => service().rotate({ force: body?.force === true, ...keyOf(headers) }),
   );
 }

@@ -1,0 +1,148 @@
+/**
+ * The keys of a data directory: the one that its log runs under, the one that a rotation is about
+ * to introduce, and the earlier ones. Every change is synced to disk before it takes effect.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { SkeinError } from '../../errors.ts';
+import { replaceSecretFile } from './secret-file.ts';
+
+const KEYRING_FILE = 'keyring.json';
+
+const keySchema = z.string().regex(/^[\w-]{43}$/);
+
+/** What a repeated request needs to know about a finished rotation. */
+const outcomeSchema = z.object({
+  requestKey: z.string(),
+  nodeCount: z.number(),
+  /** The names of the nodes that did not get the new key. */
+  leftOut: z.array(z.string()),
+});
+
+export const rotationSchema = z.object({
+  /** The new key. Secret. */
+  key: keySchema,
+  requestKey: z.string(),
+  /** The ID of the node that decides whether the rotation takes effect. */
+  coordinator: z.string(),
+  /** The IDs of all nodes that get the new key. */
+  nodes: z.array(z.string()),
+  leftOut: z.array(z.string()),
+});
+
+const stateSchema = z.looseObject({
+  key: keySchema,
+  /** The key file that last held `key`, or '' if the key came from elsewhere. */
+  keyFile: z.string(),
+  /** Whether the node has ever been connected to another node. */
+  hasMetPeers: z.boolean(),
+  /** A rotation that this node has stored, but whose outcome it does not know yet. */
+  pending: rotationSchema.optional(),
+  /** The earlier keys, oldest first. `rotation` is set if a rotation retired the key. */
+  earlier: z.array(z.object({ key: keySchema, rotation: outcomeSchema.optional() })),
+});
+
+export type Rotation = z.output<typeof rotationSchema>;
+export type RotationOutcome = z.output<typeof outcomeSchema>;
+type KeyringState = z.output<typeof stateSchema>;
+
+/** Only the process that holds the directory's lock may change it. Changes throw disk errors. */
+export class Keyring {
+  readonly dataDir: string;
+  #state: KeyringState;
+
+  private constructor(dataDir: string, state: KeyringState) {
+    this.dataDir = dataDir;
+    this.#state = state;
+  }
+
+  /**
+   * @returns Undefined if the directory is new, or was written by a version without keyrings.
+   * @throws SkeinError OPTION_INVALID if the file is unreadable or damaged.
+   */
+  static read(dataDir: string): Keyring | undefined {
+    const path = join(dataDir, KEYRING_FILE);
+    try {
+      return new Keyring(dataDir, stateSchema.parse(JSON.parse(readFileSync(path, 'utf8'))));
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT') return undefined;
+      // A parser's message could quote a key, so it is not passed on.
+      throw new SkeinError('OPTION_INVALID', `${path} cannot be read: ${code ?? 'it is damaged'}`, {
+        path,
+        hint: 'Restore the file, or move it away and start the node with the key of its cluster.',
+      });
+    }
+  }
+
+  static create(dataDir: string, key: string, keyFile: string): Keyring {
+    const keyring = new Keyring(dataDir, { key, keyFile, hasMetPeers: false, earlier: [] });
+    keyring.#update({});
+    return keyring;
+  }
+
+  /** The current key as text. Secret. */
+  get key(): string {
+    return this.#state.key;
+  }
+
+  get keyFile(): string {
+    return this.#state.keyFile;
+  }
+
+  get hasMetPeers(): boolean {
+    return this.#state.hasMetPeers;
+  }
+
+  get pending(): Rotation | undefined {
+    return this.#state.pending;
+  }
+
+  /** The keys used before, oldest first. They admit no node, and serve to read old data. Secret. */
+  get earlierKeys(): string[] {
+    return this.#state.earlier.map(({ key }) => key);
+  }
+
+  wasRotatedOut(key: string): boolean {
+    return this.#state.earlier.some((old) => old.key === key && old.rotation !== undefined);
+  }
+
+  outcomeOf(requestKey: string): RotationOutcome | undefined {
+    return this.#state.earlier.find(({ rotation }) => rotation?.requestKey === requestKey)
+      ?.rotation;
+  }
+
+  setKeyFile(keyFile: string): void {
+    if (keyFile !== this.keyFile) this.#update({ keyFile });
+  }
+
+  notePeer(): void {
+    if (!this.hasMetPeers) this.#update({ hasMetPeers: true });
+  }
+
+  /** Switches to a key that the user has given. */
+  replace(key: string, keyFile: string): void {
+    const earlier = [...this.#state.earlier.filter((old) => old.key !== key), { key: this.key }];
+    this.#update({ key, keyFile, earlier, pending: undefined });
+  }
+
+  prepare(pending: Rotation): void {
+    this.#update({ pending });
+  }
+
+  abort(): void {
+    this.#update({ pending: undefined });
+  }
+
+  commit({ key, requestKey, nodes, leftOut }: Rotation): void {
+    const retired = { key: this.key, rotation: { requestKey, nodeCount: nodes.length, leftOut } };
+    this.#update({ key, earlier: [...this.#state.earlier, retired], pending: undefined });
+  }
+
+  #update(change: Partial<KeyringState>): void {
+    const state = { ...this.#state, ...change };
+    replaceSecretFile(join(this.dataDir, KEYRING_FILE), JSON.stringify(state));
+    this.#state = state;
+  }
+}
