@@ -3,8 +3,10 @@
  * data directory has recorded. A log that other nodes share changes its key only by a rotation or
  * with the user's consent. Otherwise the node would continue the cluster's runs on its own.
  */
+import { existsSync } from 'node:fs';
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
+import { logDirectory } from '../log-directory/directories.ts';
 import { programName } from '../program-name.ts';
 import { clearAcceptedKey, isKeyAccepted } from './accepted-key.ts';
 import { loadClusterKey, pskOf, type ClusterKey, type ClusterKeyInit } from './cluster-key.ts';
@@ -66,7 +68,7 @@ function reconcile(keyring: Keyring, given: ClusterKey, isDefaultFile: boolean):
       return [
         `ignoring the key in ${origin}, because the data directory has another cluster key; to switch to the key in that file, run \`${command('accept')}\` and restart the node`,
       ];
-    if (keyring.hasMetPeers) {
+    if (keyring.hasMetPeers && existsSync(logDirectory(dataDir))) {
       const file =
         isDefaultFile || given.path === '' ? '' : ` --key-file ${shellQuoteFile(origin)}`;
       const accept = `${given.path === '' ? 'SKEIN_KEY=… ' : ''}${command('accept')}${file}`;

@@ -27,7 +27,7 @@ function host(t: TestContext): Host {
   t.after(() => rmSync(root, { recursive: true }));
   const env = { XDG_CONFIG_HOME: join(root, 'config'), XDG_DATA_HOME: join(root, 'data') };
   const dataDir = defaultDataDir(env, 0);
-  mkdirSync(dataDir, { recursive: true });
+  mkdirSync(join(dataDir, 'log'), { recursive: true });
   const start: Host['start'] = (given) => chooseKey(dataDir, { ...given, env });
   return { env, dataDir, keyFile: defaultKeyFile(env), start };
 }
@@ -74,6 +74,13 @@ test('a member refuses another key from any source, until the user accepts it', 
   assert.throws(() => start({ key: formatKey(new Uint8Array(32)) }), isMismatch);
   assert.equal(start({ key: B }).key.text, B);
   assert.throws(() => start({ key: A }), isMismatch);
+});
+
+test('a former member whose log was deleted takes any key', (t) => {
+  const { start, dataDir } = host(t);
+  start({ key: A }).keyring.notePeer();
+  rmSync(join(dataDir, 'log'), { recursive: true });
+  assert.equal(start({ key: B }).key.text, B);
 });
 
 test('a saved key applies at the next start, and the previous one is kept', (t) => {
