@@ -32,7 +32,9 @@ export const errorCodes = {
   NO_QUORUM: 'The cluster has lost its quorum (a majority of the voters) and cannot accept writes.',
   CELL_CLOSED: 'The cell (Raft group) was closed, because its nodes have joined another cell.',
   KEY_MISMATCH:
-    'The handshake with a peer failed, most likely because it has a different cluster key.',
+    'A peer most likely has a different cluster key, or the data directory belongs to another key.',
+  KEY_ROTATION_FAILED:
+    'The cluster key was not changed, because a node is unreachable, too old or in another rotation.',
   VERSION_MISMATCH:
     'A peer uses an incompatible protocol version, or some nodes are too old to support the request.',
   API_UNREACHABLE: 'No node responds at the API address or Unix socket.',

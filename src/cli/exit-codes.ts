@@ -49,6 +49,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   RUN_SUCCEEDED: conflict,
   RUN_SPEC_GONE: conflict,
   KEY_EXPIRED: conflict,
+  KEY_ROTATION_FAILED: conflict,
   REQUEST_KEY_USED: conflict,
   LIMIT_EXCEEDED: conflict,
   DATA_DIR_LOCKED: conflict,

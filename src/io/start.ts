@@ -40,7 +40,10 @@ import { openLogDirectory } from './log-directory/directories.ts';
 import { listenHttp, type HttpListener } from './http/server/listen.ts';
 import type { CertificateFiles } from './http/tls/certificate-files.ts';
 import { loadNodeCertificate } from './http/tls/node-certificate.ts';
-import { loadClusterKey, type ClusterKey } from './key/cluster-key.ts';
+import { chooseKey } from './key/choose-key.ts';
+import type { ClusterKey } from './key/cluster-key.ts';
+import type { Keyring } from './key/keyring.ts';
+import { KeyRotator } from './key/rotation.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
@@ -91,6 +94,7 @@ interface Basis {
   readonly options: NodeOptions;
   readonly extras: StartExtras;
   readonly key: ClusterKey;
+  readonly keyring: Keyring;
   readonly dataDir: DataDir;
   readonly identity: NodeKey;
   /** The access policy of the HTTP API. It is undefined if the node serves no HTTP. */
@@ -119,7 +123,7 @@ async function assemble(
   opened: Array<() => unknown>,
 ): Promise<RunningNode> {
   const basis = await settle(options, extras, opened);
-  const { key, dataDir, access, name } = basis;
+  const { key, keyring, dataDir, access, name } = basis;
   const { observer } = extras;
   const exit = Promise.withResolvers<NodeExit>();
   const ports = await openPorts(basis, (address) =>
@@ -129,6 +133,9 @@ async function assemble(
   const runtime = createRuntime(basis, ports, exit.resolve);
   opened.push(() => runtime.stop());
   const api = new RuntimeNodeApi(runtime);
+  const { self, keys: channel } = transport;
+  const rotator = new KeyRotator({ key, keyring, self, channel, api, observer });
+  opened.push(() => rotator.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
   const listen = {
     allowedHosts: [name, ...options.httpAllowHost],
@@ -153,10 +160,11 @@ async function assemble(
           joinCommands: () => joinLines(transport, key, options).map(({ text }) => text),
           keys: {
             show: () => ({
-              key: key.text,
+              key: keyring.key,
               clusterName: options.clusterName,
               addresses: transport.joinAddresses(),
             }),
+            rotate: (request) => rotator.rotate(request),
           },
           version: VERSION,
           token: access.token,
@@ -174,6 +182,7 @@ async function assemble(
     ...ports,
     http,
     submissions,
+    rotator,
     dataDir,
     timers: [
       watchLoad(runtime, transport, dataDir.path),
@@ -227,14 +236,14 @@ async function settle(
   opened: Array<() => unknown>,
 ): Promise<Basis> {
   const { observer } = extras;
-  const key = loadClusterKey({ key: options.key, keyFile: options.keyFile });
-  for (const warning of key.warnings)
-    observer.notify({ level: 'warn', event: 'cluster-key', message: warning });
   const dataDir = await acquireDataDir(options.dataDir === '' ? {} : { dataDir: options.dataDir });
   opened.push(() => dataDir.release());
   if (dataDir.slot === undefined) rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
     observer.notify({ level: 'warn', event: 'data-dir-open', message });
+  const { key, keyring } = chooseKey(dataDir.path, { key: options.key, keyFile: options.keyFile });
+  for (const warning of key.warnings)
+    observer.notify({ level: 'warn', event: 'cluster-key', message: warning });
   const identity = await loadNodeKey(dataDir.path);
   const access =
     extras.http === false ? undefined : await accessOf(options, key, dataDir, observer);
@@ -259,6 +268,7 @@ async function settle(
     options,
     extras,
     key,
+    keyring,
     dataDir,
     identity,
     access,
@@ -414,6 +424,7 @@ interface Parts {
   readonly blobStore: DirectoryBlobStore;
   readonly http: HttpListener | undefined;
   readonly submissions: SubmissionThreads;
+  readonly rotator: KeyRotator;
   readonly dataDir: DataDir;
   readonly timers: readonly NodeJS.Timeout[];
 }
@@ -454,6 +465,7 @@ function closeAll(parts: Parts): Promise<void> {
       for (const timer of parts.timers) clearInterval(timer);
       parts.submissions.close();
       await parts.http?.close();
+      parts.rotator.stop();
       parts.runtime.stop();
       await parts.transport.stopped();
       await new Promise<void>((resolve) => parts.executor.stop(resolve));

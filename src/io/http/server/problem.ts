@@ -47,6 +47,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   RUN_SUCCEEDED: 409,
   RUN_SPEC_GONE: 410,
   KEY_EXPIRED: 409,
+  KEY_ROTATION_FAILED: 409,
   REQUEST_KEY_USED: 422,
   REQUEST_TOO_LARGE: 413,
   LIMIT_EXCEEDED: 429,
