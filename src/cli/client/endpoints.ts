@@ -12,6 +12,8 @@ export interface Endpoint {
   /** The name of the endpoint in messages. */
   readonly shown: string;
   readonly socketPath?: string;
+  /** The data directory that the socket belongs to. */
+  readonly dataDir?: string;
   /**
    * The reason why this endpoint must not be used, or '' if it is usable.
    * @default ''
@@ -66,7 +68,7 @@ function localSockets(env: CliIo['env']): Endpoint[] {
 
 function socketEndpoint(dataDir: string, env: CliIo['env']): Endpoint {
   const { path, problem } = localSocketOf(dataDir, env);
-  return { shown: `the node in ${dataDir}`, socketPath: path, problem };
+  return { shown: `the node in ${dataDir}`, socketPath: path, dataDir, problem };
 }
 
 function urlEndpoint(text: string, origin: string, env: CliIo['env']): Endpoint {

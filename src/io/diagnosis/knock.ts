@@ -1,0 +1,93 @@
+/** Finds out what is at a TCP address, without the cluster key. */
+import { lookup } from 'node:dns/promises';
+import { readFileSync } from 'node:fs';
+import { connect, isIP } from 'node:net';
+import type { HostPort } from '../libp2p/addresses.ts';
+
+export type KnockFailure =
+  /** The DNS name has no address. */
+  | 'unresolved'
+  /** No host has this address, or there is no route to it. */
+  | 'no-host'
+  /** The host is on the local network, but its port does not respond or is prohibited. */
+  | 'blocked'
+  /** Nothing responded. A firewall and a missing host look the same from behind a router. */
+  | 'silent'
+  /** This host's own firewall forbids the connection. */
+  | 'forbidden'
+  | 'refused'
+  /** The port accepted the connection, but sent nothing. */
+  | 'mute'
+  /** The port belongs to another program, or to a node's HTTP server. */
+  | 'other-program';
+
+/** This exceeds the 3 s after which Linux gives up looking for a host on the local network. */
+const KNOCK_MS = 5000;
+/** A node opens every connection with a random nonce of this size. */
+const NONCE_BYTES = 24;
+const ADDRESSES_MAX = 4;
+
+/** Returns the IP address at which a node responded, or the failure. */
+export async function knock({
+  host,
+  port,
+}: HostPort): Promise<HostPort | { readonly failure: KnockFailure }> {
+  const hosts = isIP(host) === 0 ? await resolved(host) : [host];
+  const failures = await Promise.all(hosts.map((ip) => knockAt({ host: ip, port })));
+  const open = hosts[failures.indexOf(undefined)];
+  return open === undefined ? { failure: failures[0] ?? 'unresolved' } : { host: open, port };
+}
+
+async function resolved(name: string): Promise<string[]> {
+  const answers = await lookup(name, { all: true, order: 'ipv4first' }).catch(() => []);
+  return answers.slice(0, ADDRESSES_MAX).map(({ address }) => address);
+}
+
+function knockAt({ host, port }: HostPort): Promise<KnockFailure | undefined> {
+  return new Promise((resolve) => {
+    let isConnected = false;
+    let received = Buffer.alloc(0);
+    const socket = connect({ host, port, timeout: KNOCK_MS }, () => {
+      isConnected = true;
+      // A node takes this for a nonce, and an HTTP server responds with an error in plain text.
+      socket.write(Buffer.alloc(NONCE_BYTES));
+    });
+    const end = (failure: KnockFailure | undefined): void => {
+      socket.destroy();
+      resolve(failure);
+    };
+    socket.on('data', (bytes: Buffer) => {
+      received = Buffer.concat([received, bytes]);
+      if (received.length < NONCE_BYTES) return;
+      end(
+        received.subarray(0, NONCE_BYTES).some((byte) => byte > 127) ? undefined : 'other-program',
+      );
+    });
+    socket.on('end', () => end('other-program'));
+    socket.on('timeout', () => {
+      if (isConnected) end(received.length === 0 ? 'mute' : 'other-program');
+      else end(isNeighbour(host) ? 'blocked' : 'silent');
+    });
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (isConnected) end('other-program');
+      else if (code === 'ECONNREFUSED') end('refused');
+      else if (code === 'EPERM') end('forbidden');
+      // A firewall that rejects a connection causes the same error as a missing host, except that
+      // IPv6 reports it as EACCES.
+      else end(code === 'EACCES' || isNeighbour(host) ? 'blocked' : 'no-host');
+    });
+  });
+}
+
+/** Returns whether the host has responded to ARP, which firewalls do not filter. Linux only. */
+function isNeighbour(host: string): boolean {
+  const complete = 0x2;
+  try {
+    return readFileSync('/proc/net/arp', 'utf8')
+      .split('\n')
+      .map((row) => row.split(/\s+/))
+      .some(([address, , flags]) => address === host && (Number(flags) & complete) !== 0);
+  } catch {
+    return false;
+  }
+}

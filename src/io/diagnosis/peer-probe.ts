@@ -1,0 +1,104 @@
+/**
+ * Performs the real handshake with a node, under a temporary identity. The probe reads the node's
+ * hello message but never sends its own, so the node does not count it as a peer. The node drops
+ * such a connection after HELLO_TIMEOUT_MS, which bounds the time for measurements.
+ */
+import type { Connection, Libp2p } from '@libp2p/interface';
+import { noise } from '@libp2p/noise';
+import { yamux } from '@libp2p/yamux';
+import { multiaddr } from '@multiformats/multiaddr';
+import { createLibp2p } from 'libp2p';
+import { addressAt, inZones, socketAddress, type HostPort } from '../libp2p/addresses.ts';
+import { decodeHello, type Hello } from '../libp2p/channels/hello.ts';
+import { readChannel } from '../libp2p/channels/in-channel.ts';
+import { channels, protocolOf } from '../libp2p/channels/link.ts';
+import { listInterfaces } from '../libp2p/discovery/interfaces.ts';
+import { DIAL_TIMEOUT_MS, HELLO_TIMEOUT_MS, ZONES_TRIED_MAX } from '../libp2p/limits.ts';
+import { linkLocalTcp } from '../libp2p/link-local-tcp.ts';
+import { libp2pLogger } from '../libp2p/logger.ts';
+import { noiseCipher } from '../libp2p/noise-cipher.ts';
+import { privateNetwork } from '../libp2p/protector.ts';
+import { knock, type KnockFailure } from './knock.ts';
+import { measureLink, type LinkMeasures } from './measure-link.ts';
+
+export type ProbeFailure =
+  | KnockFailure
+  /** A node responded, but the handshake failed. */
+  | 'key'
+  /** The handshake succeeded, but the node sent no hello message that this version can read. */
+  | 'version';
+
+export type ProbeResult =
+  | { readonly failure: ProbeFailure }
+  | { readonly hello: Hello; readonly measures: LinkMeasures };
+
+/** One failed handshake does not prove a wrong key, because a busy node may time out. */
+const HANDSHAKE_TRIES = 2;
+
+/**
+ * @param address A multiaddr.
+ * @param psk The `psk` of the cluster key.
+ * @param measure Whether to measure the link too, which takes about a second.
+ */
+export async function probePeer(
+  address: string,
+  psk: Uint8Array,
+  measure = false,
+): Promise<ProbeResult> {
+  const zones = listInterfaces().filter(({ internal, zone }) => !internal && zone !== '');
+  const places = inZones([address], zones.map(({ zone }) => zone).slice(0, ZONES_TRIED_MAX))
+    .map(socketAddress)
+    .filter((place) => place !== undefined);
+  const knocks = await Promise.all(places.map(knock));
+  const found = knocks.find((one) => 'host' in one) ?? knocks[0] ?? { failure: 'no-host' };
+  if ('failure' in found) return found;
+  for (let tries = 1; ; tries++) {
+    const result = await handshake(found, psk, measure);
+    if ('hello' in result || tries === HANDSHAKE_TRIES) return result;
+  }
+}
+
+async function handshake(place: HostPort, psk: Uint8Array, measure: boolean): Promise<ProbeResult> {
+  const node = await createLibp2p({
+    logger: libp2pLogger(undefined),
+    transports: [linkLocalTcp({})],
+    connectionProtector: privateNetwork(psk),
+    connectionEncrypters: [noise({ crypto: noiseCipher })],
+    streamMuxers: [yamux()],
+    connectionGater: { denyDialMultiaddr: () => false },
+    connectionMonitor: { enabled: false },
+  });
+  const greeting = Promise.withResolvers<Hello | undefined>();
+  const timer = setTimeout(() => greeting.resolve(undefined), DIAL_TIMEOUT_MS + HELLO_TIMEOUT_MS);
+  let connection: Connection | undefined;
+  try {
+    await receiveHello(node, greeting.resolve);
+    connection = await node
+      .dial(multiaddr(addressAt(place)), { signal: AbortSignal.timeout(DIAL_TIMEOUT_MS) })
+      .catch(() => undefined);
+    if (connection === undefined) return { failure: 'key' };
+    connection.addEventListener('close', () => greeting.resolve(undefined));
+    const hello = await greeting.promise;
+    if (hello === undefined) return { failure: 'version' };
+    return { hello, measures: measure ? await measureLink(connection) : {} };
+  } finally {
+    clearTimeout(timer);
+    connection?.abort(new Error('the probe has finished'));
+    await node.stop();
+  }
+}
+
+/** Accepts all channels, because a node takes a refused channel for an incompatible version. */
+async function receiveHello(node: Libp2p, received: (hello: Hello) => void): Promise<void> {
+  for (const channel of channels)
+    await node.handle(protocolOf(channel), (stream) =>
+      readChannel(channel, stream, {
+        hello: (bytes) => {
+          received(decodeHello(bytes));
+          return false;
+        },
+        message: () => undefined,
+        broken: () => undefined,
+      }),
+    );
+}
