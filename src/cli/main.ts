@@ -3,6 +3,8 @@ import { CommanderError, type Command } from 'commander';
 import { SkeinError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
+import { addAudit } from './commands/access/audit.ts';
+import { addToken } from './commands/access/token.ts';
 import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
 import { printError } from './errors.ts';
@@ -100,6 +102,7 @@ const commandGroups: Readonly<
   'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
   'Cluster commands': [addNode, addKey, addCluster, addLog],
   'Configuration commands': [addConfig],
+  'Access commands': [addToken, addAudit],
   'Storage commands': [addBlob, addCache],
   'Other commands': [addCompletion, addVersion],
 };

@@ -14,6 +14,7 @@ import { evaluateEnv } from '../pipeline/expressions/expressions.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
+import { ClusterAccess } from '../runtime/client/cluster-access.ts';
 import { RuntimeNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
@@ -168,6 +169,7 @@ async function assemble(
           },
           version: VERSION,
           token: access.token,
+          clusterAccess: new ClusterAccess(runtime),
           isTrusted: access.isTrusted,
           userOf: access.userOf,
           ...listen,

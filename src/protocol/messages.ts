@@ -8,10 +8,11 @@
  * only to nodes whose level supports it.
  */
 import { replyShape, resultVerdict } from '../core/cell/spec/reply.ts';
-import { ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
+import { AUDIT_BATCH_MAX, ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec/types.ts';
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
+import { actor, change } from '../records/access.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import {
   added,
@@ -112,7 +113,7 @@ const write = added(5, name);
  * `bytes` of the enclosing message.
  */
 const clientRequest = union({
-  submit: struct({ requestKey: name }),
+  submit: struct({ requestKey: name, by: added(5, actor) }),
   cancel: struct({ run: count, reason: longText, write }),
   drain: struct({ node, on: flag, write }),
   pauseRun: struct({ run: count, on: flag, reason: longText, write }),
@@ -126,6 +127,7 @@ const clientRequest = union({
      * leader supports this field before setting it.
      */
     modules: added(0, values(count, LIST_LENGTH_MAX), []),
+    by: added(5, actor),
   }),
   removeRun: struct({ run: count, write }),
   /**
@@ -146,6 +148,7 @@ const clientRequest = union({
    */
   put: struct({ table: name, key: name, row: name, value: text(ROW_VALUE_LENGTH_MAX), write }),
   delete: struct({ table: name, key: name, row: name, write }),
+  audit: struct({ changes: list(change, AUDIT_BATCH_MAX) }),
 });
 
 export const workMessage = union({

@@ -2,6 +2,7 @@
  * Declares the replicated tables: cluster-wide state that survives snapshots, takeovers and merges
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
+import { tokenValue } from './access.ts';
 import { CPU_PER_MODULE_MAX, NAME_LENGTH_MAX } from './limits.ts';
 import { flag, struct, text, whole, type StructShape } from './shape.ts';
 
@@ -20,6 +21,10 @@ export interface TableDefinition {
    * merges never drop rows.
    */
   readonly keysMax: number;
+  /** Set if a row can be created and deleted, but never edited. */
+  readonly isWriteOnce?: true;
+  /** Set if the table has its own routes, and the generic ones must neither show nor change it. */
+  readonly isPrivate?: true;
 }
 
 /** Maximum length of the reason for a pause, in characters. */
@@ -31,6 +36,8 @@ export const DRAINED_NODES_MAX = 10_000;
  * @limit cluster
  */
 export const OFFLINE_NODES_MAX = 256;
+/** Maximum number of token names. */
+const TOKENS_MAX = 1000;
 
 /** The only key in the `pauses` table. Its row exists while the queue is paused. */
 export const PAUSE_KEY = 'queue';
@@ -59,11 +66,22 @@ export const tables = {
     }),
     keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
   },
+  tokens: {
+    kind: 'object',
+    key: 'token name',
+    value: tokenValue,
+    keysMax: TOKENS_MAX,
+    isWriteOnce: true,
+    isPrivate: true,
+  },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;
 
 export const tableNames = Object.keys(tables) as readonly TableName[];
+
+/** The tables that clients may read and write through the generic routes. */
+export const publicTableNames = tableNames.filter((name) => !('isPrivate' in tables[name]));
 
 export function isTableName(name: string): name is TableName {
   return Object.hasOwn(tables, name);

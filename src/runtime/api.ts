@@ -68,6 +68,8 @@ export interface RunSummary {
   readonly paused: Pause | null;
   /** The run that this run is a rerun of; '' if it is not a rerun. */
   readonly rerunOf: RunId | '';
+  /** Who started the run: the name of a token, or `USER@NODE`. Absent if it is unknown. */
+  readonly startedBy?: string;
   /**
    * Set only for runs with `concurrency`. `waitsFor` is the run that must finish first, or '' if
    * this run may proceed.
@@ -375,6 +377,17 @@ export interface QueueView {
    * total.
    */
   readonly limits: readonly LimitView[];
+}
+
+/** Options for a write that creates a run. */
+export interface SubmitOptions {
+  readonly requestKey?: string;
+  readonly signal?: AbortSignal;
+  /**
+   * Who starts the run, for `startedBy` and the audit log. Each text has at most 200 characters.
+   * @default not recorded
+   */
+  readonly by?: { readonly name: string; readonly address: string; readonly node: string };
 }
 
 /** Options for a write that does not create a run. */
@@ -1081,10 +1094,7 @@ export interface NodeApi {
    * @param options.requestKey An idempotency key: repeating the request with the same key does not
    * create a second run.
    */
-  submit(
-    spec: RunSpec | EncodedSpec,
-    options?: { readonly requestKey?: string; readonly signal?: AbortSignal },
-  ): Promise<SubmitAnswer>;
+  submit(spec: RunSpec | EncodedSpec, options?: SubmitOptions): Promise<SubmitAnswer>;
   /**
    * Starts a new run from a finished one.
    * @param options.failedOnly Reuses the results of successful modules and runs only the rest.
@@ -1094,7 +1104,7 @@ export interface NodeApi {
    */
   rerun(
     run: string,
-    options?: {
+    options?: Pick<SubmitOptions, 'by'> & {
       readonly failedOnly?: boolean;
       readonly modules?: readonly string[];
       readonly requestKey?: string;

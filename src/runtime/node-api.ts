@@ -47,6 +47,7 @@ import type {
   RunTable,
   RunView,
   SubmitAnswer,
+  SubmitOptions,
   Warned,
   WriteOptions,
 } from './api.ts';
@@ -98,33 +99,31 @@ export class RuntimeNodeApi implements NodeApi {
     this.#runtime = runtime;
   }
 
-  async submit(
-    spec: RunSpec | EncodedSpec,
-    options: { readonly requestKey?: string; readonly signal?: AbortSignal } = {},
-  ): Promise<SubmitAnswer> {
+  async submit(spec: RunSpec | EncodedSpec, options: SubmitOptions = {}): Promise<SubmitAnswer> {
     const requestKey = options.requestKey ?? this.#newKey();
     const answer = await promise<{ runId: RunId; duplicate: boolean }>(options.signal, (done) =>
-      this.#runtime.submit(spec, requestKey, done),
+      this.#runtime.submit(spec, requestKey, done, options.by),
     );
     return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
   }
 
   async rerun(
     run: string,
-    options: {
+    options: SubmitOptions & {
       readonly failedOnly?: boolean;
       readonly modules?: readonly string[];
-      readonly requestKey?: string;
-      readonly signal?: AbortSignal;
     } = {},
   ): Promise<SubmitAnswer> {
     const found = await this.#resolve(run);
-    const { failedOnly = false, modules: names = [] } = options;
+    const { failedOnly = false, modules: names = [], by } = options;
     const modules = names.length === 0 ? [] : await this.#positions(found.runId, names);
     const requestKey = options.requestKey ?? this.#newKey();
     const answer = await this.#ofRun(found, (number) =>
       promise<{ runId: RunId; duplicate: boolean }>(options.signal, (done) =>
-        this.#runtime.rerun({ run: number, failedOnly, modules, requestKey }, done),
+        this.#runtime.rerun(
+          { run: number, failedOnly, modules, requestKey, ...(by && { by }) },
+          done,
+        ),
       ),
     );
     return { runId: answer.runId, requestKey, duplicate: answer.duplicate };

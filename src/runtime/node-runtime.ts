@@ -8,6 +8,7 @@ import type { CellEvent, Json, RunSpec } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import { SkeinError } from '../errors.ts';
 import type { LeaderHint, HostResources, WriteRequest } from '../protocol/messages.ts';
+import type { Actor } from '../records/access.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
@@ -452,9 +453,10 @@ export class NodeRuntime {
       readonly run: RunNumber;
       readonly duplicate: boolean;
     }>,
+    by?: Actor,
   ): void {
     gatherSubmitted(this.context, this.blobs, spec, (error) => {
-      if (error === undefined) this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done);
+      if (error === undefined) this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done, by);
       else done(error);
     });
   }

@@ -25,8 +25,9 @@ export function Login() {
       <form class="login" onSubmit={submit}>
         <h1>Log in to this node</h1>
         <p>
-          Enter the API token. It is in the file <code>http.token</code>, next to the cluster key on
-          the node's host. The user who runs the node needs no token in a browser on that host.
+          Enter a token from <code>skein token create</code>, or the one in the file{' '}
+          <code>http.token</code>, next to the cluster key on the node's host. The user who runs the
+          node needs no token in a browser on that host.
         </p>
         <label>
           Token <input name="token" type="password" autocomplete="current-password" required />

@@ -215,6 +215,9 @@ const results: ResultItem[] = [
 ];
 const running = [{ run: 5, module: 1, fence: 99 }];
 
+const actor = { name: 'ci', address: '10.0.0.5', node: 'anser' };
+const change = { id: 'c1', by: actor, action: 'runs.cancel', target: runId, isAdmin: false };
+
 export const commands: Command[] = [
   { type: 'genesis', cellId: cell, clusterName: 'skein', createdAt: 1.7e12, founder: node },
   { type: 'sessionOpen', now: 1, node, member, bootId: 'b', name: 'n', capabilities, running },
@@ -305,6 +308,8 @@ export const commands: Command[] = [
   { type: 'cancel', now: 3, run: 7, reason: 'enough', write: 'w1' },
   { type: 'put', now: 3, table: 'pauses', key: 'queue', row: '', value: '[""]', write: 'w2' },
   { type: 'delete', now: 3, table: 'drains', key: node, row: '', write: 'w3' },
+  { type: 'rerun', now: 3, requestKey: 'k4', run: 5, failedOnly: false, modules: [], by: actor },
+  { type: 'audit', now: 3, changes: [change] },
   { type: 'move', now: 3, senior: cell },
   { type: 'adopt', now: 3, cell, key: '7', part: 0, parts: 2, bytes: new Uint8Array([1, 2]) },
   { type: 'close', now: 3, senior: cell, upTo: 9 },

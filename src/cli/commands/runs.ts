@@ -374,6 +374,7 @@ function describeRun(
   const policy = policyLine(run, now, paint);
   const head = [
     `run ${run.shortId} ${oneLine(run.name)} (${run.runId})`,
+    ...(run.startedBy === undefined ? [] : [`started by ${oneLine(run.startedBy)}`]),
     ...(policy === '' ? [] : [policy]),
   ].join('\n');
   const blocks = [

@@ -7,6 +7,7 @@ import { assert, unreachable } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';
 import { importChunk } from './merge/import.ts';
+import { audit } from './rules/audit.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
 import { awaitCopies } from './rules/awaiting-copies.ts';
@@ -117,6 +118,7 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
   'hedgeBatch',
   'reuse',
   'close',
+  'audit',
 ]);
 
 /**
@@ -216,6 +218,8 @@ function applyFounded(
       return put(state, command);
     case 'delete':
       return remove(state, command);
+    case 'audit':
+      return audit(state, command.changes);
     default:
       return unreachable(command);
   }

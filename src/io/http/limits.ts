@@ -71,3 +71,8 @@ export const LOG_HITS_MAX = 10_000;
 export const RUN_LOG_READERS_MAX = 32;
 /** The maximum length of the text in a log search. */
 export const LOG_TEXT_LENGTH_MAX = 200;
+/** Failed logins from one address within a minute. Further failures get 429. @limit http */
+export const LOGIN_FAILURES_MAX = 10;
+export const LOGIN_WINDOW_MS = 60_000;
+/** The maximum number of addresses whose failed logins are counted. The oldest is dropped first. */
+export const LOGIN_ADDRESSES_MAX = 10_000;

@@ -9,6 +9,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { SkeinError } from '../../errors.ts';
 import { HTTP_TOKEN_FORM, isHttpToken } from '../../options/values.ts';
+import { isClusterToken } from './cluster-token.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
 
 const TOKEN_BYTES = 32;
@@ -39,6 +40,18 @@ export interface HttpToken {
  * @throws SkeinError OPTION_INVALID if the file holds no valid token or cannot be read or created.
  */
 export function loadHttpToken(init: HttpTokenInit): HttpToken {
+  const token = findHttpToken(init);
+  if (!isClusterToken(token.text)) return token;
+  // The CLI reads its token from the same variable. As the node's own token, it would gain the role
+  // `admin` and could not be revoked.
+  throw new SkeinError(
+    'OPTION_INVALID',
+    `${token.path || 'SKEIN_HTTP_TOKEN'} contains a token from \`skein token create\`, which cannot be a node's own token`,
+    { hint: 'Start the node without it. Every node accepts the tokens of its cluster.' },
+  );
+}
+
+function findHttpToken(init: HttpTokenInit): HttpToken {
   if (init.token !== '') return { text: init.token, source: 'environment', path: '', warnings: [] };
   const inDataDir = join(init.dataDir, HTTP_TOKEN_FILE);
   if (init.tokenFile !== '') return fromFile(resolve(init.tokenFile));

@@ -16,12 +16,14 @@ import type {
   WriteRequest,
 } from '../../protocol/messages.ts';
 import { encodeSpecInSlices, type EncodedSpec } from '../../protocol/spec-codec.ts';
+import type { Actor } from '../../records/access.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import { inTurns } from '../turns.ts';
 import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
+import { requestAtLevel } from './request-commands.ts';
 import { levelOf, RequestHandler, tooOld, type RequestHandlerHooks } from './request-handler.ts';
 import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
@@ -95,6 +97,7 @@ export class Gateway {
     requestKey: string,
     timeoutMs: number,
     done: GatewayDone<Extract<Reply, { type: 'run' }>>,
+    by?: Actor,
   ): void {
     const write = (bytes: Uint8Array): void => {
       if (bytes.length > RUN_BYTES_MAX) {
@@ -106,7 +109,7 @@ export class Gateway {
         );
         return;
       }
-      this.#write({ type: 'submit', requestKey }, bytes, timeoutMs, runOf(done));
+      this.#write({ type: 'submit', requestKey, ...(by && { by }) }, bytes, timeoutMs, runOf(done));
     };
     if ('bytes' in spec) return write(spec.bytes);
     inTurns(
@@ -136,8 +139,12 @@ export class Gateway {
    * it is resent.
    */
   write(request: WriteRequest, timeoutMs: number, done: GatewayDone<void>): void {
-    const write = request.write ?? this.#context.newWriteId();
-    this.#write({ ...request, write }, new Uint8Array(0), timeoutMs, (error) => done(error));
+    // Audit entries have their own IDs, and must not push the IDs of other writes out of the state.
+    const identified =
+      request.type === 'audit'
+        ? request
+        : { ...request, write: request.write ?? this.#context.newWriteId() };
+    this.#write(identified, new Uint8Array(0), timeoutMs, (error) => done(error));
   }
 
   #write(
@@ -170,12 +177,13 @@ export class Gateway {
           });
           return true;
         }
+        const level = this.#context.ports.transport.levelOf(node);
+        const message = { id, cell, request: requestAtLevel(request, level) };
         const send = (known: Uint8Array): boolean => {
-          const transfer = forward(this.#context, node, { id, cell, request }, known);
+          const transfer = forward(this.#context, node, message, known);
           timer.sending(transfer);
           return transfer.state !== 'lost';
         };
-        const level = this.#context.ports.transport.levelOf(node);
         if (level < levelOf(request)) {
           this.#context.defer(() => void (this.#attempts.delete(id) && finish(tooOld)));
           return true;

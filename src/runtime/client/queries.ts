@@ -31,6 +31,7 @@ import { runProgress } from '../progress/view.ts';
 import { moduleLogs } from '../logs/view.ts';
 import { listOfRuns } from './views/run-list.ts';
 import { runTable } from './views/run-table.ts';
+import { listAudit, listTokens } from './access-queries.ts';
 import { listRows } from './tables.ts';
 import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './views/views.ts';
 import { acceptedWrites } from './write-ids.ts';
@@ -183,6 +184,11 @@ function answerAtOnce(
     case 'rows': {
       const rows = listRows(state, argument);
       return rows instanceof SkeinError ? rows : plain(rows);
+    }
+    case 'tokens':
+    case 'audit': {
+      const items = (query === 'tokens' ? listTokens : listAudit)(state, argument);
+      return items instanceof SkeinError ? items : plain(items);
     }
     case 'acceptedWrites':
       return typeof argument === 'string'

@@ -10,7 +10,8 @@ import type { Leader } from '../leader/leader.ts';
  * Returns the commands for a request. A large submission becomes several parts, and the last one
  * creates the run.
  */
-export function commandsOf(request: ClientRequest, bytes: Uint8Array, leader: Leader): Command[] {
+export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Leader): Command[] {
+  const request = requestAtLevel(given, leader.level);
   const now = leader.stamp();
   switch (request.type) {
     case 'cancel':
@@ -18,6 +19,7 @@ export function commandsOf(request: ClientRequest, bytes: Uint8Array, leader: Le
     case 'insist':
     case 'put':
     case 'delete':
+    case 'audit':
       return [{ ...request, now }];
     case 'drain':
       return [{ ...request, type: 'nodeDrain', now }];
@@ -43,6 +45,14 @@ export function commandsOf(request: ClientRequest, bytes: Uint8Array, leader: Le
     case 'adopt':
       return partsOf(bytes).map((part) => ({ ...request, now, ...part }));
   }
+}
+
+/** Removes the actor from a request for a new run if `level` cannot record it. */
+export function requestAtLevel(request: ClientRequest, level: number): ClientRequest {
+  if (level >= TABLES_LEVEL || (request.type !== 'submit' && request.type !== 'rerun'))
+    return request;
+  const { by: _by, ...rest } = request;
+  return rest;
 }
 
 /**

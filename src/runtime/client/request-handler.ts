@@ -212,7 +212,8 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
 
 /** Returns the lowest protocol level that supports this request. */
 export function levelOf(request: ClientRequest): number {
-  if (request.type === 'put' || request.type === 'delete') return TABLES_LEVEL;
+  if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
+    return TABLES_LEVEL;
   if (isOfCells(request)) return 3;
   return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
     ? 1
@@ -232,7 +233,7 @@ export const tooOld: Reply = {
  */
 function withWriteId(request: ClientRequest, write: string): ClientRequest {
   const { type } = request;
-  return type === 'submit' || type === 'rerun' || type === 'adopt'
+  return type === 'submit' || type === 'rerun' || type === 'adopt' || type === 'audit'
     ? request
     : { write, ...request };
 }

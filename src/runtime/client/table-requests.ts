@@ -7,21 +7,21 @@ import { NAME_LENGTH_MAX, ROW_VALUE_LENGTH_MAX } from '../../core/cell/spec/limi
 import { encodeValue } from '../../core/cell/tables/values.ts';
 import { SkeinError } from '../../errors.ts';
 import { schemaOf } from '../../records/json-schema.ts';
-import { isTableName, tableNames, tables, type TableName } from '../../records/tables.ts';
+import { isTableName, publicTableNames, tables, type TableName } from '../../records/tables.ts';
 
 export function valueSchema(table: TableName): z.ZodType {
   return schemaOf(tables[table].value, z.json());
 }
 
 /**
- * Validates the name of a table.
+ * Validates the name of a table that clients may use.
  * @throws SkeinError REQUEST_INVALID
  */
 export function checkedTable(table: string): TableName {
-  if (isTableName(table)) return table;
+  if (isTableName(table) && publicTableNames.includes(table)) return table;
   throw new SkeinError(
     'REQUEST_INVALID',
-    `there is no table ${JSON.stringify(table.slice(0, 100))}; tables: ${tableNames.join(', ')}`,
+    `there is no table ${JSON.stringify(table.slice(0, 100))}; tables: ${publicTableNames.join(', ')}`,
     { status: 404 },
   );
 }

@@ -139,6 +139,7 @@ function compare(
     case 'move':
     case 'rival':
     case 'vouch':
+    case 'audit':
     case 'put':
     case 'delete':
   }

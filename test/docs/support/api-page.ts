@@ -30,6 +30,7 @@ interface Parameter {
 
 interface Operation {
   readonly summary: string;
+  readonly 'x-role': string;
   readonly description?: string;
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: { readonly content: Content };
@@ -51,6 +52,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|nodes|activity|cluster))/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Replicated tables', /^\/api\/v1\/tables/],
+  ['Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],
   ['Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],
   ['Health checks', /livez|readyz|health/],
   ['Metrics', /^\/metrics/],
@@ -131,6 +133,7 @@ class Page {
     parameters = [],
     requestBody,
     responses,
+    'x-role': role,
   }: Operation): string[] {
     if (summary.startsWith('Alias of ')) return [sentence(summary)];
     const placed = (place: string): readonly Parameter[] =>
@@ -139,6 +142,7 @@ class Page {
     const headers = placed('header').map(({ name }) => `\`${name}\``);
     const [status, { content }] = Object.entries(responses)[0]!;
     const lines = [
+      `- **Role**: ${role}`,
       ...(Object.keys(query).length === 0
         ? []
         : [

@@ -7,7 +7,8 @@ import test, { after } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { pipelineCheckSchema } from '../../../src/io/http/views/pipelines.ts';
 import { moduleSchema, runTableSchema } from '../../../src/io/http/views/runs.ts';
-import { Sessions, type LoginLinkJson } from '../../../src/io/http/auth/sessions.ts';
+import { Sessions } from '../../../src/io/http/auth/sessions.ts';
+import type { LoginLinkJson } from '../../../src/io/http/routes/session.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';
 
@@ -108,11 +109,12 @@ test('a link logs in once, and for a minute; only who is let in gets one', async
   assert.deepEqual([again.statusCode, again.headers['set-cookie']], [403, undefined]);
   let now = 0;
   const sessions = new Sessions('node', () => now);
-  const [soon, late] = [sessions.newLink(), sessions.newLink()];
+  const owner = { name: 'ada@anser', role: 'admin' } as const;
+  const [soon, late] = [sessions.newLink(owner), sessions.newLink(owner)];
   now = 59_000;
-  assert.equal(sessions.takeLink(soon), true);
+  assert.equal(sessions.takeLink(soon), owner);
   now = 60_000;
-  assert.equal(sessions.takeLink(late), false);
+  assert.equal(sessions.takeLink(late), undefined);
 });
 
 test('all modules as columns, and one by its name', async () => {

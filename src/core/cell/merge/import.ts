@@ -55,6 +55,7 @@ import {
 import type { CellEvent, Command } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { mergeTables } from '../rules/table-rows.ts';
+import { encodeAuditLog, mergeAuditLog, readAuditEntries } from '../state/audit.ts';
 import { readTables, encodeTables } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, encodeWrites } from '../state/writes.ts';
 
@@ -140,11 +141,17 @@ export function runChunk(
 }
 
 /**
- * Encodes the replicated tables as a merge chunk, with the replies to writes that a client may
- * still resend.
+ * Encodes the replicated tables and the audit log as a merge chunk, with the replies to writes that
+ * a client may still resend.
  */
-export function tablesChunk(sender: Sender, { tables, writes }: CellState): EncodedValue {
-  return ['tables', senderPlain(sender), encodeTables(tables), encodeWrites(writes)];
+export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState): EncodedValue {
+  return [
+    'tables',
+    senderPlain(sender),
+    encodeTables(tables),
+    encodeWrites(writes),
+    ...encodeAuditLog(audit),
+  ];
 }
 
 /** Stores one part of a merge chunk, and imports the chunk when its last part arrives. */
@@ -187,6 +194,7 @@ function unpack(state: CellState, cell: CellId, reader: EncodedReader, events: C
     advanceEvents(state, sender.position);
   } else if (what === 'tables' && state.level >= TABLES_LEVEL) {
     const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
+    mergeAuditLog(state.audit, readAuditEntries(reader));
     events.push(...mergeTables(state, tables));
     rememberWrites(state, writes);
     state.sharedRevision = state.appliedIndex;

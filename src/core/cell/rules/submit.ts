@@ -4,8 +4,10 @@
  * without changing the state. The state then changes in a single step.
  */
 import { assert } from '../../lib/assert.ts';
+import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import { joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
 import { touchPipeline } from '../state/duration-history.ts';
@@ -119,7 +121,7 @@ function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefine
  */
 export function submit(
   state: CellState,
-  { requestKey, legacyKeys }: Submit | SubmitPart | Rerun,
+  { type, requestKey, legacyKeys, by }: Submit | SubmitPart | Rerun,
   prepared: PreparedRun | undefined,
 ): Applied {
   const stored = answerForKey(state, requestKey);
@@ -158,6 +160,13 @@ export function submit(
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);
   if (legacyKeys === true && state.level >= TABLES_LEVEL) writable.legacyKeyPrefix = run.runId;
+  if (by !== undefined) {
+    const action = type === 'rerun' ? 'runs.rerun' : 'runs.submit';
+    // After a split, two cells may give the same id to different runs.
+    const id = new Hasher().text(run.runId).text(requestKey).hex();
+    const change = { id, by, action, target: run.runId, isAdmin: false };
+    if (audit(state, [change]).reply.type === 'ok') writable.startedBy = by.name;
+  }
   state.liveModules += run.modules.length;
   state.established = true;
   rememberKey(state, requestKey, run.number);

@@ -17,7 +17,7 @@ import type { CellState, Pause } from '../state/state.ts';
 import type { CellEvent, Command, Reply } from '../spec/types.ts';
 import { mergeTable } from '../tables/merge.ts';
 import type { Tables } from '../tables/snapshot.ts';
-import { createRow, deleteRows, editRow, isEmpty, type Table } from '../tables/table.ts';
+import { createRow, deleteRows, editRow, isEmpty, newRow, type Table } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
 
 type Put = Omit<Extract<Command, { type: 'put' }>, 'type' | 'now'>;
@@ -42,7 +42,7 @@ export function put(state: CellState, command: Put): Applied {
  */
 export function putRow(
   table: Table,
-  { kind, keysMax }: TableDefinition,
+  { kind, keysMax, isWriteOnce }: TableDefinition,
   { key, row: id, value, write }: Required<Omit<Put, 'table'>>,
   now: number,
 ): Reply {
@@ -54,6 +54,10 @@ export function putRow(
     createRow(table, key, write, first?.versions[0].value ?? value, first?.at ?? now);
     return ok;
   }
+  if (isWriteOnce === true)
+    return rows.some((row) => row.id === newRow(write, value, now).id)
+      ? ok
+      : refuse('REQUEST_INVALID', `${key} already exists`);
   const [row, another] = rows.filter((one) => id === '' || one.id === id);
   if (row === undefined) return refuse('REQUEST_INVALID', `${key} has no row ${id}`);
   if (another !== undefined) {

@@ -1,4 +1,4 @@
-/** Encodes and decodes the run fields that only merges and upgrades use. */
+/** Encodes and decodes the run fields that level 5 added, mostly for merges and upgrades. */
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
@@ -13,11 +13,12 @@ import { resultKey } from '../rules/foreign-results.ts';
  * @returns undefined if all of them have their defaults, as in most runs.
  */
 export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
-  const { legacyKeyPrefix, turn, pauses, deferred } = run;
-  if (legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null)
-    return undefined;
+  const { legacyKeyPrefix, turn, pauses, deferred, startedBy } = run;
+  const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
+  if (isPlain && startedBy === '') return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
-  return [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
+  const fields = [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
+  return startedBy === '' ? fields : [...fields, startedBy];
 }
 
 function resultPlain(result: ForeignResult): EncodedValue {
@@ -35,6 +36,7 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
   const pauses = reader.listOrNull();
   run.pauses = pauses === null ? null : readTable('pauses', pauses);
   const results = reader.list().map((item) => readResult(run, new EncodedReader(item, 'result')));
+  if (reader.remaining > 0) run.startedBy = reader.text();
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
 }

@@ -63,6 +63,7 @@ import {
   type Waves,
   type Writable,
 } from '../state/state.ts';
+import { addAuditEntry, readAuditEntries } from '../state/audit.ts';
 import { readTables } from '../tables/snapshot.ts';
 import type { Capabilities, EarlierExecution, ModulePhase } from '../spec/types.ts';
 import { readWrites } from '../state/writes.ts';
@@ -227,6 +228,7 @@ function readHeader(
     state.sharedRevision = reader.count();
     Object.assign(state.tables, readTables(reader.list()));
     for (const [write, reply] of readWrites(reader.list())) state.writes.set(write, reply);
+    for (const entry of readAuditEntries(reader)) addAuditEntry(state.audit, entry);
   }
   reader.end();
   readRequests(state, requests);

@@ -27,6 +27,7 @@ import {
   type Pause,
   type RunRecord,
 } from '../state/state.ts';
+import { encodeAuditLog } from '../state/audit.ts';
 import { encodeTables } from '../tables/snapshot.ts';
 import { encodeWrites } from '../state/writes.ts';
 
@@ -135,6 +136,7 @@ function optionalPlain(state: CellState): EncodedValue[] {
     state.sharedRevision,
     encodeTables(state.tables),
     encodeWrites(state.writes),
+    ...encodeAuditLog(state.audit),
   ];
 }
 

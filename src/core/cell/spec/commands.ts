@@ -6,6 +6,7 @@
  * Commands and their fields are encoded by position. Add a new command at the end, and a new field
  * at the end of its command, as `added(…)`. Propose either only when the cell's level allows it.
  */
+import { actor, change } from '../../../records/access.ts';
 import type { Capabilities } from '../../../records/capabilities.ts';
 import {
   added,
@@ -23,6 +24,7 @@ import {
 } from '../../../records/shape.ts';
 import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import {
+  AUDIT_BATCH_MAX,
   ITEMS_PER_ENTRY_MAX,
   MODULES_PER_RUN_MAX,
   NAME_LENGTH_MAX,
@@ -48,6 +50,8 @@ const write = added(5, name);
  * format, which that node can compute.
  */
 const legacyKeys = added(5, flag);
+/** Who started a run. It is not part of the run's specification or of any key. */
+const by = added(5, actor);
 
 /** A claim on a module. The fence identifies one execution. */
 export interface RunningClaim {
@@ -176,7 +180,7 @@ export function commandShape(parts: CommandParts) {
       reason: choice('silent', 'socket', 'left', 'superseded'),
     }),
     /** Creates a run, unless one with this request key exists. */
-    submit: struct({ now: time, requestKey: name, spec, legacyKeys }),
+    submit: struct({ now: time, requestKey: name, spec, legacyKeys, by }),
     /**
      * Carries one part of an encoded `submit` command that is too large for one log entry. The last
      * part creates the run.
@@ -188,6 +192,7 @@ export function commandShape(parts: CommandParts) {
       parts: count,
       bytes,
       legacyKeys,
+      by,
     }),
     /** Cancels a run and stops its executions. */
     cancel: struct({ now: time, run, reason, write }),
@@ -244,6 +249,7 @@ export function commandShape(parts: CommandParts) {
       failedOnly: flag,
       modules: added(0, values(count, MODULES_PER_RUN_MAX), []),
       legacyKeys,
+      by,
     }),
     /** Records copies of files that were created or lost after their result was recorded. */
     holders: struct({ now: time, items: list(holderItem, ITEMS_PER_ENTRY_MAX) }),
@@ -312,5 +318,7 @@ export function commandShape(parts: CommandParts) {
     }),
     /** Deletes the rows of a key in a replicated table, or only `row` if that is not ''. */
     delete: struct({ now: time, table: name, key: name, row: name, write }),
+    /** Adds entries to the audit log. */
+    audit: struct({ now: time, changes: list(change, AUDIT_BATCH_MAX) }),
   });
 }

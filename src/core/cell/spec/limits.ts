@@ -160,3 +160,11 @@ export const SNAPSHOT_FORMAT_MIN = 9;
  * fields follow. Every format from `SNAPSHOT_FORMAT_MIN` to this one can be read.
  */
 export const SNAPSHOT_FORMAT = 10;
+
+/**
+ * The audit log keeps this many entries for administrative changes, and as many for all other
+ * changes.
+ */
+export const AUDIT_ENTRIES_MAX = 5000;
+/** The audit entries in one log command. */
+export const AUDIT_BATCH_MAX = 100;

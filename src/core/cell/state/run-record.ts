@@ -76,6 +76,7 @@ export function* newRunInSlices(
     paused: null,
     pauses: null,
     legacyKeyPrefix: '',
+    startedBy: '',
     turn: 0,
     deferred: null,
     modules,

@@ -22,6 +22,7 @@ import { NOW_MAX_MS } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
 import { emptyLineage, type Origin, type Lineage } from './lineage-state.ts';
 import type { CellMutant } from '../spec/mutants.ts';
+import { emptyAuditLog, type AuditLog } from './audit.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import type {
   Beginning,
@@ -360,6 +361,8 @@ export interface RunRecord {
    * version may run its modules. Otherwise ''. See `idempotency.ts`.
    */
   readonly legacyKeyPrefix: RunId | '';
+  /** The name of the actor who submitted the run, or '' if it is unknown. */
+  readonly startedBy: string;
   /**
    * The runs of a concurrency group are ordered by this value, then by run number. It is 0 unless a
    * merge has reordered the group.
@@ -502,9 +505,11 @@ export interface CellState {
   readonly tables: Tables;
   /** The replies to the latest commands that had a write id. */
   readonly writes: Writes;
+  /** The latest changes that clients made. It is empty below `TABLES_LEVEL`. */
+  readonly audit: AuditLog;
   /**
-   * The log index at which a client last changed `tables` or `writes`. A merge must transfer all
-   * changes up to this index.
+   * The log index at which a client last changed `tables`, `writes` or `audit`. A merge must
+   * transfer all changes up to this index.
    */
   sharedRevision: LogIndex;
   /** Nodes that get no new work. It mirrors the table `drains`. */
@@ -667,6 +672,7 @@ export function createCell(hooks: CellHooks): CellState {
     sessionOfNode: new Map(),
     tables: emptyTables(),
     writes: new Map(),
+    audit: emptyAuditLog(),
     sharedRevision: 0,
     drained: new Set(),
     queuePaused: null,

@@ -1,37 +1,73 @@
 /**
  * Authorises API requests. Any client that can open the Unix socket is allowed. Over TCP, Host must
  * be one of the node's names or an IP address, and Origin, if sent, must match Host; this blocks
- * DNS rebinding and cross-site requests. The request must then carry a token or come directly from
- * a trusted local program.
+ * DNS rebinding and cross-site requests. The caller (`authenticator.ts`) must then have the role
+ * that the route declares.
  */
-import { timingSafeEqual, createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../../errors.ts';
+import { assert } from '../../../core/lib/assert.ts';
+import { mayCall, type Caller } from './roles.ts';
 
 export interface GuardInit {
-  /** The required token, or '' if none is required. */
-  readonly token: string;
-  /** Called for each request over TCP that passes authentication. */
-  readonly onAuthenticated: (request: FastifyRequest) => void;
-  /**
-   * Returns whether the client is a program that needs no token. Called only if the request has no
-   * valid token.
-   */
-  readonly isTrusted: (request: FastifyRequest) => Promise<boolean>;
+  /** Returns who sent a request, or undefined if it has no credentials. */
+  readonly authenticate: (request: FastifyRequest) => Promise<Caller | undefined>;
   /** Additional host names to accept. IP addresses and localhost are always accepted. */
   readonly allowedHosts: readonly string[];
   /** Returns whether the request came over the Unix socket. */
   readonly isLocalSocket: (request: FastifyRequest) => boolean;
-  /** Returns whether the request has a valid session cookie. */
-  readonly hasSession: (request: FastifyRequest) => Promise<boolean>;
-  /** Paths that load balancers probe without a token. */
-  readonly openPaths: ReadonlySet<string>;
 }
 
-/** @throws SkeinError UNAUTHORISED */
-export async function guard(request: FastifyRequest, init: GuardInit): Promise<void> {
-  if (init.isLocalSocket(request)) return;
+const callers = new WeakMap<FastifyRequest, Caller>();
+
+/** Returns who sent a request. The route must require a role. */
+export function callerOf(request: FastifyRequest): Caller {
+  const caller = callers.get(request);
+  assert(caller !== undefined, 'only a route that requires a role has a caller');
+  return caller;
+}
+
+/**
+ * Checks a request before its body is read.
+ * @returns The caller, or undefined if the route is open to anyone.
+ * @throws SkeinError UNAUTHORISED, or LIMIT_EXCEEDED after many failed logins
+ */
+export async function guard(request: FastifyRequest, init: GuardInit): Promise<Caller | undefined> {
+  if (!init.isLocalSocket(request)) checkHostAndOrigin(request, init);
+  const { isOpen, operationOf } = request.routeOptions.config;
+  const role = operationOf?.(request)?.operation.role;
+  if (isOpen === true || role === 'anyone') return undefined;
+  const caller = await init.authenticate(request);
+  // This response is unauthenticated, so it must not contain a local path.
+  if (caller === undefined)
+    throw new SkeinError('UNAUTHORISED', 'A bearer token is required: Authorization: Bearer …', {
+      status: 401,
+      hint: 'Ask the owner of the node for a token from `skein token create`, or for the one in the file http.token beside the cluster key. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
+    });
+  // A request without a role matches no operation, and is answered with 404 or 405.
+  if (role !== undefined && !mayCall(caller.role, role))
+    throw new SkeinError(
+      'UNAUTHORISED',
+      `This request requires the role ${role}, but the token ${caller.name} has the role ${caller.role}`,
+      { hint: `Ask an administrator to run \`skein token create NAME --role ${role}\`.` },
+    );
+  callers.set(request, caller);
+  return caller;
+}
+
+/** Returns whether the client may read the cluster's state. Open routes show more to such a client. */
+export async function isAdmitted(request: FastifyRequest, init: GuardInit): Promise<boolean> {
+  try {
+    const caller = await init.authenticate(request);
+    return caller !== undefined && mayCall(caller.role, 'viewer');
+  } catch (error) {
+    if (error instanceof SkeinError) return false;
+    throw error;
+  }
+}
+
+function checkHostAndOrigin(request: FastifyRequest, init: GuardInit): void {
   const { host = '', origin } = request.headers;
   const name = hostName(host);
   // Browsers always send Host. HTTP/1.0 health probes may omit it.
@@ -51,39 +87,6 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<v
       'UNAUTHORISED',
       `Cross-origin requests from ${quoted(origin)} are not allowed`,
     );
-  if (
-    request.routeOptions.config.isOpen === true ||
-    (['GET', 'HEAD'].includes(request.method) &&
-      init.openPaths.has(request.url.split('?')[0] ?? ''))
-  )
-    return;
-  if (await isAdmitted(request, init)) return init.onAuthenticated(request);
-  // This response is unauthenticated, so it must not contain a local path.
-  throw new SkeinError('UNAUTHORISED', 'A bearer token is required: Authorization: Bearer …', {
-    status: 401,
-    hint: 'Ask the owner of the node for the token: it is in the file http.token beside the cluster key, unless the node was started with SKEIN_HTTP_TOKEN. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
-  });
-}
-
-/** Returns whether the request is authenticated. Any one of the methods is sufficient. */
-export async function isAdmitted(request: FastifyRequest, init: GuardInit): Promise<boolean> {
-  return (
-    init.isLocalSocket(request) ||
-    init.token === '' ||
-    hasToken(request.headers.authorization, init.token) ||
-    (request.headers.cookie !== undefined && (await init.hasSession(request))) ||
-    (!isForwarded(request.headers) && (await init.isTrusted(request)))
-  );
-}
-
-/**
- * Returns whether the request came through a proxy. Such a request needs a token even if the proxy
- * runs as a trusted user, because the real client is unknown.
- */
-function isForwarded(headers: FastifyRequest['headers']): boolean {
-  return Object.keys(headers).some((name) =>
-    /^(?:forwarded|via|x-real-ip|x-forwarded-.*)$/.test(name),
-  );
 }
 
 /**
@@ -114,16 +117,6 @@ function originHost(origin: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-function hasToken(header: string | undefined, token: string): boolean {
-  return isToken(/^Bearer (.+)$/i.exec(header ?? '')?.[1] ?? '', token);
-}
-
-/** Compares tokens in constant time. */
-export function isToken(given: string, token: string): boolean {
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
-  return timingSafeEqual(digest(given), digest(token));
 }
 
 function quoted(text: string): string {

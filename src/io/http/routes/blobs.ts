@@ -83,6 +83,7 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     {
       summary: 'Upload a file',
       role: 'runner',
+      isAudited: false,
       description:
         'The body is the content of the file. Set `upload` to make the upload resumable.',
       query: uploadQuerySchema,
@@ -128,6 +129,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     {
       summary: 'Upload many small files in one request',
       role: 'runner',
+      isAudited: false,
       description:
         'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. The response lists the blobs in the same order.',
       body: 'bytes',
@@ -144,6 +146,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     {
       summary: 'Create a file list from blobs on this node',
       role: 'runner',
+      isAudited: false,
       description: 'Pass the result as `{"cid": CID}` to a parameter of type `files`.',
       body: listBodySchema,
       answer: view.blobStoredSchema,
@@ -158,6 +161,7 @@ function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
     {
       summary: 'Check which blobs are missing on this node',
       role: 'runner',
+      isAudited: false,
       body: readBodySchema,
       answer: view.blobMissingSchema,
     },

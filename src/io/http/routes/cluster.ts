@@ -11,7 +11,7 @@ import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
 /** These paths need no token, so that load balancers and container engines can probe them. */
-export const healthPaths: readonly string[] = [
+const healthPaths: readonly string[] = [
   '/livez',
   '/readyz',
   '/healthz',

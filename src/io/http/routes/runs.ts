@@ -9,6 +9,7 @@ import type { NodeApi, SubmitAnswer } from '../../../runtime/api.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import { sendLarge } from '../server/large-json.ts';
 import * as queue from '../views/queue.ts';
+import { callerOf } from '../auth/guard.ts';
 import { route, verbs } from '../server/route.ts';
 import { presentRunList, runListSchema, type RunListJson } from '../views/run-lists.ts';
 import { RunStreams } from '../streams/run-streams.ts';
@@ -140,21 +141,24 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
     {
       summary: 'Rerun a finished run as a new run',
       role: 'runner',
+      // The log command that creates the run also adds its audit entry.
+      isAudited: false,
       headers: keyHeader,
       body: rerunBodySchema,
       answer: runView.acceptedSchema,
       status: 202,
     },
-    async ({ params: { run }, headers, body }, reply) => {
+    async ({ params: { run }, headers, body, request }, reply) => {
       const { params, ...options } = body ?? {};
+      const write = { ...keyOf(headers), by: callerOf(request).actor };
       if (params === undefined)
-        return accepted(reply, await api.rerun(run, { ...options, ...keyOf(headers) }));
+        return accepted(reply, await api.rerun(run, { ...options, ...write }));
       if (options.failedOnly === true || (options.modules ?? []).length > 0)
         throw new SkeinError(
           'REQUEST_INVALID',
           '`params` cannot be combined with `failedOnly` or `modules`, because no results can be reused with different parameters',
         );
-      return accepted(reply, await api.submit(await again(run, params), keyOf(headers)));
+      return accepted(reply, await api.submit(await again(run, params), write));
     },
   );
 }

@@ -10,6 +10,7 @@ import type { NodeApi } from '../../../runtime/api.ts';
 import type { CompileText } from '../../submissions/compile-text.ts';
 import { readSubmission } from '../../submissions/read.ts';
 import { pipelineCheckSchema, type PipelineCheckJson } from '../views/pipelines.ts';
+import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
 import { accepted } from './runs.ts';
 import { pipelineBodySchema, submitBodySchema } from '../server/schemas.ts';
@@ -56,6 +57,8 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     {
       summary: 'Submit a run',
       role: 'runner',
+      // The log command that creates the run also adds its audit entry.
+      isAudited: false,
       description:
         "The body is a compiled run (`spec`, which `skein run` sends) or the text of a pipeline file. A pipeline with `uses: ./file.ts` or `source` needs the sender's files, so submit it with `skein run` or set `from`. The run is accepted once a majority of the voters has it on disk. `Location` points to the run.",
       headers: keyHeader,
@@ -65,8 +68,9 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       status: 202,
     },
     async ({ request, headers }, reply) => {
+      const options = { ...keyOf(headers), by: callerOf(request).actor };
       const submitted = await read(request, async (bytes) =>
-        init.api.submit(await readSubmission(bytes, init), keyOf(headers)),
+        init.api.submit(await readSubmission(bytes, init), options),
       );
       return accepted(reply, submitted);
     },
@@ -78,6 +82,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     '/api/v1/pipelines::check',
     {
       summary: 'Validate a pipeline without running it',
+      isAudited: false,
       role: 'runner',
       description:
         'Returns 200 for valid and invalid pipelines, with the problems, the parameters and the predicted placement (for up to 2,000 modules). Parameters do not need values yet.',

@@ -5,7 +5,7 @@
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../../errors.ts';
-import { tableNames, tables } from '../../../records/tables.ts';
+import { publicTableNames, tables } from '../../../records/tables.ts';
 import type { NodeApi, RowView } from '../../../runtime/api.ts';
 import { valueSchema } from '../../../runtime/client/table-requests.ts';
 import { route } from '../server/route.ts';
@@ -69,8 +69,8 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
       answer: tableListSchema,
     },
     () => ({
-      count: tableNames.length,
-      tables: tableNames.map((name) => {
+      count: publicTableNames.length,
+      tables: publicTableNames.map((name) => {
         const { kind, key, keysMax } = tables[name];
         return { name, kind, key, keysMax, schema: z.toJSONSchema(valueSchema(name)) };
       }),

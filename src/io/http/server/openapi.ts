@@ -17,6 +17,7 @@ const pathParameters: Readonly<Record<string, Schema>> = {
   },
   run: { description: 'ID of a run, a unique prefix of it, or `latest`', example: 'ab3d' },
   table: { description: 'Name of a replicated table', example: 'pauses' },
+  token: { description: 'Name of a token', example: 'ci' },
   upload: {
     description: 'Name that the client gave to a resumable upload',
     example: 'film-2026-03-01',
@@ -83,6 +84,7 @@ function describe(
   return {
     summary: operation.summary,
     ...(operation.description === undefined ? {} : { description: operation.description }),
+    'x-role': operation.role,
     operationId: `${method.toLowerCase()}${path.replaceAll(/[^A-Za-z0-9]+(\w)?/g, (_all, letter: string | undefined) => (letter ?? '').toUpperCase())}`,
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined ? {} : { requestBody: { content: contentOf(body, schemaOf) } }),

@@ -13,6 +13,11 @@ export interface Operation {
   readonly summary: string;
   /** The least role that may call the route (`auth/roles.ts`). */
   readonly role: RequiredRole;
+  /**
+   * Whether the audit log records successful requests (`auth/audit-hook.ts`).
+   * @default true, unless the method is GET or the role is `viewer`
+   */
+  readonly isAudited?: boolean;
   /** Details that the summary and the schemas do not cover, in Markdown. */
   readonly description?: string;
   readonly query?: z.ZodObject;
@@ -56,7 +61,9 @@ declare module 'fastify' {
      * keeps arriving.
      */
     readonly longBody?: boolean;
-    /** Whether the route never requires a token. */
+    /** Returns the operation that a request calls, or undefined if its verb is unknown. */
+    readonly operationOf?: (request: FastifyRequest) => DeclaredOperation | undefined;
+    /** Set for the files of the web UI, which have no operation and need no token. */
     readonly isOpen?: boolean;
   }
 }
@@ -102,14 +109,15 @@ export function route<const P extends string, const O extends Operation>(
   handler: Handler<O, P>,
 ): void {
   const { bodyBytesMax, body } = operation;
+  const declared = { method, path: shown(path), operation };
   app.route({
     method: method === 'GET' ? ['GET', 'HEAD'] : method,
     url: path,
     ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
     config: {
       longBody: body === 'bytes',
-      isOpen: operation.role === 'anyone',
-      operations: [{ method, path: shown(path), operation }],
+      operations: [declared],
+      operationOf: () => declared,
     },
     handler: (request, reply) =>
       handle(operation, handler, request.params as Record<string, string>, request, reply),
@@ -129,36 +137,46 @@ type AddVerb<P extends string> = <const O extends Operation>(
  */
 export function verbs<const P extends string>(app: FastifyInstance, path: P): AddVerb<P> {
   const [, param = 'verb'] = /\/:([a-z]+)$/.exec(path) ?? [];
-  const handlers = new Map<string, (request: FastifyRequest, reply: FastifyReply) => unknown>();
+  const byVerb = new Map<string, Verb>();
   const operations: DeclaredOperation[] = [];
+  // The guard and the handler share this lookup, so that they agree on the operation. The name
+  // before the colon is not checked here, because the handler's lookup rejects an empty name.
+  const verbOf = (request: FastifyRequest): Verb | undefined => {
+    const target = (request.params as Record<string, string>)[param]!;
+    const colon = target.lastIndexOf(':');
+    return colon === -1 ? undefined : byVerb.get(target.slice(colon + 1));
+  };
   app.route({
     method: 'POST',
     url: param === 'verb' ? `${path}:verb` : path,
-    config: { operations },
+    config: { operations, operationOf: (request) => verbOf(request)?.declared },
     handler: (request, reply) => {
-      const target = (request.params as Record<string, string>)[param]!;
-      return handlers.get(splitVerb(target, [...handlers.keys()]).verb)!(request, reply);
+      const verb = verbOf(request);
+      if (verb === undefined) throw unknownVerb([...byVerb.keys()]);
+      return verb.perform(request, reply);
     },
   });
   return (verb, operation, handler) => {
-    operations.push({ method: 'POST', path: `${shown(path)}:${verb}`, operation });
-    handlers.set(verb, (request, reply) => {
-      const params = request.params as Record<string, string>;
-      const name = params[param]!.slice(0, -verb.length - 1);
-      return handle(operation, handler, { ...params, [param]: name }, request, reply);
+    const declared = { method: 'POST', path: `${shown(path)}:${verb}`, operation };
+    operations.push(declared);
+    byVerb.set(verb, {
+      declared,
+      perform: (request, reply) => {
+        const params = request.params as Record<string, string>;
+        const name = params[param]!.slice(0, -verb.length - 1);
+        return handle(operation, handler, { ...params, [param]: name }, request, reply);
+      },
     });
   };
 }
 
-/**
- * Extracts the verb from a path segment such as `ab3d:cancel`. The name before the colon is not
- * checked here, because the handler's lookup rejects an empty name.
- */
-function splitVerb(target: string, known: readonly string[]): { readonly verb: string } {
-  const colon = target.lastIndexOf(':');
-  const verb = target.slice(colon + 1);
-  if (colon !== -1 && known.includes(verb)) return { verb };
-  throw new SkeinError(
+interface Verb {
+  readonly declared: DeclaredOperation;
+  readonly perform: (request: FastifyRequest, reply: FastifyReply) => unknown;
+}
+
+function unknownVerb(known: readonly string[]): SkeinError {
+  return new SkeinError(
     'REQUEST_INVALID',
     `A POST to this path must end with one of these actions: ${known.map((one) => `…:${one}`).join(', ')}`,
     { status: 404 },

@@ -8,19 +8,25 @@ import * as z from 'zod';
 import { SkeinError } from '../../../errors.ts';
 import type { Observer } from '../../../ports/observer.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
+import type { ClusterAccess } from '../../../runtime/client/cluster-access.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import { acceptLongBodies, blobRoutes } from '../routes/blobs.ts';
 import { cacheRoutes } from '../routes/caches.ts';
 import type { EventStream } from '../streams/event-stream.ts';
-import { guard, isAdmitted } from '../auth/guard.ts';
+import { auditChanges } from '../auth/audit-hook.ts';
+import { Authenticator } from '../auth/authenticator.ts';
+import { guard, isAdmitted, type GuardInit } from '../auth/guard.ts';
+import { TokenChecker } from '../auth/token-checker.ts';
+import { accessRoutes } from '../routes/access.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
 import { metricsRoute } from '../routes/metrics.ts';
 import { webUiRoutes } from './web-files.ts';
-import { sessionRoute, Sessions } from '../auth/sessions.ts';
+import { Sessions } from '../auth/sessions.ts';
+import { sessionRoute } from '../routes/session.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
 import { route, type DeclaredOperation } from './route.ts';
-import { clusterRoutes, healthPaths } from '../routes/cluster.ts';
+import { clusterRoutes } from '../routes/cluster.ts';
 import { queueRoutes } from '../routes/queue.ts';
 import { fileRoutes } from '../routes/files.ts';
 import { keyRoutes, type KeyService } from '../routes/key.ts';
@@ -60,6 +66,11 @@ export interface HttpInit {
    * @default ''
    */
   readonly token?: string;
+  /**
+   * The cluster's tokens and audit log.
+   * @default none
+   */
+  readonly clusterAccess?: ClusterAccess;
   /** Called with the connection of each TCP request that passes authentication. */
   readonly onAuthenticated?: (socket: Socket) => void;
   /**
@@ -126,24 +137,9 @@ export function buildServer(init: HttpInit): FastifyInstance {
   });
   const streams = new Set<EventStream>();
   const served = collectRoutes(app);
-  const { localSockets = new WeakSet(), isTrusted = async () => false } = init;
-  const openPaths = new Set(healthPaths);
-  const { token = '', userOf = async () => undefined } = init;
-  const sessions = new Sessions(init.api.status().node.nodeId, () => performance.now());
-  const guardInit = {
-    token,
-    hasSession: async (request: FastifyRequest) =>
-      sessions.holds(request.headers.cookie, await userOf(request.raw.socket)),
-    onAuthenticated: (request: FastifyRequest) => init.onAuthenticated?.(request.raw.socket),
-    isTrusted: (request: FastifyRequest) => isTrusted(request.raw.socket),
-    allowedHosts: init.allowedHosts ?? [],
-    openPaths,
-    isLocalSocket: (request: FastifyRequest) => localSockets.has(request.raw.socket),
-  };
-
   acceptEmptyJson(app);
   acceptLongBodies(app);
-  app.addHook('onRequest', (request) => guard(request, guardInit));
+  const guardInit = protect(app, init);
   app.addHook('onSend', async (request, reply) => {
     if (request.method === 'GET' && reply.statusCode < 400)
       setStalenessHeader(reply, init.api.asOf());
@@ -182,11 +178,47 @@ export function buildServer(init: HttpInit): FastifyInstance {
   metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });
   const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
-  const { pageUrls = () => [] } = init;
-  sessionRoute(app, { sessions, token, userOf, pageUrls });
+  accessRoutes(app, init.api, init.clusterAccess);
   webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);
   return app;
+}
+
+/** Adds the hooks that authorise and audit all requests, and the routes with which browsers log in. */
+function protect(app: FastifyInstance, init: HttpInit): GuardInit {
+  const { token = '', clusterAccess, localSockets, allowedHosts = [], pageUrls = () => [] } = init;
+  const { isTrusted = async () => false, userOf = async () => undefined } = init;
+  const { nodeId, name: node } = init.api.status().node;
+  const sessions = new Sessions(nodeId, () => performance.now());
+  const tokens = clusterAccess && new TokenChecker(clusterAccess);
+  const isLocalSocket = ({ raw }: FastifyRequest): boolean =>
+    localSockets?.has(raw.socket) === true;
+  const authenticator = new Authenticator({
+    node,
+    token,
+    tokens,
+    sessions,
+    isLocalSocket,
+    isTrusted,
+    userOf,
+  });
+  const guardInit: GuardInit = {
+    authenticate: (request) => authenticator.callerOf(request),
+    allowedHosts,
+    isLocalSocket,
+  };
+  app.addHook('onRequest', async (request, reply) => {
+    const caller = await guard(request, guardInit);
+    if (caller === undefined) return;
+    if (!isLocalSocket(request)) init.onAuthenticated?.(request.raw.socket);
+    // A deletion is left to finish, so that a token can revoke itself and get the response.
+    if (caller.sha256 !== undefined && request.method !== 'DELETE')
+      tokens?.watch(caller.sha256, reply.raw);
+  });
+  app.addHook('onClose', async () => tokens?.close());
+  if (clusterAccess !== undefined) auditChanges(app, (change) => clusterAccess.record(change));
+  sessionRoute(app, { sessions, authenticator, userOf, pageUrls });
+  return guardInit;
 }
 
 function noJsonSchemas(): never {

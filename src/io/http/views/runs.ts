@@ -57,6 +57,9 @@ export const runSummaryShape = {
   priority: count,
   paused: pauseSchema,
   rerunOf: z.string().meta({ description: 'ID of the original run if this is a rerun, or empty' }),
+  startedBy: z.string().exactOptional().meta({
+    description: 'Who started the run: the name of a token, or `USER@NODE`. Absent if unknown',
+  }),
   concurrency: z
     .strictObject({
       group: z.string(),
@@ -304,6 +307,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     priority,
     paused,
     rerunOf,
+    startedBy,
     concurrency,
   } = run;
   return {
@@ -320,6 +324,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     priority,
     paused: presentPause(paused),
     rerunOf,
+    ...(startedBy !== undefined && { startedBy }),
     ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
   };
 }

@@ -99,6 +99,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     priority: runPolicy(run.spec).priority,
     paused: run.paused,
     rerunOf: run.rerunOfId,
+    ...(run.startedBy !== '' && { startedBy: run.startedBy }),
     ...concurrencyOf(state, run),
   };
 }

@@ -1,0 +1,16 @@
+/** Records changes in the audit log, for the command `audit` and for new runs. */
+import type { Change } from '../../../records/access.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { addAuditEntry, isValidChange } from '../state/audit.ts';
+import type { CellState } from '../state/state.ts';
+
+/** Applying the same changes again has no effect, because each has an id. */
+export function audit(state: CellState, changes: readonly Change[]): Applied {
+  if (state.level < TABLES_LEVEL || !changes.every((change) => isValidChange(change)))
+    return { reply: refuse('REQUEST_INVALID', 'the audit entries are not valid'), events: [] };
+  for (const change of changes) addAuditEntry(state.audit, { ...change, at: state.now });
+  state.sharedRevision = state.appliedIndex;
+  state.established = true;
+  return { reply: ok, events: [] };
+}

@@ -1,0 +1,136 @@
+/**
+ * Manages the cluster's tokens and its audit log through any node. It handles only the digests of
+ * tokens, never the tokens themselves.
+ */
+import { AUDIT_BATCH_MAX } from '../../core/cell/spec/limits.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import type { AuditEntry } from '../../core/cell/state/audit.ts';
+import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { WriteRequest } from '../../protocol/messages.ts';
+import type { Change } from '../../records/access.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+import { accessUnavailable, type AuditFilter, type Token } from './access-queries.ts';
+import { writeId } from './write-ids.ts';
+
+/** While the cluster cannot record changes, a node keeps at most this many in memory. */
+const PENDING_MAX = 1000;
+const RETRY_MS = 2000;
+
+export class ClusterAccess {
+  readonly #runtime: NodeRuntime;
+  readonly #pending: { readonly change: Change; readonly tried: () => void }[] = [];
+  #writer: 'idle' | 'writing' | 'retrying' = 'idle';
+
+  constructor(runtime: NodeRuntime) {
+    this.#runtime = runtime;
+  }
+
+  /** Whether a strong read can be expected to succeed. */
+  get hasQuorum(): boolean {
+    return this.#runtime.hasQuorum;
+  }
+
+  /** Lists all tokens, or only the one with the digest `sha256`. */
+  tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
+    return this.#read('tokens', sha256 ?? null, consistency === 'strong');
+  }
+
+  /**
+   * Creates a token. The write ID, and with it the row ID, depends only on the digest. A resent
+   * request therefore makes the same row in every cell, and cannot restore a revoked token.
+   */
+  async createToken(name: string, value: ValueOf<'tokens'>): Promise<Token> {
+    const taken = new SkeinError('REQUEST_INVALID', `a token named ${name} already exists`, {
+      status: 409,
+      hint: `Choose another name, or first run \`skein token revoke ${name}\`.`,
+    });
+    await this.#write({
+      type: 'put',
+      table: 'tokens',
+      key: name,
+      row: '',
+      value: encodeValue('tokens', value),
+      write: writeId(value.sha256, ['createToken']),
+    }).catch((error: unknown) => {
+      throw isSkeinError(error, 'REQUEST_INVALID') ? taken : error;
+    });
+    const [token] = await this.tokens('strong', value.sha256);
+    if (token?.name === name && token.role === value.role) return token;
+    throw new SkeinError('REQUEST_INVALID', 'this token was revoked or is already in use', {
+      status: 409,
+      hint: 'Generate a new token.',
+    });
+  }
+
+  /**
+   * Revokes all tokens with a name, or only the one with the ID `id`.
+   * @param requestKey Repeating a request with the same key succeeds and changes nothing.
+   */
+  async revokeToken(name: string, id: string, requestKey: string): Promise<void> {
+    const write = writeId(requestKey, ['revokeToken', name, id]);
+    const tokens = await this.tokens('strong');
+    if (tokens.some((token) => token.name === name && (id === '' || token.id === id)))
+      return this.#write({ type: 'delete', table: 'tokens', key: name, row: id, write });
+    if ((await this.#read<string>('acceptedWrites', write, true)).length > 0) return;
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `no token is named ${name}${id === '' ? '' : ` and has the ID ${id}`}`,
+      { status: 404, hint: 'Run `skein token list` to see the tokens.' },
+    );
+  }
+
+  /** Lists audit entries, newest first. Without a quorum, it reads this node's last state. */
+  audit(filter: AuditFilter): Promise<AuditEntry[]> {
+    return this.#read('audit', { ...filter }, this.hasQuorum);
+  }
+
+  /**
+   * Adds a change to the audit log. It resolves after the first attempt and never rejects. After a
+   * failure, the change is retried in the background.
+   */
+  record(change: Change): Promise<void> {
+    return new Promise((tried) => {
+      if (this.#pending.length >= PENDING_MAX) return tried();
+      this.#pending.push({ change, tried });
+      if (this.#writer === 'idle') this.#flush();
+      else if (this.#writer === 'retrying') tried();
+    });
+  }
+
+  #flush(): void {
+    const { context } = this.#runtime;
+    const changes = this.#pending.slice(0, AUDIT_BATCH_MAX).map(({ change }) => change);
+    this.#writer = changes.length === 0 ? 'idle' : 'writing';
+    if (changes.length === 0) return;
+    this.#runtime.write({ type: 'audit', changes }, (error) => {
+      if (error === undefined || error.code === 'REQUEST_INVALID') {
+        for (const { tried } of this.#pending.splice(0, changes.length)) tried();
+        return this.#flush();
+      }
+      this.#writer = 'retrying';
+      for (const { tried } of this.#pending) tried();
+      if (!context.stopped) context.after(RETRY_MS, () => this.#flush());
+    });
+  }
+
+  #read<Item>(query: string, argument: Json, strong: boolean): Promise<Item[]> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.read(query, argument, strong, (error, value) => {
+        if (error === undefined) return resolve(value as unknown as Item[]);
+        // An older leader does not know the query.
+        const isOld = error.code === 'REQUEST_INVALID' || error.code === 'VERSION_MISMATCH';
+        reject(isOld ? accessUnavailable() : error);
+      }),
+    );
+  }
+
+  #write(request: WriteRequest): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.write(request, (error) => {
+        if (error === undefined) resolve();
+        else reject(error.code === 'VERSION_MISMATCH' ? accessUnavailable() : error);
+      }),
+    );
+  }
+}
