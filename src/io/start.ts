@@ -163,6 +163,7 @@ async function assemble(
             show: () => ({
               key: keyring.key,
               clusterName: options.clusterName,
+              profile: options.profile,
               addresses: transport.joinAddresses(),
             }),
             rotate: (request) => rotator.rotate(request),

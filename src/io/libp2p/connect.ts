@@ -92,7 +92,7 @@ export class Connector {
       this.#notes.warn(
         'key-mismatch',
         address,
-        `${address} was reached but the handshake failed: ${why}; start both nodes with the same SKEIN_KEY or --key-file`,
+        `${address} was reached but the handshake failed: ${why}; start both nodes with the same SKEIN_KEY or --key-file, or use \`skein invite\``,
         { address, code: 'KEY_MISMATCH' },
       );
     }

@@ -27,6 +27,7 @@ import { Bootstrap } from './discovery/bootstrap.ts';
 import { listInterfaces, type NetworkInterface } from './discovery/interfaces.ts';
 import { isLaterBoot, type CloneCheckInit } from './discovery/clone-check.ts';
 import { CloneProbe } from './discovery/clone-probe.ts';
+import { serveClock } from './clock-protocol.ts';
 import { Connector, type DialResult } from './connect.ts';
 import { Dialer } from './dialer.ts';
 import { Discovery } from './discovery/discovery.ts';
@@ -119,6 +120,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
     clones: cloneCheck(init),
     debug: init.libp2pLog === true ? init.observer : undefined,
   });
+  await serveClock(node, init.clock);
   // Streams that arrive before `start` wait in their own buffers.
   for (const channel of channels) {
     await node.handle(

@@ -10,6 +10,7 @@ const keySchema = z
   .object({
     key: z.string().describe('The cluster key, in the format of SKEIN_KEY.'),
     clusterName: z.string(),
+    profile: z.string().exactOptional().describe('The timing profile of the node.'),
     addresses: z.array(z.string()).describe('The `host:port` addresses of the node, best first.'),
   })
   .meta({ id: 'ClusterKey' });

@@ -5,8 +5,9 @@
  */
 import { lookup } from 'node:dns/promises';
 import type { NodeId } from '../../../core/lib/ids.ts';
+import { shellQuote } from '../../../core/lib/shell-quote.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
-import { bareAddress, hostPort, peerOf } from '../addresses.ts';
+import { bareAddress, hostPort, joinAddresses, peerOf } from '../addresses.ts';
 import { backoffMs } from '../backoff.ts';
 import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from '../limits.ts';
 import type { TransportLog } from '../transport-log.ts';
@@ -39,6 +40,9 @@ interface Entry {
    */
   readonly found: Map<string, NodeId | 'self'>;
 }
+
+/** A bootstrap address is reported if this many attempts fail before any has succeeded. */
+const ATTEMPTS_BEFORE_WARNING = 3;
 
 export class Bootstrap {
   readonly #init: BootstrapInit;
@@ -88,7 +92,20 @@ export class Bootstrap {
     if (this.#stopped) return;
     const all = addresses.length > 0 && reached.every(Boolean);
     entry.failures = all ? 0 : entry.failures + 1;
+    // A name that cannot be resolved has been reported already.
+    const isUnanswered = addresses.length > 0 && entry.found.size === 0 && !reached.includes(true);
+    if (isUnanswered && entry.failures === ATTEMPTS_BEFORE_WARNING) this.#unanswered(entry);
     this.#schedule(entry, all ? REDIAL_BACKOFF_MS_MAX : backoffMs(entry.failures, Math.random()));
+  }
+
+  #unanswered({ text }: Entry): void {
+    const [address = text] = joinAddresses([text]);
+    this.#init.notes.warn(
+      'bootstrap-unreachable',
+      text,
+      `cannot connect to the bootstrap address ${address}; will keep retrying. To find out why, run: skein doctor --peer ${shellQuote(address)}`,
+      { address: text },
+    );
   }
 
   async #reach(entry: Entry, address: string): Promise<boolean> {
