@@ -1,8 +1,10 @@
 /** Detects the capabilities of this host when the node starts. */
-import { availableParallelism, loadavg, totalmem } from 'node:os';
+import { availableParallelism, loadavg } from 'node:os';
 import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
+import { usableCores } from '../../options/cgroup.ts';
 import { probeGpus } from './gpus.ts';
+import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
 
 export interface CapabilityOptions {
@@ -11,6 +13,11 @@ export interface CapabilityOptions {
    * @default the cores available to this process
    */
   readonly slots?: number;
+  /**
+   * The memory for modules, in bytes.
+   * @default the memory available to this process
+   */
+  readonly memory?: number;
   readonly labels: Readonly<Record<string, string>>;
   /**
    * Additional tools to look for.
@@ -31,19 +38,13 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
   return {
     os: process.platform,
     arch: process.arch,
-    slots: options.slots ?? availableParallelism(),
-    memory: usableMemory(),
+    slots: options.slots ?? usableCores(),
+    memory: options.memory ?? usableMemory(),
     gpus,
     tools: { ...tools, ...ownTools },
     labels: { ...options.labels },
     functions: [],
   };
-}
-
-/** Returns the total memory in bytes, or the container's limit if that is lower. */
-export function usableMemory(): number {
-  const constrained = process.constrainedMemory();
-  return constrained > 0 && constrained < totalmem() ? constrained : totalmem();
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Measures the current memory and disk usage of this host. */
 import { statfs } from 'node:fs';
 import type { HostResources } from '../../protocol/messages.ts';
-import { usableMemory } from './capabilities.ts';
+import { usedMemory } from './resources.ts';
 
 /**
  * @param folder A directory on the disk to measure.
@@ -12,7 +12,7 @@ export function measureHostUsage(folder: string, done: (room: HostResources) => 
     if (error !== null) return;
     const { bavail, blocks, bsize } = disk;
     done({
-      memoryUsed: Math.max(0, usableMemory() - process.availableMemory()),
+      memoryUsed: usedMemory(),
       diskFree: bavail * bsize,
       diskTotal: blocks * bsize,
     });

@@ -1,0 +1,112 @@
+/**
+ * Reads the CPU and memory limits of this process's cgroup (v1 or v2) and of all its ancestors.
+ * Node.js sees only the innermost group, so it misses a limit on a systemd slice.
+ */
+import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { posix } from 'node:path';
+
+/** Returns the content of a file, or '' if it cannot be read. */
+type ReadText = (file: string) => string;
+
+const USUAL_MOUNT = '/sys/fs/cgroup';
+
+export interface MemoryLimit {
+  readonly bytes: number;
+  /** Returns the memory in use in the limiting group, without the page cache that it can drop. */
+  readonly used: () => number;
+}
+
+function textOf(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/** Returns the number of whole cores that this process may use, which is at least 1. */
+export function usableCores(): number {
+  return Math.max(1, Math.min(availableParallelism(), Math.floor(cgroupCores())));
+}
+
+/** Returns the lowest CPU quota in cores, or Infinity if there is none. */
+export function cgroupCores(read: ReadText = textOf): number {
+  const quotas = groupDirectories('cpu', read).map((directory) => {
+    const [quota, period] = read(`${directory}/cpu.max`).split(' ');
+    const cores =
+      period === undefined
+        ? Number(read(`${directory}/cpu.cfs_quota_us`)) /
+          Number(read(`${directory}/cpu.cfs_period_us`))
+        : Number(quota) / Number(period);
+    return cores > 0 ? cores : Infinity;
+  });
+  return Math.min(...quotas);
+}
+
+/**
+ * Returns the lowest memory limit. `memory.high` counts, because processes are throttled above it.
+ * The soft limit of v1 does not, because it applies only when the host runs short of memory.
+ */
+export function cgroupMemory(read: ReadText = textOf): MemoryLimit | undefined {
+  let lowest: MemoryLimit | undefined;
+  for (const directory of groupDirectories('memory', read))
+    for (const file of ['memory.max', 'memory.high', 'memory.limit_in_bytes']) {
+      const bytes = Number(read(`${directory}/${file}`));
+      if (bytes > 0 && bytes < (lowest?.bytes ?? Infinity))
+        lowest = { bytes, used: () => memoryUsedIn(directory, read) };
+    }
+  return lowest;
+}
+
+function memoryUsedIn(directory: string, read: ReadText): number {
+  const used = read(`${directory}/memory.current`) || read(`${directory}/memory.usage_in_bytes`);
+  const statistics = read(`${directory}/memory.stat`);
+  const cached =
+    /^total_inactive_file (\d+)$/m.exec(statistics) ?? /^inactive_file (\d+)$/m.exec(statistics);
+  return Math.max(0, Number(used) - Number(cached?.[1] ?? 0));
+}
+
+/** Returns the directories of this process's groups and their ancestors. Some may not exist. */
+function groupDirectories(controller: 'cpu' | 'memory', read: ReadText): string[] {
+  const mountTable = read('/proc/self/mountinfo');
+  const directories = new Set<string>();
+  for (const [, controllers = '', group = ''] of read('/proc/self/cgroup').matchAll(
+    /^\d+:([^:\n]*):(\/.*)$/gm,
+  )) {
+    const isV2 = controllers === '';
+    if (!isV2 && !controllers.split(',').includes(controller)) continue;
+    for (const { root, point } of mountsOf(isV2 ? '' : controller, mountTable)) {
+      // A container may have only its own part of the hierarchy mounted.
+      const names = posix.relative(root, group).split('/');
+      if (names[0] === '..' || group.startsWith('/..')) continue;
+      for (let depth = 0; depth <= names.length; depth++)
+        directories.add(posix.join(point, ...names.slice(0, depth)));
+    }
+  }
+  return [...directories];
+}
+
+interface Mount {
+  /** The group that is visible at the mount point. */
+  readonly root: string;
+  readonly point: string;
+}
+
+/** @param controller The controller of a v1 hierarchy, or '' for the v2 hierarchy. */
+function mountsOf(controller: string, mountTable: string): Mount[] {
+  const mounts: Mount[] = [{ root: '/', point: posix.join(USUAL_MOUNT, controller) }];
+  for (const [, root = '', point = '', type, options = ''] of mountTable.matchAll(
+    /^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm,
+  ))
+    if (controller === '' ? type === 'cgroup2' : options.split(',').includes(controller))
+      mounts.push({ root: unescaped(root), point: unescaped(point) });
+  return mounts;
+}
+
+/** The mount table writes spaces and backslashes as octal escapes. */
+function unescaped(path: string): string {
+  return path.replaceAll(/\\([0-7]{3})/g, (_all, octal: string) =>
+    String.fromCodePoint(Number.parseInt(octal, 8)),
+  );
+}
