@@ -44,6 +44,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     'Start the node with the version that wrote the log, or a newer one. The data directory was not changed.',
   NODE_CLONED:
     'On the copy, move `node.key` and `log` out of the data directory and start it again: it joins as a new node. Runs that only the copy accepted stay in the moved `log`.',
+  BACKUP_INVALID: 'Nothing was changed. Copy the file again, or use another backup.',
   DATA_DIR_LOCKED: 'Stop the other process, or use a different --data-dir.',
 };
 

@@ -46,6 +46,8 @@ export const errorCodes = {
     'The Raft log was written by a newer version of Skein and cannot be read by this version.',
   DATA_DIR_LOCKED: 'Another process is using the data directory.',
   NODE_CLONED: 'Another running node has the same node key, because a data directory was copied.',
+  BACKUP_INVALID: 'The backup is truncated, corrupt, or not a backup that this version can read.',
+  SERVICE_FAILED: 'The service manager (systemd or launchd) is unavailable or refused the request.',
   // Blobs
   BLOB_INVALID: 'The CID is malformed, or the content does not match its CID.',
   BLOB_NOT_FOUND: 'No reachable node has this blob.',

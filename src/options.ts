@@ -2,7 +2,6 @@
  * The options of a node. `resolveOptions` reads them from flags, then environment variables, then
  * the configuration file, then defaults. It validates each value, and finally their combinations.
  */
-import { availableParallelism } from 'node:os';
 import { isIP } from 'node:net';
 import { SkeinError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
@@ -16,6 +15,8 @@ import {
   type OptionFlag,
 } from './options/definitions.ts';
 import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
+import { usableCores } from './options/cgroup.ts';
+import { parseReserve, type Reserve } from './options/reserve.ts';
 import { suggest } from './pipeline/text/suggest.ts';
 import { timingProfiles, type ProfileName } from './options/timing.ts';
 import { takeovers, type Takeover } from './runtime/init.ts';
@@ -65,6 +66,12 @@ export interface NodeOptions {
    * @default number of cores
    */
   readonly slots: number;
+  /**
+   * The CPU slots and the bytes of memory that are kept for the node itself. They are deducted from
+   * `slots` and from the host's memory.
+   * @default {}
+   */
+  readonly reserve?: Reserve;
   /**
    * The data directory. '' uses the first unlocked directory `$XDG_DATA_HOME/skein/<slot>`.
    * @default ''
@@ -227,7 +234,8 @@ export function defaultOptions(): NodeOptions {
     bootstrap: [],
     name: '',
     labels: {},
-    slots: availableParallelism(),
+    slots: usableCores(),
+    reserve: {},
     dataDir: '',
     p2pHost: [],
     p2pPort: { port: P2P_PORT_DEFAULT, fixed: false },
@@ -304,6 +312,7 @@ export function resolveOptions(
     name: one('name', parseName, fallback.name),
     labels: Object.fromEntries(many('label', parseLabel)),
     slots: one('slots', (text, origin) => parseInteger(text, origin, 0, SLOTS_MAX), fallback.slots),
+    reserve: Object.assign({}, ...many('reserve', parseReserve)) as Reserve,
     dataDir: one('data-dir', parsePath, fallback.dataDir),
     p2pHost: [...new Set(many('p2p-host', parseIp))],
     p2pPort: port('p2p-port', fallback.p2pPort),

@@ -55,6 +55,8 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   DATA_DIR_LOCKED: conflict,
   NODE_CLONED: conflict,
   NODE_ONLINE: conflict,
+  BACKUP_INVALID: usage,
+  SERVICE_FAILED: conflict,
   LOG_DAMAGED: conflict,
   LOG_NEWER: conflict,
   UNAUTHORISED: unauthorised,

@@ -29,6 +29,9 @@ import { addQueue } from './commands/queue.ts';
 import { addRun } from './commands/run.ts';
 import { addRuns, addShortCuts } from './commands/runs.ts';
 import { addConfig } from './commands/setup/config.ts';
+import { addBackup } from './commands/service/backup.ts';
+import { addService } from './commands/service/service.ts';
+import { addStop } from './commands/service/stop.ts';
 import { addStatus } from './commands/status.ts';
 import { addUp, nodeOptionsSection, type UpContext } from './commands/up.ts';
 import { addCompletion } from './commands/setup/completion.ts';
@@ -54,6 +57,7 @@ const withoutConfiguredLocations: ReadonlySet<string> = new Set([
   'config',
   'join',
   'doctor',
+  'service',
   'version',
   'completion',
 ]);
@@ -103,7 +107,8 @@ const commandGroups: Readonly<
   'Cluster commands': [addNode, addKey, addCluster, addLog],
   'Configuration commands': [addConfig],
   'Access commands': [addToken, addAudit],
-  'Storage commands': [addBlob, addCache],
+  'Service commands': [addService, addStop],
+  'Storage commands': [addBlob, addCache, addBackup],
   'Other commands': [addCompletion, addVersion],
 };
 

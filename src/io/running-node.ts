@@ -60,6 +60,8 @@ export interface RunningNode {
 /** The dependencies that the CLI passes in addition to the options. */
 export interface StartExtra {
   readonly observer: Observer;
+  /** Called when a client requests that the node stop. */
+  readonly onStopRequest?: (mode: StopMode) => void;
 }
 
 export type StartNode = (options: NodeOptions, extra: StartExtra) => Promise<RunningNode>;

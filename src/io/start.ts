@@ -23,6 +23,7 @@ import { VERSION } from '../version.ts';
 import { loadAverage, probeCapabilities } from './capabilities/capabilities.ts';
 import { realClock } from './clock.ts';
 import { measureHostUsage } from './capabilities/host-usage.ts';
+import { offeredResources } from './capabilities/resources.ts';
 import { launchersAllowed, slotsAllowed } from './capabilities/slots.ts';
 import { PathToolFinder } from './capabilities/tool-finder.ts';
 import { acquireDataDir, type DataDir } from './data-dir/data-dir.ts';
@@ -31,6 +32,7 @@ import { fenceCommand } from './fence-command.ts';
 import { DirectoryDisk } from './disk/disk.ts';
 import { cacheKeysWith } from './executor/node/cache-keys.ts';
 import { createExecutor, type ProcessExecutor } from './executor/node/executor.ts';
+import { createBackup } from './backup/create.ts';
 import { DirectoryBlobStore } from './blobs/directory-store.ts';
 import { MISSING_FILES_EVERY_MS, MissingFiles } from './blobs/missing-files.ts';
 import { NodeBlobs } from './blobs/node-blobs.ts';
@@ -77,6 +79,8 @@ export interface StartExtras {
    * @default true
    */
   readonly http?: boolean;
+  /** Handles `skein stop`. Without it, the node refuses such requests. */
+  readonly onStopRequest?: (mode: StopMode) => void;
 }
 
 /** @throws SkeinError OPTION_INVALID, DATA_DIR_LOCKED */
@@ -156,6 +160,8 @@ async function assemble(
           blobs,
           observer,
           compile: compileTextWith(place),
+          stop: extras.onStopRequest,
+          backup: (signal) => createBackup({ runtime, api, blobs }, signal),
           readElsewhere: (body) => submissions.read(body),
           check: (body, nodes) => submissions.check(body, nodes),
           joinCommands: () => joinLines(transport, key, options).map(({ text }) => text),
@@ -254,12 +260,14 @@ async function settle(
     options.name !== '' ? options.name : `${hostname()}-${identity.nodeId.slice(-NAME_ID_LENGTH)}`;
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
-  const { slots, why } = slotsAllowed(options.slots);
+  const offered = offeredResources(options.slots, options.reserve);
+  const { slots, why } = slotsAllowed(offered.slots);
   if (why !== '') troubles.report('slots-limited', why);
   const probed =
     extras.capabilities ??
     (await probeCapabilities({
       slots,
+      memory: offered.memory,
       labels: options.labels,
       tools: options.tools,
     }));

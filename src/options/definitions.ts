@@ -52,6 +52,16 @@ const optionDefinitions = [
       'Offer this many CPU slots to modules, from 0 to 65536. With 0, the node can still lead and store data but runs no modules.',
   },
   {
+    flag: 'reserve',
+    env: 'SKEIN_RESERVE',
+    value: 'K=V',
+    repeatable: true,
+    group: 'Node',
+    fallback: 'none',
+    meaning:
+      'Keep CPU slots and memory for the node itself, such as `cpu=1,memory=2GiB`. They are deducted from what modules are offered.',
+  },
+  {
     flag: 'tool',
     env: 'SKEIN_TOOL',
     value: 'NAME',

@@ -37,6 +37,14 @@ const kinds = {
     (value) => isRecord(value) && Object.values(value).every(isText),
   ],
   slots: amount,
+  reserve: [
+    '{ cpu: SLOTS, memory: BYTES }',
+    (value) =>
+      isRecord(value) &&
+      Object.entries(value).every(
+        ([name, one]) => ['cpu', 'memory'].includes(name) && Number.isInteger(one) && isAmount(one),
+      ),
+  ],
   dataDir: text,
   p2pHost: texts,
   p2pPort: port,

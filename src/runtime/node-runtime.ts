@@ -82,6 +82,8 @@ export class NodeRuntime {
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
   #leaders: Leaders = [];
+  /** The newest log index that a read through this node has seen. */
+  readonly readFloor: ReadFloor;
   readonly #reads: Reads;
   readonly #gateway: Gateway;
   readonly #inbox: Inbox;
@@ -129,6 +131,7 @@ export class NodeRuntime {
       endLargest: () => this.worker.endLargest(),
     });
     const floor = new ReadFloor(mutant(this.context.init, 'reads-go-back'));
+    this.readFloor = floor;
     this.#reads = this.#newReads(floor);
     this.#gateway = this.#newGateway(floor);
     const leaderOf = (cell: CellId) => this.discovery.leaderOf(cell);

@@ -3,6 +3,7 @@ import { Option } from 'commander';
 import type { RunningNode, StartNode, StopMode } from '../../io/running-node.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
 import { logObserver } from '../../io/metrics/log-observer.ts';
+import { notifyReady } from '../../io/service/notify.ts';
 import {
   resolveOptions,
   suspectVariables,
@@ -121,7 +122,7 @@ async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<Exit
   );
   try {
     const start = await startNode();
-    const node = await start(options, { observer });
+    const node = await start(options, { observer, onStopRequest: (mode) => stopper.request(mode) });
     name = node.name;
     stopper.started(node);
     if (isPretty)
@@ -135,6 +136,13 @@ async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<Exit
       data: startData(node, VERSION),
     });
     offs.push(logFaultTolerance(node.api, observer));
+    notifyReady(io.env).catch((error: Error) =>
+      observer.notify({
+        level: 'error',
+        event: 'notify-failed',
+        message: `Could not report to systemd that the node has started: ${error.message}`,
+      }),
+    );
     const { code, error } = await node.exited;
     if (error !== undefined) throw error;
     observer.notify({
@@ -204,6 +212,17 @@ class Stopper {
     });
     if (this.#node !== undefined) this.#stop(this.#node, mode);
     else if (mode === 'now') process.exit(exitCodes.interrupted);
+  }
+
+  /** Handles `skein stop`. Unlike a second signal, a repeated request does not speed up the drain. */
+  request(mode: StopMode): void {
+    this.#signals = Math.max(this.#signals, mode === 'now' ? 2 : 1);
+    this.#observer.notify({
+      level: 'info',
+      event: mode === 'drain' ? 'node-draining' : 'node-leaving',
+      message: `A stop was requested: ${mode === 'drain' ? 'draining' : 'stopping immediately'}`,
+    });
+    if (this.#node !== undefined) this.#stop(this.#node, mode);
   }
 
   #stop(node: RunningNode, mode: StopMode): void {

@@ -79,7 +79,7 @@ export async function rebuildLog(
   };
   const folder = mkdtempSync(join(dataDir, 'log-recovering-'));
   try {
-    await write(folder, meta, state, { nodeId: node, storageId, cellId: checked.cellId });
+    await writeLog(folder, meta, state, { nodeId: node, storageId, cellId: checked.cellId });
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
     throw error;
@@ -114,7 +114,8 @@ function pauseEffectful(state: CellState, now: number): RunRecord[] {
   return paused;
 }
 
-async function write(
+/** Writes a new Raft log into `folder`, which consists of a snapshot of `state`. */
+export async function writeLog(
   folder: string,
   meta: SnapshotMeta,
   state: CellState,

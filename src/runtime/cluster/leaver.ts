@@ -18,7 +18,7 @@ const FINISH_MS = 30_000;
  * and SIGKILL.
  */
 const TELL_MS = 3_000;
-/** How long the node waits for the leader to release it. */
+/** How long the node waits for the leader to release it, or to respond at all. */
 const DEPART_MS = 10_000;
 const POLL_MS = 50;
 const ASK_EVERY_MS = 100;
@@ -37,6 +37,8 @@ export class Leaver {
   #asked: number;
   /** The node that received the last leave request. Only its reply can release this node. */
   #askedNode: NodeId | '' = '';
+  /** When a leader last replied to a leave request. */
+  #repliedAt = -Infinity;
   #gone = false;
   #handedBack = false;
   /** The number of modules whose artifacts exist only on this node. */
@@ -64,6 +66,7 @@ export class Leaver {
     let killAt = now ? started + GRACE_MS : Infinity;
     let departAt = Infinity;
     let handOverUntil = Infinity;
+    let askingSince = Infinity;
     let lastAsked = -Infinity;
     const timer = this.#context.every(
       () => POLL_MS,
@@ -83,8 +86,11 @@ export class Leaver {
           if (!worker.idle && at < handBackAt + handBackMs) return;
           handOverUntil = at + (this.#handedBack ? HAND_OVER_NOW_MS : HAND_OVER_MS);
           departAt = handOverUntil + DEPART_MS;
+          askingSince = at;
         }
-        if (this.#gone || at >= departAt || this.#parts.target().cell === '') {
+        // Only a leader can hand over files, so without one there is nothing to wait for.
+        const isUnanswered = at - Math.max(askingSince, this.#repliedAt) >= DEPART_MS;
+        if (this.#gone || isUnanswered || at >= departAt || this.#parts.target().cell === '') {
           timer.cancel();
           if (this.#lastCopies > 0)
             this.#context.note(
@@ -127,6 +133,7 @@ export class Leaver {
     if (message.type === 'leaveReply') {
       const own = message.id > this.#firstId && message.id <= this.#asked;
       if (own) this.#lastCopies = message.lastCopies;
+      if (own && message.hint.node === from) this.#repliedAt = this.#context.now();
       if (message.done && own && from === this.#askedNode) this.#gone = true;
       return;
     }

@@ -49,7 +49,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Logs', /^\/api\/v1\/runs\/.*\/log/],
   ['Events', /^\/api\/v1\/.*events/],
   ['Queue', /^\/api\/v1\/queue/],
-  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|nodes|activity|cluster))/],
+  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|activity|cluster))/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Replicated tables', /^\/api\/v1\/tables/],
   ['Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],

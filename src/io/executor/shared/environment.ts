@@ -21,6 +21,8 @@ export function baseEnvironment(
       value === undefined ||
       name.startsWith('SKEIN_') ||
       name.startsWith('NODE_CHANNEL_') ||
+      // With this socket, a module could change the state of the node's systemd service.
+      name === 'NOTIFY_SOCKET' ||
       name === 'NODE_TEST_CONTEXT' ||
       name === 'NODE_UNIQUE_ID'
     )

@@ -27,6 +27,7 @@ import { sessionRoute } from '../routes/session.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
 import { route, type DeclaredOperation } from './route.ts';
 import { clusterRoutes } from '../routes/cluster.ts';
+import { nodeRoutes, type NodeControls } from '../routes/node.ts';
 import { queueRoutes } from '../routes/queue.ts';
 import { fileRoutes } from '../routes/files.ts';
 import { keyRoutes, type KeyService } from '../routes/key.ts';
@@ -43,7 +44,7 @@ import { tableRoutes } from '../routes/tables.ts';
 import { rerunSubmission } from '../routes/run-origin.ts';
 import { submitRoutes, type CheckPipeline } from '../routes/submit.ts';
 
-export interface HttpInit {
+export interface HttpInit extends NodeControls {
   readonly api: NodeApi;
   readonly blobs: NodeBlobs;
   readonly observer: Observer;
@@ -173,6 +174,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   fileRoutes(app, init.api, init.blobs);
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);
+  nodeRoutes(app, init);
   tableRoutes(app, init.api);
   keyRoutes(app, init.keys, guardInit.isLocalSocket);
   metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });

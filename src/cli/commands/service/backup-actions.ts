@@ -1,0 +1,155 @@
+/** The implementation of `skein backup` and `skein restore`. */
+import { createReadStream } from 'node:fs';
+import { open, rename, rm } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { shellQuoteFile } from '../../../core/lib/shell-quote.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { decodeBackup, type BackupSummary } from '../../../io/backup/format.ts';
+import { syncDirectory } from '../../../io/blobs/file-operations.ts';
+import type { EndpointFlags } from '../../client/endpoints.ts';
+import { clientFor } from '../../command.ts';
+import { pathExists } from '../../download/backup-file.ts';
+import { exitCodes, type ExitCode } from '../../exit-codes.ts';
+import { line, type CliIo } from '../../io.ts';
+import { size } from '../../output/format.ts';
+import { printOne, type Format } from '../../output/output.ts';
+import { dataDirOf } from './local-node.ts';
+
+const READ_BYTES = 1024 ** 2;
+
+export interface BackupFlags extends EndpointFlags {
+  readonly force?: boolean;
+  readonly output: Format;
+}
+
+export interface RestoreFlags {
+  readonly dataDir?: string;
+  readonly check?: boolean;
+}
+
+export async function backup(io: CliIo, name: string, flags: BackupFlags): Promise<ExitCode> {
+  const file = resolve(io.cwd, name);
+  if (flags.force !== true && (await pathExists(file)))
+    throw new SkeinError('OPTION_INVALID', `${file} already exists`, {
+      hint: 'Choose another name, or replace the file with --force.',
+    });
+  const abort = new AbortController();
+  const { signal } = abort;
+  const offs = (['SIGINT', 'SIGTERM'] as const).map((one) => io.onSignal(one, () => abort.abort()));
+  const download = () =>
+    clientFor(io, flags).download('/api/v1/cluster:backup', { body: {}, signal });
+  try {
+    const summary = await save(download, file);
+    printOne(io, flags.output, { file, ...summary }, file, () => `Saved ${contents(summary)}.`);
+    return warn(io, summary);
+  } catch (error) {
+    if (signal.aborted) return exitCodes.interrupted;
+    if (isSkeinError(error) && error.data['status'] === 404)
+      throw new SkeinError('VERSION_MISMATCH', 'The node is too old to make a backup');
+    throw fileError(error, `Cannot write ${file}`);
+  } finally {
+    for (const off of offs) off();
+  }
+}
+
+/** Verifies the backup while writing it. The file gets its name only if the backup is complete. */
+async function save(
+  download: () => Promise<AsyncIterable<Uint8Array>>,
+  file: string,
+): Promise<BackupSummary> {
+  const partial = `${file}.${process.pid}.partial`;
+  const handle = await open(partial, 'wx', 0o600);
+  async function* written(): AsyncGenerator<Uint8Array> {
+    for await (const bytes of await download()) {
+      await handle.appendFile(bytes);
+      yield bytes;
+    }
+  }
+  try {
+    const summary = await decodeBackup(written());
+    await handle.sync();
+    await handle.close();
+    await rename(partial, file);
+    await syncDirectory(dirname(file));
+    return summary;
+  } finally {
+    await handle.close();
+    await rm(partial, { force: true });
+  }
+}
+
+export async function restore(io: CliIo, name: string, flags: RestoreFlags): Promise<ExitCode> {
+  const file = resolve(io.cwd, name);
+  if (flags.check === true) {
+    const summary = await decodeBackup(read(file));
+    line(io.stdout, `The backup of ${summary.createdAt} is intact: ${contents(summary)}.`);
+    warn(io, summary);
+    return exitCodes.ok;
+  }
+  const dataDir = dataDirOf(io, flags.dataDir);
+  const { restoreBackup } = await import('../../../io/backup/restore.ts');
+  const { summary, paused, damagedFiles } = await restoreBackup(
+    read(file),
+    dataDir,
+    io.env,
+    io.now(),
+  ).catch((error: unknown) => {
+    throw fileError(error, `Cannot restore into ${dataDir}`);
+  });
+  line(io.stdout, `Restored the backup of ${summary.createdAt}: ${contents(summary)}.`);
+  warn(io, summary);
+  if (damagedFiles > 0)
+    line(io.stderr, `Files that were damaged before the backup, and are lost: ${damagedFiles}`);
+  for (const id of paused)
+    line(
+      io.stdout,
+      `Run ${id} was paused because its effectful modules may have run after the backup. To continue it: skein runs resume ${id}`,
+    );
+  const options = [
+    ...(flags.dataDir === undefined ? [] : [` --data-dir ${shellQuoteFile(dataDir)}`]),
+    ...(summary.clusterName === 'skein' ? [] : [` --cluster-name ${summary.clusterName}`]),
+  ];
+  line(io.stdout, `Start the node with: skein${options.join('')}`);
+  line(io.stdout, 'Then forget the original nodes that will not return: skein node remove NODE');
+  return exitCodes.ok;
+}
+
+async function* read(file: string): AsyncGenerator<Uint8Array> {
+  try {
+    yield* createReadStream(file, { highWaterMark: READ_BYTES }) as AsyncIterable<Buffer>;
+  } catch (error) {
+    throw fileError(error, `Cannot read ${file}`);
+  }
+}
+
+function contents({ runs, files, bytes }: BackupSummary): string {
+  const counted = (count: number, noun: string): string =>
+    `${count} ${noun}${count === 1 ? '' : 's'}`;
+  return `${counted(runs, 'run')} and ${counted(files, 'file')} (${size(bytes)})`;
+}
+
+/** Reports what the backup lacks. Returns a failure if a later backup could be more complete. */
+function warn(io: CliIo, { stale, missingFiles, unreachableNodes }: BackupSummary): ExitCode {
+  const mayExist = missingFiles > 0 && unreachableNodes.length > 0;
+  if (stale)
+    line(io.stderr, 'The node had no quorum, so the backup may lack the most recent changes.');
+  if (missingFiles > 0) {
+    const why = mayExist
+      ? `They may be on the unreachable nodes: ${unreachableNodes.join(', ')}`
+      : 'They have expired, or no node has them';
+    line(io.stderr, `Files of runs that are not in the backup: ${missingFiles}. ${why}.`);
+  }
+  return stale || mayExist ? exitCodes.runFailed : exitCodes.ok;
+}
+
+/** Converts a file system error into an operating error, and returns any other error unchanged. */
+function fileError(error: unknown, what: string): unknown {
+  return error instanceof Error && 'syscall' in error
+    ? new SkeinError(
+        'OPTION_INVALID',
+        `${what}: ${error.message}`,
+        { hint: 'Check the path, its permissions and the free disk space.' },
+        { cause: error },
+      )
+    : error;
+}

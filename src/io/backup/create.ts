@@ -1,0 +1,173 @@
+/** Streams a backup from a running node: its copy of the state, then the files of all retained runs. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { blobRefs } from '../../core/cell/state/blob-refs.ts';
+import type { Cid } from '../../core/lib/ids.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { NodeApi } from '../../runtime/api.ts';
+import { run } from '../../runtime/flow.ts';
+import type { NodeRuntime } from '../../runtime/node-runtime.ts';
+import { VERSION } from '../../version.ts';
+import type { NodeBlobs } from '../blobs/node-blobs.ts';
+import { encodeBackup, recordOf, type BackupRecord, type BackupSummary } from './format.ts';
+
+/** A padding record is sent after this much silence, so that the client does not time out. */
+const PADDING_EVERY_MS = 5000;
+const CATCH_UP_MS = 30_000;
+const POLL_MS = 20;
+const CAPTURE_TIMEOUT_MS = 60_000;
+/** The number of blobs that the other nodes are asked about at once. */
+const BLOBS_PER_QUERY = 500;
+/** The number of blobs that are fetched from other nodes concurrently. */
+const BLOBS_PER_FETCH = 16;
+
+export interface BackupSource {
+  readonly runtime: NodeRuntime;
+  readonly api: NodeApi;
+  readonly blobs: NodeBlobs;
+}
+
+interface CapturedState {
+  readonly sections: readonly Uint8Array[];
+  readonly runs: number;
+  /** The blobs that the runs refer to. The value is true for a file list. */
+  readonly refs: Map<Cid, boolean>;
+}
+
+/** @throws SkeinError REQUEST_INVALID if this node does not store the state */
+export function createBackup(source: BackupSource, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  if (source.runtime.current === undefined) throw noState();
+  return encodeBackup(padded(recordsOf(source, signal)));
+}
+
+function noState(): SkeinError {
+  return new SkeinError('REQUEST_INVALID', 'This node does not store the state of the cluster', {
+    hint: 'Back up through a voter or a standby; `skein status` lists them.',
+  });
+}
+
+async function* recordsOf(source: BackupSource, signal: AbortSignal): AsyncGenerator<BackupRecord> {
+  const { api, blobs, runtime } = source;
+  const stale = !(await catchUp(source, signal));
+  const { sections, runs, refs } = await capture(runtime);
+  const createdAt = new Date().toISOString();
+  for (const section of sections) yield recordOf('section', section);
+
+  const lists = [...refs.keys()].filter((cid) => refs.get(cid));
+  for await (const list of fetched(source, lists, signal))
+    for (const { cid } of await blobs.files(list, signal)) if (!refs.has(cid)) refs.set(cid, false);
+  let files = 0;
+  let bytes = 0;
+  for await (const cid of fetched(source, [...refs.keys()], signal)) {
+    yield recordOf('cid', cid);
+    const { size, content } = await blobs.open(cid, signal);
+    yield { type: 'blob', size, content };
+    files += 1;
+    bytes += size;
+  }
+  const summary: BackupSummary = {
+    clusterName: api.status().clusterName,
+    createdAt,
+    version: VERSION,
+    runs,
+    files,
+    bytes,
+    missingFiles: refs.size - files,
+    unreachableNodes: api
+      .nodes()
+      .filter(({ nodeId }) => nodeId !== runtime.context.self)
+      .filter(({ nodeId }) => !runtime.context.ports.transport.isConnected(nodeId))
+      .map(({ name }) => name),
+    stale,
+  };
+  yield recordOf('summary', JSON.stringify(summary));
+}
+
+/**
+ * Waits until the local state includes every acknowledged write.
+ * @returns False if there is no quorum. The backup continues, because it is most valuable then.
+ */
+async function catchUp({ api, runtime }: BackupSource, signal: AbortSignal): Promise<boolean> {
+  if (api.asOf() !== undefined) return false;
+  try {
+    await api.runs({ consistency: 'strong', limit: 1, signal });
+  } catch (error) {
+    if (isSkeinError(error, 'NO_LEADER') || isSkeinError(error, 'NO_QUORUM')) return false;
+    throw error;
+  }
+  // The leader answered that read, and this node may still be behind it.
+  const wanted = runtime.readFloor.of(runtime.replica?.cell ?? '');
+  for (let waitedMs = 0; waitedMs < CATCH_UP_MS; waitedMs += POLL_MS) {
+    if ((runtime.replica?.appliedIndex ?? 0) >= wanted) return true;
+    await delay(POLL_MS);
+  }
+  return false;
+}
+
+/** Captures the state, and the blobs that it refers to, between two log entries. */
+function capture({ current: replica }: NodeRuntime): Promise<CapturedState> {
+  if (replica === undefined) throw noState();
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(
+      () => reject(new SkeinError('CELL_CLOSED', 'its Raft log was closed; try again')),
+      CAPTURE_TIMEOUT_MS,
+    ).unref();
+    replica.capture(({ sections }) => {
+      clearTimeout(timer);
+      const refs = new Map<Cid, boolean>();
+      for (const record of replica.state.runs.values())
+        for (const { cid, tree } of blobRefs(record)) refs.set(cid, tree || refs.get(cid) === true);
+      resolve({ sections, runs: replica.state.runs.size, refs });
+    });
+  });
+}
+
+/** Yields each blob once it is on this node, and skips those that no reachable node has. */
+async function* fetched(
+  { runtime, blobs }: BackupSource,
+  cids: readonly Cid[],
+  signal: AbortSignal,
+): AsyncGenerator<Cid> {
+  const fetch = (cid: Cid): Promise<Cid[]> =>
+    blobs.fetch(cid, { signal }).then(
+      () => [cid],
+      (error: unknown) => {
+        if (isSkeinError(error, 'BLOB_NOT_FOUND')) return [];
+        throw error;
+      },
+    );
+  for (const asked of batches(cids, BLOBS_PER_QUERY)) {
+    // Ask first, because a fetch searches for a long time before it gives up on an expired file.
+    const unseen = await new Promise<readonly Cid[]>((done) =>
+      run(runtime.blobs.inventories.unseen(blobs.missing(asked)), { done }),
+    );
+    const available = asked.filter((cid) => !unseen.includes(cid));
+    for (const batch of batches(available, BLOBS_PER_FETCH))
+      yield* (await Promise.all(batch.map(fetch))).flat();
+  }
+}
+
+function* batches<T>(items: readonly T[], size: number): Generator<readonly T[]> {
+  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}
+
+/**
+ * Inserts padding while the next record is not ready, and turns an error into a record, because the
+ * response's status has already been sent.
+ */
+async function* padded(records: AsyncIterator<BackupRecord>): AsyncGenerator<BackupRecord> {
+  try {
+    for (let pending = records.next(); ;) {
+      const silence = Promise.withResolvers<undefined>();
+      const timer = setTimeout(() => silence.resolve(undefined), PADDING_EVERY_MS);
+      const next = await Promise.race([pending, silence.promise]).finally(() =>
+        clearTimeout(timer),
+      );
+      if (next?.done === true) return;
+      yield next?.value ?? recordOf('padding', '');
+      if (next !== undefined) pending = records.next();
+    }
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    yield recordOf('error', JSON.stringify({ code: error.code, message: error.message }));
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Restores a backup into an empty data directory. The node gets a new identity and becomes the only
+ * voter of a successor of the original cell, as after a takeover. The runs therefore keep their
+ * IDs, and the two cells merge if they ever meet. See docs/internals/merges.md.
+ */
+import { randomBytes } from 'node:crypto';
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { join } from 'node:path';
+import { apply } from '../../core/cell/cell.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import { isFinal, isRunFinal, type CellState } from '../../core/cell/state/state.ts';
+import { succeed } from '../../core/cell/successor.ts';
+import { memberId, type CellId } from '../../core/lib/ids.ts';
+import { SkeinError } from '../../errors.ts';
+import { restoreImage } from '../../runtime/member/snapshot-image.ts';
+import { DirectoryBlobStore } from '../blobs/directory-store.ts';
+import { syncDirectory } from '../blobs/file-operations.ts';
+import { importFile } from '../blobs/import-file.ts';
+import { PACKED_BYTES_MAX, SmallFiles } from '../blobs/pack.ts';
+import { acquireDataDir, type Environment } from '../data-dir/data-dir.ts';
+import { loadNodeKey, NODE_KEY_FILE } from '../key/node-key.ts';
+import { logDirectory } from '../log-directory/directories.ts';
+import { writeLog } from '../log-directory/recover-log.ts';
+import { decodeBackup, type BackupSummary } from './format.ts';
+
+/** Everything is written here first. A directory left by an interrupted restore is deleted. */
+const STAGING = 'restoring';
+const PAUSE_REASON = 'restored from a backup: its effectful modules may have run since';
+
+export interface Restored {
+  readonly summary: BackupSummary;
+  /** The short IDs of the runs that were paused because of their effectful modules. */
+  readonly paused: readonly string[];
+  /** The number of files that were already damaged when they were backed up. */
+  readonly damagedFiles: number;
+}
+
+/**
+ * @param now Wall-clock time in ms.
+ * @throws SkeinError BACKUP_INVALID, DATA_DIR_LOCKED, LOG_NEWER, OPTION_INVALID
+ */
+export async function restoreBackup(
+  source: AsyncIterable<Uint8Array>,
+  dataDir: string,
+  env: Environment,
+  now: number,
+): Promise<Restored> {
+  const existed = existsSync(dataDir);
+  const lock = await acquireDataDir({ dataDir, env });
+  const staging = join(dataDir, STAGING);
+  try {
+    refuseContents(dataDir);
+    rmSync(staging, { recursive: true, force: true });
+    const restored = await unpack(source, staging, now);
+    giveToOwner(dataDir, staging);
+    // The log comes last, so that the directory never has runs without their files.
+    for (const name of ['blobs', NODE_KEY_FILE])
+      renameSync(join(staging, name), join(dataDir, name));
+    renameSync(logDirectory(staging), logDirectory(dataDir));
+    await syncDirectory(dataDir);
+    return restored;
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+    lock.release();
+    if (!existed && readdirSync(dataDir).length === 0) rmdirSync(dataDir);
+  }
+}
+
+function refuseContents(dataDir: string): void {
+  // Sockets and symbolic links belong to the lock that this process holds.
+  const found = readdirSync(dataDir, { withFileTypes: true }).find(
+    (entry) =>
+      (entry.isFile() || entry.isDirectory()) && ![STAGING, 'lost+found'].includes(entry.name),
+  );
+  if (found !== undefined)
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `The data directory ${dataDir} is not empty: it contains ${found.name}`,
+      { hint: 'Nothing was changed. Move the directory away, or choose another with --data-dir.' },
+    );
+}
+
+async function unpack(
+  source: AsyncIterable<Uint8Array>,
+  directory: string,
+  now: number,
+): Promise<Restored> {
+  const sections: Uint8Array[] = [];
+  const store = new DirectoryBlobStore(join(directory, 'blobs'));
+  const small = new SmallFiles(store);
+  let damagedFiles = 0;
+  const summary = await decodeBackup(source, {
+    section: (bytes) => void sections.push(bytes),
+    blob: async (cid, size, content) => {
+      const stored =
+        size > PACKED_BYTES_MAX
+          ? await importFile(store, content)
+          : await small.add(await buffer(content));
+      if (stored.cid !== cid) damagedFiles += 1;
+    },
+  }).finally(() => small.end().finally(() => store.close()));
+
+  const state = restoreImage(sections);
+  const cellId = randomBytes(16).toString('hex') as CellId;
+  // No node counts as absent, or exclusive modules would wait for nodes that no longer exist.
+  succeed(state, {
+    cellId,
+    agreed: state.appliedIndex,
+    absent: [],
+    yields: false,
+    level: state.level,
+  });
+  const paused = pauseEffectful(state, now);
+  // Requeue the modules that were running, without counting a node loss against them. The
+  // sessions of drained nodes are left to expire, because leaving would end the drain.
+  const sessions = [...state.sessions.values()].filter(({ nodeId }) => !state.drained.has(nodeId));
+  for (const { id: session } of sessions)
+    apply(state, state.appliedIndex + 1, { type: 'sessionExpire', now, session, reason: 'left' });
+
+  const { nodeId } = await loadNodeKey(directory);
+  const storageId = randomBytes(8).toString('hex');
+  const config = { voters: [memberId(nodeId, storageId)], outgoing: [], standbys: [], removed: [] };
+  const meta = { index: state.appliedIndex, term: 1, config };
+  mkdirSync(logDirectory(directory), { mode: 0o700 });
+  await writeLog(logDirectory(directory), meta, state, { nodeId, storageId, cellId });
+  return { summary, paused, damagedFiles };
+}
+
+/**
+ * Pauses every run with an unfinished effectful module. Even a module that was still waiting may
+ * have run in the original cluster after the backup.
+ */
+function pauseEffectful(state: CellState, now: number): string[] {
+  const runs = [...state.runs.values()].filter(
+    ({ phase, paused, modules }) =>
+      !isRunFinal(phase) &&
+      paused === null &&
+      modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
+  );
+  for (const { number: run } of runs)
+    apply(state, state.appliedIndex + 1, {
+      type: 'runPause',
+      now,
+      run,
+      on: true,
+      reason: PAUSE_REASON,
+    });
+  return runs.map(({ shortId }) => shortId);
+}
+
+/** If root restores into another user's directory, that user must own the restored files. */
+function giveToOwner(dataDir: string, staging: string): void {
+  const { uid, gid } = statSync(dataDir);
+  if (process.getuid?.() !== 0 || uid === 0) return;
+  for (const name of readdirSync(staging, { recursive: true, encoding: 'utf8' }))
+    chownSync(join(staging, name), uid, gid);
+}

@@ -1,0 +1,61 @@
+/** Controls the node's service as a launchd agent on macOS. */
+import { mkdirSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { STOP_TIMEOUT_S } from './definition.ts';
+import { LAUNCHD_LABEL, launchdAgent } from './launchd-agent.ts';
+import { control, type Environment, type ServiceManager } from './manager.ts';
+
+const POLL_MS = 250;
+
+export function launchd(env: Environment): ServiceManager {
+  const library = join(env['HOME'] ?? homedir(), 'Library');
+  const file = join(library, 'LaunchAgents', `${LAUNCHD_LABEL}.plist`);
+  const logFile = join(library, 'Logs', 'skein.log');
+  const domain = `gui/${process.getuid?.()}`;
+  const target = `${domain}/${LAUNCHD_LABEL}`;
+  /** Returns launchd's description of the agent, or '' if the agent is not loaded. */
+  const describe = (): Promise<string> =>
+    control(['launchctl', 'print', target], env).catch(() => '');
+  const unload = async (): Promise<void> => {
+    if ((await describe()) === '') return;
+    // `bootout` may return, even with an error, while the node is still draining.
+    await control(['launchctl', 'bootout', target], env).catch(() => '');
+    const giveUpAt = performance.now() + STOP_TIMEOUT_S * 1000;
+    while ((await describe()) !== '' && performance.now() < giveUpAt) await delay(POLL_MS);
+  };
+  return {
+    file,
+    bootCommand: '',
+    render: (definition) => launchdAgent(definition, logFile),
+    async prepare() {
+      await control(
+        ['launchctl', 'print', domain],
+        env,
+        'Log in at the desktop of this Mac first.',
+      );
+      mkdirSync(dirname(logFile), { recursive: true });
+    },
+    async enable() {
+      await control(['launchctl', 'enable', target], env);
+    },
+    async start() {
+      await unload();
+      await control(['launchctl', 'bootstrap', domain, file], env);
+    },
+    async remove() {
+      await unload();
+      rmSync(file);
+    },
+    async state() {
+      const shown = await describe();
+      return {
+        state: /^\s*state = (.+)$/m.exec(shown)?.[1] ?? 'not loaded',
+        pid: Number(/^\s*pid = (\d+)$/m.exec(shown)?.[1] ?? 0),
+        starts: 'login',
+      };
+    },
+    logCommand: (lines, follow) => ['tail', '-n', `${lines}`, ...(follow ? ['-F'] : []), logFile],
+  };
+}

@@ -1,0 +1,54 @@
+/** The interface of a service manager, and a way to run its control program. */
+import { execFile } from 'node:child_process';
+import { SkeinError } from '../../errors.ts';
+import type { ServiceDefinition } from './definition.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface ServiceState {
+  /** The service manager's own description, such as `active (running)`. */
+  readonly state: string;
+  /** The process ID of the node, or 0 if it is not running. */
+  readonly pid: number;
+  /** Whether the service starts without a command, at boot or at login. */
+  readonly starts: 'boot' | 'login' | 'never';
+}
+
+export interface ServiceManager {
+  /** The path of the unit or property list. */
+  readonly file: string;
+  /** The command that lets the service start at boot instead of at login, or '' if there is none. */
+  readonly bootCommand: string;
+  render(definition: ServiceDefinition): string;
+  /** Fails if the service manager cannot be used. Nothing has been written at that point. */
+  prepare(): Promise<void>;
+  /** Makes the service that `file` describes start automatically. */
+  enable(): Promise<void>;
+  /** Starts the service, or restarts it if it is running. */
+  start(): Promise<void>;
+  /** Stops the service, keeps it from starting again and deletes `file`. */
+  remove(): Promise<void>;
+  state(): Promise<ServiceState>;
+  /** Returns the command that prints the node's log. */
+  logCommand(lines: number, follow: boolean): readonly [string, ...string[]];
+}
+
+/**
+ * Runs a program and returns its standard output.
+ * @throws SkeinError SERVICE_FAILED
+ */
+export function control(
+  [program, ...args]: readonly [string, ...string[]],
+  env: Environment,
+  hint?: string,
+): Promise<string> {
+  return new Promise((resolve, reject) => {
+    execFile(program, args, { env }, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout);
+      const reason =
+        error.code === 'ENOENT' ? `${program} is not installed` : stderr.trim() || error.message;
+      const message = `\`${[program, ...args].join(' ')}\` failed: ${reason}`;
+      reject(new SkeinError('SERVICE_FAILED', message, hint === undefined ? {} : { hint }));
+    });
+  });
+}

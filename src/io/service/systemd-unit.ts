@@ -1,0 +1,54 @@
+/** Writes the text of a systemd unit. */
+import {
+  GENERATED_MARK,
+  RESTART_DELAY_S,
+  STOP_TIMEOUT_S,
+  type ServiceDefinition,
+} from './definition.ts';
+
+export function systemdUnit({ command, environment, user }: ServiceDefinition): string {
+  // systemd expands `$NAME` in the arguments, but not in the path of the program.
+  const words = command.map((word, at) => quoted(at === 0 ? word : word.split('$').join('$$')));
+  const isSystem = user !== undefined;
+  return [
+    `# ${GENERATED_MARK}, which overwrites this file.`,
+    `# To change a setting, run: systemctl ${isSystem ? '' : '--user '}edit skein`,
+    '[Unit]',
+    'Description=Skein node',
+    // A user's service manager has no network target. The node keeps dialling until the network is up.
+    ...(isSystem ? ['Wants=network-online.target', 'After=network-online.target'] : []),
+    'StartLimitIntervalSec=0',
+    '',
+    '[Service]',
+    'Type=notify',
+    '# The node reports that it is ready through a child process, systemd-notify.',
+    'NotifyAccess=all',
+    ...(isSystem ? [`User=${user}`] : []),
+    `ExecStart=${words.join(' ')}`,
+    ...Object.entries(environment).map(
+      ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
+    ),
+    'SyslogIdentifier=skein',
+    'Restart=on-failure',
+    `RestartSec=${RESTART_DELAY_S}`,
+    '# Only the node receives SIGTERM, so that it can drain its modules.',
+    'KillMode=mixed',
+    `TimeoutStopSec=${STOP_TIMEOUT_S}`,
+    '# A module that runs out of memory must not stop the node.',
+    'OOMPolicy=continue',
+    '',
+    '[Install]',
+    `WantedBy=${isSystem ? 'multi-user' : 'default'}.target`,
+    '',
+  ].join('\n');
+}
+
+/** Quotes a word as systemd.syntax(7) describes, and keeps `%` from starting a specifier. */
+function quoted(word: string): string {
+  if (/^[\w./=:,@+-]+$/.test(word)) return word;
+  const escaped = word
+    .replaceAll(/["\\]/g, String.raw`\$&`)
+    .replaceAll('%', '%%')
+    .replaceAll(/[^ -~\u0080-\uFFFF]/g, (control) => `\\x${Buffer.from(control).toString('hex')}`);
+  return `"${escaped}"`;
+}

@@ -1,0 +1,53 @@
+/** The definitions that `skein service install` writes. test/hosts/systemd.e2e.ts runs them. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import test from 'node:test';
+import { baseEnvironment } from '../../src/io/executor/shared/environment.ts';
+import { launchdAgent } from '../../src/io/service/launchd-agent.ts';
+import { TestBed } from './harness.ts';
+
+const skip = process.platform === 'linux' ? false : 'prints a systemd unit only on Linux';
+const noPython = spawnSync('python3', ['--version']).status === 0 ? false : 'needs python3';
+
+test('install --print records PATH and options, and writes nothing', { skip }, async (t) => {
+  const bed = new TestBed(t);
+  const env = { PATH: '/opt/my tools:.:/bin:/bin', SKEIN_NAME: 'anser', OTHER: 'private' };
+  const args = ['service', 'install', '--print', '--data-dir', '/srv/100% "$new"'];
+  const { code, stdout } = await bed.run(args, { env });
+  assert.equal(code, 0);
+  assert.ok(stdout.includes(String.raw` up --data-dir "/srv/100%% \"$$new\""`), stdout);
+  assert.match(stdout, /^Environment="PATH=\/opt\/my tools:\/bin"$/m);
+  assert.match(stdout, /^Environment=SKEIN_NAME=anser$/m);
+  assert.doesNotMatch(stdout, /private/);
+  assert.deepEqual(readdirSync(bed.home), []);
+});
+
+test('install refuses secrets and invalid options in the environment', { skip }, async (t) => {
+  const bed = new TestBed(t);
+  const secret = 'a-secret-of-sufficient-length';
+  for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_SLOTS']) {
+    const result = await bed.run(['service', 'install', '--print'], { env: { [name]: secret } });
+    assert.deepEqual([result.code, result.stdout], [2, '']);
+    assert.match(result.stderr, new RegExp(name));
+    if (name !== 'SKEIN_SLOTS') assert.ok(!result.stderr.includes(secret));
+  }
+});
+
+test("Python's plistlib reads the launchd agent", { skip: noPython }, () => {
+  const command = ['/Applications/R&D <1>/skein', 'up', '--data-dir', '/tmp/100% "é"'];
+  const environment = { PATH: '/opt/a&b:/bin' };
+  const script =
+    'import json,plistlib,sys; print(json.dumps(plistlib.loads(sys.stdin.buffer.read())))';
+  const input = launchdAgent({ command, environment }, '/tmp/skein.log');
+  const { stdout, stderr } = spawnSync('python3', ['-c', script], { input, encoding: 'utf8' });
+  assert.equal(stderr, '');
+  const agent = JSON.parse(stdout) as Record<string, unknown>;
+  assert.deepEqual(agent['ProgramArguments'], command);
+  assert.deepEqual(agent['EnvironmentVariables'], environment);
+  assert.deepEqual(agent['KeepAlive'], { SuccessfulExit: false });
+});
+
+test('modules do not inherit the socket of the service manager', () => {
+  assert.deepEqual(baseEnvironment({ NOTIFY_SOCKET: '/run/notify' }), { CI: 'true' });
+});

@@ -1,0 +1,41 @@
+/** A backup file is accepted only if every byte of it is intact. */
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { buffer, text } from 'node:stream/consumers';
+import test from 'node:test';
+import { decodeBackup, encodeBackup, recordOf } from '../../src/io/backup/format.ts';
+
+const file = await buffer(
+  encodeBackup([
+    recordOf('section', 'state'),
+    recordOf('cid', 'name'),
+    recordOf('padding', ''),
+    recordOf('blob', 'content'),
+    recordOf('summary', '{"runs":1}'),
+  ]),
+);
+
+test('a backup is read back, however its bytes are split', async () => {
+  const seen: string[] = [];
+  const summary = await decodeBackup(Readable.from(Array.from(file, (byte) => Buffer.of(byte))), {
+    section: (bytes) => void seen.push(Buffer.from(bytes).toString()),
+    blob: async (cid, size, content) => void seen.push(`${cid} ${size} ${await text(content)}`),
+  });
+  assert.deepEqual([summary, seen], [{ runs: 1 }, ['state', 'name 7 content']]);
+});
+
+test('every truncation, every changed byte and any trailing byte is detected', async () => {
+  const damaged: Uint8Array[] = [Buffer.concat([file, Buffer.of(0)])];
+  for (const [at, byte] of file.entries())
+    damaged.push(file.subarray(0, at), file.with(at, byte ^ 1));
+  for (const bytes of damaged)
+    await assert.rejects(decodeBackup(Readable.from([bytes])), { code: 'BACKUP_INVALID' });
+});
+
+test('a backup that the node aborted fails with the reason', async () => {
+  const error = JSON.stringify({ code: 'BLOB_DISK_FULL', message: 'the disk is full' });
+  await assert.rejects(decodeBackup(encodeBackup([recordOf('error', error)])), {
+    code: 'BLOB_DISK_FULL',
+    message: /aborted the backup: the disk is full/,
+  });
+});
