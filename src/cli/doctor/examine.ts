@@ -1,0 +1,200 @@
+/** Runs all checks of `skein doctor`, with or without a running node. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { isSkeinError } from '../../errors.ts';
+import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
+import type { NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
+import {
+  CLUSTER_KEY_BYTES,
+  defaultKeyFile,
+  fingerprintOf,
+  formatKey,
+  loadClusterKey,
+} from '../../io/key/cluster-key.ts';
+import { dialOrder, hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
+import { defaultDataDir } from '../../io/paths.ts';
+import { defaultOptions, resolveOptions, type NodeOptions } from '../../options.ts';
+import { loadConfig } from '../../options/config-file.ts';
+import { parseAddress } from '../../options/values.ts';
+import { Client } from '../client/client.ts';
+import { findEndpoints } from '../client/endpoints.ts';
+import { runningNodeKey } from '../client/node-key.ts';
+import type { CliIo } from '../io.ts';
+import { fail, pass, skip, warn, type Check } from './check.ts';
+import {
+  diskCheck,
+  firewallCheck,
+  freePortsCheck,
+  listeningCheck,
+  mdnsCheck,
+  toolsCheck,
+  versionsCheck,
+} from './host-checks.ts';
+import { peerChecks } from './peer-checks.ts';
+
+export interface ExamineInit {
+  /** The multiaddrs of the peers to check. If it is empty, the known peers are checked. */
+  readonly peers: readonly string[];
+  readonly dataDir: string | undefined;
+}
+
+interface LocalNode {
+  readonly dataDir: string;
+  readonly status: StatusJson;
+  /** The node's own multiaddrs. */
+  readonly addresses: readonly string[];
+  /** The multiaddrs of each other node of its cluster, best first. */
+  readonly others: readonly (readonly string[])[];
+  /** The cluster key, or '' if the node's version is too old to report it. Secret. */
+  readonly key: string;
+}
+
+/** Each link takes about a second, so only this many known peers are checked. */
+const PEERS_MAX = 8;
+const ADDRESSES_PER_PEER_MAX = 3;
+const REQUEST_MS = 5000;
+
+export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
+  const [config, options] = readOptions(io);
+  const named = init.dataDir ?? (options.dataDir === '' ? undefined : options.dataDir);
+  const [running, node] = await findNode(io, named);
+  const [keyCheck, key] = checkKey(io, options, node);
+  const clusterName = node?.status.clusterName ?? options.clusterName;
+  const peers =
+    init.peers.length > 0 ? init.peers.map((address) => [address]) : knownPeers(options, node);
+  const path = io.env['PATH'] ?? '';
+  const host = await Promise.all([
+    node === undefined ? freePortsCheck(options) : Promise.resolve(listeningCheck(node.addresses)),
+    firewallCheck(hostPort(node?.addresses[0] ?? '')?.port ?? options.p2pPort.port, path),
+    options.mdns
+      ? scanMdns(clusterName).then((scan) =>
+          mdnsCheck(scan, node?.status.node.nodeId ?? '', peers.length > 0),
+        )
+      : Promise.resolve(skip('mdns', 'turned off')),
+    toolsCheck(options.tools, path),
+  ]);
+  const disk = diskCheck(resolve(io.cwd, node?.dataDir ?? named ?? defaultDataDir(io.env, 0)));
+  // A node without a key generates one, so a random key predicts what would happen to it.
+  const { psk } = loadClusterKey({ key: key || formatKey(randomBytes(CLUSTER_KEY_BYTES)) });
+  const links =
+    peers.length === 0
+      ? [skip('dial', 'no other node is known; name one with --peer ADDR')]
+      : await peerChecks({ peers, psk, clusterName, heartbeatMs: options.timing.heartbeatMs });
+  return [
+    versionsCheck(node?.status.node.version),
+    config,
+    running,
+    keyCheck,
+    ...host,
+    disk,
+    ...links,
+  ];
+}
+
+function readOptions({ env }: CliIo): [Check, NodeOptions] {
+  try {
+    const file = loadConfig(env);
+    const detail = existsSync(file.path) ? file.path : 'no configuration file';
+    return [pass('config', detail), resolveOptions({}, env, file)];
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    const advice = 'A node cannot start until this is corrected. The other checks ignore the file.';
+    return [fail('config', error.message, advice), withoutFile(env)];
+  }
+}
+
+function withoutFile(env: CliIo['env']): NodeOptions {
+  try {
+    return resolveOptions({}, env);
+  } catch {
+    return defaultOptions();
+  }
+}
+
+/** Finds the node on this host. SKEIN_API is ignored, because the checks concern this host. */
+async function findNode(io: CliIo, named: string | undefined): Promise<[Check, LocalNode?]> {
+  const local = { cwd: io.cwd, env: { ...io.env, SKEIN_API: '' } };
+  for (const endpoint of findEndpoints(named === undefined ? {} : { dataDir: named }, local)) {
+    const { dataDir = '' } = endpoint;
+    const client = new Client({
+      endpoints: () => [endpoint],
+      requestMs: REQUEST_MS,
+      retryForMs: 0,
+    });
+    const askedAt = performance.now();
+    try {
+      const status = await client.get<StatusJson>('/api/v1/status');
+      const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+      const shown = await runningNodeKey(io, { dataDir });
+      const addresses =
+        shown?.addresses.map((address) => parseAddress(address, 'address')) ??
+        nodes.find(({ self }) => self)?.addresses ??
+        [];
+      const others = nodes
+        .filter(({ self }) => !self)
+        .map((other) => dialOrder(other.addresses, addresses).slice(0, ADDRESSES_PER_PEER_MAX));
+      const node = { dataDir, status, addresses, others, key: shown?.key ?? '' };
+      return [pass('node', `${status.node.name} is running in ${dataDir}`), node];
+    } catch (error) {
+      if (!isSkeinError(error)) throw error;
+      // The socket of a node that has crashed fails at once.
+      if (error.code !== 'API_UNREACHABLE' || performance.now() - askedAt >= REQUEST_MS)
+        return [fail('node', error.message, "Check the node's log, and restart it.")];
+    }
+  }
+  return [skip('node', 'no node is running on this host')];
+}
+
+/** Returns the check and the key to dial with, which is '' if there is none. It creates no key. */
+function checkKey(io: CliIo, options: NodeOptions, node: LocalNode | undefined): [Check, string] {
+  const keyFile = resolve(io.cwd, options.keyFile || defaultKeyFile(io.env));
+  const running = node?.key ?? '';
+  const inUse =
+    running === '' ? '' : `the node uses the key with fingerprint ${fingerprintOf(running)}`;
+  if (options.key === '' && !existsSync(keyFile)) {
+    const advice =
+      'To join a cluster, run `skein invite` on one of its hosts. Otherwise `skein` starts a new cluster.';
+    return [
+      running === ''
+        ? warn('key', `there is no cluster key in ${dirname(keyFile)} yet`, advice)
+        : pass('key', inUse),
+      running,
+    ];
+  }
+  try {
+    const { text, path, warnings } = loadClusterKey({ key: options.key, keyFile, env: io.env });
+    const place = path || 'SKEIN_KEY';
+    if (running !== '' && running !== text)
+      return [
+        warn(
+          'key',
+          `${inUse}, but ${place} has ${fingerprintOf(text)}`,
+          'If you have run `skein join`, restart the node.',
+        ),
+        running,
+      ];
+    const detail = `fingerprint ${fingerprintOf(text)}, from ${place}`;
+    return [
+      warnings.length === 0 ? pass('key', detail) : warn('key', detail, warnings.join('\n')),
+      text,
+    ];
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    return [
+      fail('key', error.message, 'Get the key again: run `skein invite` on another node.'),
+      running,
+    ];
+  }
+}
+
+/** Returns the other nodes of the cluster, and the bootstrap addresses that are not among them. */
+function knownPeers(
+  { bootstrap }: NodeOptions,
+  node: LocalNode | undefined,
+): (readonly string[])[] {
+  const others = node?.others.filter((addresses) => addresses.length > 0) ?? [];
+  const covered = new Set(joinAddresses([...others.flat(), ...(node?.addresses ?? [])]));
+  const extra = bootstrap.filter((address) => !covered.has(joinAddresses([address])[0] ?? ''));
+  return [...extra.map((address) => [address]), ...others].slice(0, PEERS_MAX);
+}

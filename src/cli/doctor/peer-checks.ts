@@ -1,0 +1,127 @@
+/** The checks of `skein doctor` that concern the links to other nodes. */
+import type { LinkMeasures } from '../../io/diagnosis/measure-link.ts';
+import { probePeer, type ProbeResult } from '../../io/diagnosis/peer-probe.ts';
+import type { Hello } from '../../io/libp2p/channels/hello.ts';
+import { VERSION } from '../../version.ts';
+import { age, size } from '../output/format.ts';
+import { fail, pass, skip, warn, type Check } from './check.ts';
+import { explainFailure, shownAddress } from './probe-failure.ts';
+
+export interface PeerChecksInit {
+  /** The multiaddrs of each peer, best first. One working address is enough. */
+  readonly peers: readonly (readonly string[])[];
+  /** The `psk` of the cluster key. */
+  readonly psk: Uint8Array;
+  readonly clusterName: string;
+  readonly heartbeatMs: number;
+}
+
+const SKEW_MS_MAX = 2000;
+const BYTES_PER_SECOND_MIN = 1_000_000;
+
+export async function peerChecks(init: PeerChecksInit): Promise<Check[]> {
+  const probes = await Promise.all(init.peers.map((addresses) => probeAny(addresses, init.psk)));
+  const checks: Check[] = [];
+  const measured = new Set<string>();
+  for (const { address, result } of probes) {
+    if ('hello' in result) {
+      if (measured.has(result.hello.nodeId)) continue;
+      measured.add(result.hello.nodeId);
+    }
+    // Links are measured one at a time, so that they do not compete for bandwidth.
+    const last = 'hello' in result ? await probePeer(address, init.psk, true) : result;
+    const peer = shownAddress(address);
+    checks.push(...checksOf(address, last, init).map((check) => ({ ...check, peer })));
+  }
+  return checks;
+}
+
+/** Returns the first address that works, or else the first address and its failure. */
+async function probeAny(
+  addresses: readonly string[],
+  psk: Uint8Array,
+): Promise<{ readonly address: string; readonly result: ProbeResult }> {
+  const probes = addresses.map(async (address) => ({
+    address,
+    result: await probePeer(address, psk),
+  }));
+  for (const probe of probes) if ('hello' in (await probe).result) return probe;
+  return probes[0]!;
+}
+
+function checksOf(address: string, result: ProbeResult, init: PeerChecksInit): Check[] {
+  const dial = pass('dial', 'a node accepts connections');
+  const key = pass('key', 'the handshake succeeded');
+  if ('hello' in result)
+    return [dial, key, ...helloChecks(result.hello, init), ...linkChecks(result.measures, init)];
+  const { failure } = result;
+  const { detail, advice } = explainFailure(failure, address);
+  const failed = (check: string): Check => ({ ...fail(check, detail, advice), cause: failure });
+  if (failure === 'version') return [dial, key, failed('versions')];
+  return failure === 'key' ? [dial, failed('key')] : [failed('dial')];
+}
+
+function helloChecks({ version, clusterName }: Hello, init: PeerChecksInit): Check[] {
+  return [
+    clusterName === init.clusterName
+      ? pass('cluster-name', clusterName)
+      : fail(
+          'cluster-name',
+          `the node belongs to "${clusterName}", but this host uses "${init.clusterName}"`,
+          'Run `skein invite` on that host, and run the line that it prints on this host.',
+        ),
+    version === VERSION
+      ? pass('versions', `Skein ${version}`)
+      : warn(
+          'versions',
+          `the node runs Skein ${version}, and this is ${VERSION}`,
+          'The versions work together, but new features need the newer one on all nodes.',
+        ),
+  ];
+}
+
+function linkChecks(measures: LinkMeasures, { heartbeatMs }: PeerChecksInit): Check[] {
+  return [
+    roundTripCheck(measures.roundTripMs, heartbeatMs),
+    bandwidthCheck(measures.bytesPerSecond),
+    clockCheck(measures.skewMs),
+  ];
+}
+
+function unmeasured(check: string): Check {
+  return warn(
+    check,
+    'the measurement did not finish',
+    'The link is very slow, or the node is overloaded. Check its load, and try again.',
+  );
+}
+
+function roundTripCheck(ms: number | undefined, heartbeatMs: number): Check {
+  if (ms === undefined) return unmeasured('round-trip');
+  const detail = `${ms.toFixed(1)} ms`;
+  if (ms <= heartbeatMs) return pass('round-trip', detail);
+  return warn(
+    'round-trip',
+    `${detail}, which exceeds the heartbeat interval of ${heartbeatMs} ms`,
+    'Use a faster link, or run `skein config set profile wifi` on all nodes.',
+  );
+}
+
+function bandwidthCheck(bytesPerSecond: number | undefined): Check {
+  if (bytesPerSecond === undefined) return unmeasured('bandwidth');
+  const detail = `at least ${size(Math.round(bytesPerSecond))}/s in each direction`;
+  if (bytesPerSecond >= BYTES_PER_SECOND_MIN) return pass('bandwidth', detail);
+  return warn('bandwidth', detail, 'Large files will move slowly. Use a wired link if you can.');
+}
+
+export function clockCheck(skewMs: number | undefined): Check {
+  if (skewMs === undefined)
+    return skip('clock', 'the node did not report its time; older versions cannot');
+  const offset = Math.abs(Math.round(skewMs));
+  if (offset <= SKEW_MS_MAX) return pass('clock', `the clocks differ by ${offset} ms`);
+  return warn(
+    'clock',
+    `the node's clock is ${age(offset)} ${skewMs > 0 ? 'ahead' : 'behind'}`,
+    'Run `sudo timedatectl set-ntp true` on both hosts.',
+  );
+}

@@ -1,0 +1,73 @@
+/** Explains why a node could not be reached, for `skein doctor` and `skein join`. */
+import { openCommands } from '../../io/diagnosis/firewall.ts';
+import type { ProbeFailure } from '../../io/diagnosis/peer-probe.ts';
+import { hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
+import { P2P_PORT_DEFAULT } from '../../options/values.ts';
+import { VERSION } from '../../version.ts';
+
+export interface Explanation {
+  readonly detail: string;
+  readonly advice: string;
+}
+
+/** Returns a multiaddr as `host:port`. */
+export function shownAddress(address: string): string {
+  return joinAddresses([address])[0] ?? address;
+}
+
+/** @param address A multiaddr. */
+export function explainFailure(failure: ProbeFailure, address: string): Explanation {
+  const { host, port } = hostPort(address) ?? { host: address, port: P2P_PORT_DEFAULT };
+  const commands = Object.entries(openCommands)
+    .map(
+      ([firewall, command]) =>
+        `\n  ${`${firewall}:`.padEnd(10)} ${command({ port, protocol: 'tcp' })}`,
+    )
+    .join('');
+  const open = `open the port on ${host}. \`skein doctor\` there prints the exact command, usually:${commands}`;
+  const compare = "`skein doctor` on the node's host shows its addresses";
+  const explanations: Record<ProbeFailure, readonly [detail: string, advice: string]> = {
+    unresolved: [
+      `wrong address: the name ${host} cannot be resolved`,
+      `Correct the name, or use an IP address; ${compare}.`,
+    ],
+    'no-host': [
+      `wrong address: no host is reachable at ${host}`,
+      `Check that the host is on and connected to this network, and check the address; ${compare}.`,
+    ],
+    blocked: [
+      `blocked port: ${host} is on the network, but TCP port ${port} does not respond`,
+      `Unless the host has just been turned off, ${open}`,
+    ],
+    silent: [
+      'no response: the address is wrong, the host is off, or a firewall drops the connection',
+      `Check the address with \`ping ${host}\`. If the host responds, ${open}`,
+    ],
+    forbidden: [
+      "this host's firewall forbids the connection",
+      `Allow outgoing connections to TCP port ${port}.`,
+    ],
+    refused: [
+      `${host} refused the connection: no node listens on port ${port}, or a firewall rejects it`,
+      `Start the node, and check its port; ${compare}. If it is running on this port, ${open}`,
+    ],
+    mute: [
+      `port ${port} accepts connections but sends nothing`,
+      `Check whether the node is suspended, or whether another program has the port; ${compare}.`,
+    ],
+    'other-program': [
+      `wrong address: the program on port ${port} does not speak the protocol between nodes`,
+      `Use the node's p2p port (${P2P_PORT_DEFAULT} by default), not its HTTP port; ${compare}.`,
+    ],
+    key: [
+      'wrong key: a node responded, but the handshake failed because it has a different cluster key',
+      `Run \`skein invite\` on ${host}, and run the line that it prints on this host.`,
+    ],
+    version: [
+      'the key is correct, but the node uses another protocol version',
+      `Install the same version on both hosts. This is Skein ${VERSION}.`,
+    ],
+  };
+  const [detail, advice] = explanations[failure];
+  return { detail, advice };
+}
