@@ -32,7 +32,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   NO_QUORUM: 'Restart the missing voters; `skein status` lists them.',
   CELL_CLOSED: 'Try again once the nodes have joined the other cell.',
   KEY_MISMATCH:
-    'Use the same key on both nodes: print it with `skein key show` on one, and set SKEIN_KEY or --key-file on the other.',
+    'Use the same key on both nodes: run `skein invite` on one, and run the line that it prints on the other.',
   KEY_ROTATION_FAILED: 'Check the nodes with `skein status`, then try again.',
   VERSION_MISMATCH: 'Run the same version of Skein on both nodes.',
   API_UNREACHABLE:

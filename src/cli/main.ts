@@ -32,6 +32,9 @@ import { addConfig } from './commands/setup/config.ts';
 import { addBackup } from './commands/service/backup.ts';
 import { addService } from './commands/service/service.ts';
 import { addStop } from './commands/service/stop.ts';
+import { addDoctor } from './commands/setup/doctor.ts';
+import { addInvite } from './commands/setup/invite.ts';
+import { addJoin } from './commands/setup/join.ts';
 import { addStatus } from './commands/status.ts';
 import { addUp, nodeOptionsSection, type UpContext } from './commands/up.ts';
 import { addCompletion } from './commands/setup/completion.ts';
@@ -104,8 +107,8 @@ const commandGroups: Readonly<
 > = {
   'Core commands': [addUp, addInit, addRun, addLogs, addStatus, addOpen],
   'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
-  'Cluster commands': [addNode, addKey, addCluster, addLog],
-  'Configuration commands': [addConfig],
+  'Cluster commands': [addInvite, addJoin, addNode, addKey, addCluster, addLog],
+  'Configuration commands': [addConfig, addDoctor],
   'Access commands': [addToken, addAudit],
   'Service commands': [addService, addStop],
   'Storage commands': [addBlob, addCache, addBackup],

@@ -44,7 +44,7 @@ function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
   return { startNode, stops, given, exit };
 }
 
-test('on a terminal: the banner has the address of the web UI and a join command with the new key', async (t) => {
+test('on a terminal: the banner has the address of the web UI and points to `skein invite`', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(true);
   const running = bed.start([], { startNode, tty: true, env: { NO_COLOR: '1' } });
@@ -59,13 +59,12 @@ test('on a terminal: the banner has the address of the web UI and a join command
       '  Node     box-NodeAA',
       '  Cluster  skein',
       '  Data     /data/0',
+      '  Address  /ip4/192.168.1.5/tcp/9000',
       '  Web UI   http://127.0.0.1:8080',
       '  Access   anyone with the token in /config/http.token',
       '  Token    new-token-of-http (newly generated)',
       '',
-      'To add a node, run this on another host:',
-      `  SKEIN_KEY=${secret} node dist/node.js --bootstrap /ip4/192.168.1.5/tcp/9000`,
-      'Keep this new cluster key secret: anyone who has it can join. `node dist/node.js key show` prints it again.',
+      'To add a node, run `node dist/node.js invite` in another terminal.',
       '',
       '12:01:00.000 INFO  box-NodeAA has stopped',
       '',
@@ -84,13 +83,9 @@ test('a key that was there before is not shown', async (t) => {
   exit.resolve({ code: 0 });
   const { stdout } = await running.done;
   assert.equal(stdout.includes(secret), false);
-  assert.match(
-    stdout,
-    /^ {2}SKEIN_KEY=<key> node dist\/node\.js --bootstrap .*\n.*was started with/m,
-  );
 });
 
-test('the banner has one join command with the usable addresses and the profile', async (t) => {
+test('the banner has the best address, and warns if it is a loopback address', async (t) => {
   const bed = new TestBed(t);
   const banner = async (addresses: readonly string[], ...flags: string[]): Promise<string> => {
     const joinLines = addresses.map((address) => ({ text: `skein --bootstrap ${address}` }));
@@ -98,17 +93,10 @@ test('the banner has one join command with the usable addresses and the profile'
     exit.resolve({ code: 0 });
     return (await bed.run(['--log-format', 'pretty', ...flags], { startNode })).stdout;
   };
-  const several = await banner(
-    ['10.0.0.2:9000', '192.168.1.5:9000', '[fd00::1]:9000', '169.254.0.1:9000', '127.0.0.1:9000'],
-    '--profile',
-    'wifi',
-  );
-  assert.deepEqual(several.match(/.*--bootstrap.*/g), [
-    '  SKEIN_KEY=<key> skein --bootstrap 10.0.0.2:9000 --bootstrap 192.168.1.5:9000 --profile wifi',
-  ]);
-  assert.match(await banner(['[fd00::1]:9000']), /--bootstrap '\[fd00::1\]:9000'\n/);
+  const several = await banner(['10.0.0.2:9000', '127.0.0.1:9000']);
+  assert.match(several, /Address {2}10\.0\.0\.2:9000\n/);
   assert.match(await banner(['127.0.0.1:9000']), /only a loopback address/);
-  assert.match(await banner(['10.0.0.2:9000'], '--key-file', '/k'), /key show --key-file \/k`/);
+  assert.match(await banner(['10.0.0.2:9000'], '--data-dir', '/d'), /invite --data-dir \/d`/);
   assert.doesNotMatch(several, /NodeAAAA/);
   assert.match(await banner([], '--log-level', 'debug'), /DEBUG box-NodeAA has started/);
 });

@@ -14,11 +14,12 @@ export function AddNode() {
     <section class="part" aria-label="Add a node">
       <ol class="numbered">
         <li>
-          Run <code>skein key show</code> on an existing node to print the cluster key. Anyone with
-          the key can join the cluster, so the web UI never shows it.
+          Run <code>skein invite</code> on the host of an existing node. It prints a line with the
+          cluster key. Anyone with the key can join the cluster, so the web UI never shows it.
         </li>
         <li>
-          Install Skein on the new host and run this command there with the key:
+          Install Skein on the new host, run that line there, and start a node with{' '}
+          <code>skein</code>. If you already have the key, you can run this instead:
           <pre>SKEIN_KEY=… {command}</pre>
         </li>
       </ol>
@@ -29,8 +30,7 @@ export function AddNode() {
       </p>
       {added.length === 0 ? (
         <p class="soft">
-          If the node does not join, check that it has the same key, that it can reach this node
-          over the network, and that no firewall blocks the port.
+          If the node does not join, run <code>skein doctor</code> on its host.
         </p>
       ) : null}
     </section>

@@ -112,7 +112,7 @@ function oneVoter(seats: ClusterCounts): Safety {
   if (machines === 1)
     return {
       losses: 'single node: if it fails, all work waits until it returns',
-      safer: 'add a second node (`skein key show` prints the command to run on it)',
+      safer: 'add a second node (`skein invite` prints the command to run on it)',
     };
   if (standbys === 0)
     return {
