@@ -139,7 +139,7 @@ export class KeyRotator {
     if (missing.length > 0 && !force)
       throw refusal(
         `${namesOf(missing)} cannot be reached`,
-        'Start the missing nodes, or use --force to rotate without them. They must then join again.',
+        'Start the missing nodes, or forget them with `skein node remove`. With --force, the key is rotated without them, and they must join again.',
       );
     const targets = replies.filter(({ answer }) => answer !== 'unreachable');
     const { quorum, voters } = this.#init.api.status();
