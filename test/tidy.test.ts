@@ -54,7 +54,7 @@ test('there is something to look at', () => {
 test('names are kebab-case', () => {
   const odd = sources.filter(
     ({ file }) =>
-      !/^[a-z0-9]+(?:-[a-z0-9]+)*(?:\.(?:test|e2e|group|bench))?\.ts$/.test(path.basename(file)),
+      !/^[a-z0-9]+(?:-[a-z0-9]+)*(?:\.(?:test|e2e|group|bench|d))?\.ts$/.test(path.basename(file)),
   );
   assert.deepEqual(
     odd.map(({ file }) => file),
