@@ -31,8 +31,9 @@ export async function listWindowsProcesses(): Promise<WindowsProcess[] | undefin
   const wmic = (columns: string): Promise<string> =>
     outputOf(systemProgram('wbem\\wmic.exe'), ['process', 'get', columns]);
   let text = await wmic('ProcessId,ParentProcessId,CreationDate');
-  // Wine has no start times.
-  if (text.includes('Invalid query')) text = await wmic('ProcessId,ParentProcessId');
+  // Wine has no start times, and its heading is unreadable above narrow columns.
+  if (text.includes('Invalid query'))
+    text = `ParentProcessId ProcessId\n${await wmic('ParentProcessId,ProcessId')}`;
   const powershell = systemProgram('WindowsPowerShell\\v1.0\\powershell.exe');
   return (
     parseWindowsProcesses(text) ??
