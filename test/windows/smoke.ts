@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -137,5 +138,11 @@ try {
   process.exitCode = 1;
 } finally {
   await killNode();
-  rmSync(root, { recursive: true, force: true, maxRetries: 20, retryDelay: 200 });
+  // The directory is busy until the supervisor has noticed the node's death.
+  await until('the clean-up', () =>
+    rm(root, { recursive: true }).then(
+      () => true,
+      () => false,
+    ),
+  );
 }
