@@ -58,6 +58,6 @@ export function listAudit(state: CellState, filter: Json): AuditEntry[] | SkeinE
     (typeof since !== 'number' || entry.at >= since) &&
     (typeof by !== 'string' || entry.by.name === by) &&
     (typeof action !== 'string' || `.${entry.action}.`.includes(`.${action}.`));
-  const found = auditEntries(state.audit).filter(matches).reverse();
+  const found = auditEntries(state.audit).filter(matches).toReversed();
   return typeof limit === 'number' ? found.slice(0, limit) : found;
 }

@@ -725,9 +725,9 @@ test('the API document names every route, and its references resolve', async () 
         .replace('{node}', 'node1')
         .replace('{cid}', 'zzz');
       if (path === '/api/v1/events') continue;
-      const { statusCode } = await request({ method: method.toUpperCase(), url });
+      const { statusCode, body } = await request({ method: method.toUpperCase(), url });
       assert.ok(
-        statusCode !== 405 && (statusCode !== 404 || url.includes('zzz')),
+        statusCode !== 405 && !/No such route|must end with one of these actions/.test(body),
         `${method} ${path}: ${statusCode}`,
       );
     }

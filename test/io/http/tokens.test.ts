@@ -176,6 +176,8 @@ test('runs and the audit log name the caller, once per change', async () => {
   await a(OWNER, 'POST /api/v1/queue:resume');
   const [nameA, nameB] = cluster.nodes.map(({ name }) => name);
   await a(OWNER, `POST /api/v1/nodes/${nameB}:drain`);
+  await createToken(a, 'old', 'viewer');
+  await a(OWNER, 'DELETE /api/v1/tokens/old');
 
   assert.match((await b(token, `GET /api/v1/runs/${runId}`)).body, /"startedBy":"ci"/);
   const audit = async (query: string): Promise<string[]> =>
@@ -183,6 +185,8 @@ test('runs and the audit log name the caller, once per change', async () => {
       .json<AuditJson>()
       .entries.map(({ by, action, target }) => `${by} ${action} ${target}`);
   assert.deepEqual(await audit(''), [
+    `http.token@${nameA} tokens.revoke old`,
+    `http.token@${nameA} tokens.create old`,
     `http.token@${nameA} nodes.drain ${nameB}`,
     `http.token@${nameA} queue.resume `,
     `http.token@${nameB} tables.put pauses/queue`,

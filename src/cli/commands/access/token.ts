@@ -6,8 +6,7 @@ import type {
   TokenListJson,
   TokenRevokedJson,
 } from '../../../io/http/routes/access.ts';
-import { digestOf, newClusterToken } from '../../../io/key/cluster-token.ts';
-import { roles, type Role } from '../../../records/access.ts';
+import { digestOf, newClusterToken, roles, type Role } from '../../../io/key/cluster-token.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';

@@ -5,12 +5,14 @@ import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { addAuditEntry, isValidChange } from '../state/audit.ts';
 import type { CellState } from '../state/state.ts';
 
-/** Applying the same changes again has no effect, because each has an id. */
+/**
+ * Applying the same changes again has no effect, because each has an id. Audit entries alone do not
+ * establish a cell: a new node that was only stopped once must still be free to join any cluster.
+ */
 export function audit(state: CellState, changes: readonly Change[]): Applied {
   if (state.level < TABLES_LEVEL || !changes.every((change) => isValidChange(change)))
     return { reply: refuse('REQUEST_INVALID', 'the audit entries are not valid'), events: [] };
   for (const change of changes) addAuditEntry(state.audit, { ...change, at: state.now });
   state.sharedRevision = state.appliedIndex;
-  state.established = true;
   return { reply: ok, events: [] };
 }

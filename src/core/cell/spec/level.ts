@@ -27,6 +27,7 @@
  *    - Drains and pauses are rows of replicated tables, and commands have write ids.
  *    - A merge keeps every success, orders concurrency groups and carries runs of any size.
  *    - Idempotency keys are derived from the request.
+ *    - Tokens are a replicated table, runs record who started them, and the log may contain `audit`.
  */
 export const LEVEL = 5;
 

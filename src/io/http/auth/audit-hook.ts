@@ -34,7 +34,7 @@ function isAudited({ method, operation }: DeclaredOperation): boolean {
 function changeOf(request: FastifyRequest, declared: DeclaredOperation, payload: unknown): Change {
   const { operation } = declared;
   const { actor: by } = callerOf(request);
-  const action = actionOf(declared);
+  const action = operation.action ?? actionOf(declared);
   const target = label(targetOf(request, declared, payload));
   const key = operation.headers?.['Idempotency-Key'] && request.headers['idempotency-key'];
   const body = operation.readsBody === true || operation.body === 'bytes' ? null : request.body;

@@ -68,10 +68,14 @@ export class Authenticator {
     if (token === undefined) return undefined;
     throw this.failed(
       request,
-      new SkeinError('UNAUTHORISED', 'The bearer token is not valid, or it was revoked', {
-        status: 401,
-        hint: 'Ask an administrator to run `skein token create`. The CLI reads the token from SKEIN_HTTP_TOKEN.',
-      }),
+      new SkeinError(
+        'UNAUTHORISED',
+        'The token in Authorization: Bearer … is wrong or was revoked',
+        {
+          status: 401,
+          hint: 'Ask the owner of the node for a token from `skein token create`, or for the one in the file http.token beside the cluster key. The CLI reads the token from SKEIN_HTTP_TOKEN.',
+        },
+      ),
     );
   }
 

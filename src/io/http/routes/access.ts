@@ -173,6 +173,7 @@ function tokenRoutes(app: FastifyInstance, api: NodeApi, access: () => ClusterAc
     {
       summary: 'Revoke a token',
       role: 'admin',
+      action: 'tokens.revoke',
       description:
         'Also ends its browser sessions and open streams. `warning` names the unreachable nodes, which may still accept the token.',
       query: revokeQuerySchema,

@@ -18,6 +18,11 @@ export interface Operation {
    * @default true, unless the method is GET or the role is `viewer`
    */
   readonly isAudited?: boolean;
+  /**
+   * The name of the action in the audit log.
+   * @default derived from the path
+   */
+  readonly action?: string;
   /** Details that the summary and the schemas do not cover, in Markdown. */
   readonly description?: string;
   readonly query?: z.ZodObject;
