@@ -25,7 +25,7 @@ export const errorCodes = {
   REQUEST_KEY_USED: 'The request key was already used for a different run.',
   LIMIT_EXCEEDED: 'The request would exceed a limit of the cluster (see docs/reference/limits.md).',
   UNAUTHORISED:
-    'The request has no valid token (401), or its Host or Origin header is not allowed (403).',
+    'The request has no valid token (401), or its role, Host or Origin is not allowed (403).',
   // Cluster
   NO_LEADER:
     'There is no known leader, or it did not respond in time. The outcome of a write is unknown until it is retried with the same key.',
