@@ -1,17 +1,11 @@
 /** Runs all checks of `skein doctor`, with or without a running node. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { isSkeinError } from '../../errors.ts';
 import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
 import type { NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
-import {
-  CLUSTER_KEY_BYTES,
-  defaultKeyFile,
-  fingerprintOf,
-  formatKey,
-  loadClusterKey,
-} from '../../io/key/cluster-key.ts';
+import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { dialOrder, hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
 import { defaultDataDir } from '../../io/paths.ts';
 import { defaultOptions, resolveOptions, type NodeOptions } from '../../options.ts';
@@ -21,7 +15,7 @@ import { Client } from '../client/client.ts';
 import { findEndpoints } from '../client/endpoints.ts';
 import { runningNodeKey } from '../client/node-key.ts';
 import type { CliIo } from '../io.ts';
-import { fail, pass, skip, warn, type Check } from './check.ts';
+import { fail, pass, skip, type Check } from './check.ts';
 import {
   diskCheck,
   firewallCheck,
@@ -31,6 +25,7 @@ import {
   toolsCheck,
   versionsCheck,
 } from './host-checks.ts';
+import { checkKey } from './key-check.ts';
 import { peerChecks } from './peer-checks.ts';
 
 export interface ExamineInit {
@@ -59,7 +54,8 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
   const [config, options] = readOptions(io);
   const named = init.dataDir ?? (options.dataDir === '' ? undefined : options.dataDir);
   const [running, node] = await findNode(io, named);
-  const [keyCheck, key] = checkKey(io, options, node);
+  const dataDir = resolve(io.cwd, node?.dataDir ?? named ?? defaultDataDir(io.env, 0));
+  const [keyCheck, key] = checkKey(io, options, dataDir, node?.key ?? '');
   const clusterName = node?.status.clusterName ?? options.clusterName;
   const peers =
     init.peers.length > 0 ? init.peers.map((address) => [address]) : knownPeers(options, node);
@@ -74,7 +70,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
       : Promise.resolve(skip('mdns', 'turned off')),
     toolsCheck(options.tools, path),
   ]);
-  const disk = diskCheck(resolve(io.cwd, node?.dataDir ?? named ?? defaultDataDir(io.env, 0)));
+  const disk = diskCheck(dataDir);
   // A node without a key generates one, so a random key predicts what would happen to it.
   const { psk } = loadClusterKey({ key: key || formatKey(randomBytes(CLUSTER_KEY_BYTES)) });
   const links =
@@ -144,48 +140,6 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
     }
   }
   return [skip('node', 'no node is running on this host')];
-}
-
-/** Returns the check and the key to dial with, which is '' if there is none. It creates no key. */
-function checkKey(io: CliIo, options: NodeOptions, node: LocalNode | undefined): [Check, string] {
-  const keyFile = resolve(io.cwd, options.keyFile || defaultKeyFile(io.env));
-  const running = node?.key ?? '';
-  const inUse =
-    running === '' ? '' : `the node uses the key with fingerprint ${fingerprintOf(running)}`;
-  if (options.key === '' && !existsSync(keyFile)) {
-    const advice =
-      'To join a cluster, run `skein invite` on one of its hosts. Otherwise `skein` starts a new cluster.';
-    return [
-      running === ''
-        ? warn('key', `there is no cluster key in ${dirname(keyFile)} yet`, advice)
-        : pass('key', inUse),
-      running,
-    ];
-  }
-  try {
-    const { text, path, warnings } = loadClusterKey({ key: options.key, keyFile, env: io.env });
-    const place = path || 'SKEIN_KEY';
-    if (running !== '' && running !== text)
-      return [
-        warn(
-          'key',
-          `${inUse}, but ${place} has ${fingerprintOf(text)}`,
-          'If you have run `skein join`, restart the node.',
-        ),
-        running,
-      ];
-    const detail = `fingerprint ${fingerprintOf(text)}, from ${place}`;
-    return [
-      warnings.length === 0 ? pass('key', detail) : warn('key', detail, warnings.join('\n')),
-      text,
-    ];
-  } catch (error) {
-    if (!isSkeinError(error)) throw error;
-    return [
-      fail('key', error.message, 'Get the key again: run `skein invite` on another node.'),
-      running,
-    ];
-  }
 }
 
 /** Returns the other nodes of the cluster, and the bootstrap addresses that are not among them. */

@@ -71,7 +71,7 @@ async function ufw(port: Port, host: FirewallHost): Promise<FirewallVerdict | un
   if (!/^Status: active/m.test(status.stdout)) return undefined;
   for (const row of status.stdout.split('\n')) {
     const [, to = '', action, from] = /^(.+?) +(ALLOW|LIMIT|DENY|REJECT) IN +(\S+)/.exec(row) ?? [];
-    if (!ufwRuleCovers(to, port)) continue;
+    if (!coversPort(to, port)) continue;
     if (action === 'ALLOW' || action === 'LIMIT') return { ...verdict, state: 'open' };
     // The first matching rule wins, so a new rule has to precede this one.
     if (from === 'Anywhere')
@@ -85,8 +85,8 @@ async function ufw(port: Port, host: FirewallHost): Promise<FirewallVerdict | un
 }
 
 /** @param to The first column of a rule, such as `22/tcp`, `10.0.0.1 80,9000:9010/tcp` or `Anywhere`. */
-function ufwRuleCovers(to: string, { port, protocol }: Port): boolean {
-  if (to === 'Anywhere') return true;
+function coversPort(to: string, { port, protocol }: Port): boolean {
+  if (/^Anywhere(?: on (?!lo$)\S+)?$/.test(to)) return true;
   const [, ports = '', only = protocol] = /(?:^| )([\d,:]+)(?:\/(tcp|udp))?(?: |$)/.exec(to) ?? [];
   return (
     only === protocol &&
@@ -108,7 +108,7 @@ async function firewalld(port: Port, host: FirewallHost): Promise<FirewallVerdic
   const ports = /^\s*ports:(.*)$/m.exec(zone.stdout)?.[1] ?? '';
   const isOpen =
     /^\s*target: ACCEPT/m.test(zone.stdout) ||
-    ports.split(' ').some((range) => ufwRuleCovers(range.replace('-', ':'), port));
+    ports.split(' ').some((range) => coversPort(range.replace('-', ':'), port));
   // A rich rule or a named service may admit the port too.
   const mayBeOpen = zone.stdout.includes(`port="${port.port}"`) || /\bskein\b/.test(zone.stdout);
   return { ...verdict, state: isOpen ? 'open' : mayBeOpen ? 'unknown' : 'blocked' };
