@@ -108,3 +108,39 @@ test('a node that leaves gives what it hands back its grace; one in a hurry only
   const hurried = leaveStubborn(true);
   assert.ok(hurried.endedMs >= 5_000 && hurried.leftMs < 8_000, JSON.stringify(hurried));
 });
+
+test('a node without a leader does not wait for one to hand over its files', () => {
+  const cluster = steadyCluster({ seed: 'leaderless', nodes: 3 });
+  const [node, ...others] = cluster.nodes;
+  for (const other of others) cluster.crashNode(other, 'power');
+  let hasLeft = false;
+  cluster.leaveNode(node!, false, () => (hasLeft = true));
+  assert.ok(cluster.runUntil(() => hasLeft, 12_000));
+});
+
+test('runs finish after all hosts shut down in turn and return in any order [full]', () => {
+  for (const order of ['012', '021', '102', '120', '201', '210'])
+    for (const gapMs of [0, 20_000]) {
+      const stage = new Stage(
+        { seed: `reboot-${order}-${gapMs}`, mutants: new Set() },
+        { nodes: 3 },
+      );
+      stage.form();
+      const { cluster } = stage;
+      stage.submit(modulesOf(3, { kind: 'late', durationMs: 40_000 }));
+      stage.until('a module has started', () => cluster.ledger.started > 0);
+      for (const node of cluster.nodes) {
+        let hasLeft = false;
+        cluster.leaveNode(node, true, () => (hasLeft = true));
+        stage.until('the node has left', () => hasLeft, 60_000);
+      }
+      for (const index of order) {
+        cluster.bootNode(cluster.nodes[Number(index)]!);
+        cluster.run(gapMs);
+      }
+      const hasSucceeded = (node: SimNode): boolean =>
+        [...(node.replica?.state.runs.values() ?? [])].map(({ phase }) => phase).join() ===
+        'succeeded';
+      stage.until('the run has succeeded', () => cluster.nodes.every(hasSucceeded), 300_000);
+    }
+});

@@ -11,7 +11,7 @@ export const addBackup: AddCommand = (program, context) => {
     program
       .command('backup <file>')
       .document({
-        summary: 'Save the state and files of a running cluster',
+        summary: 'Write a backup of a running cluster',
         details: [
           'The backup contains all runs and tables, and the artifacts and logs of those runs, whichever node stores them. It does not contain the cluster key, the configuration or dependency caches.',
           'The exit code is 1 if the backup was saved but may be incomplete, because nodes were unreachable.',
@@ -19,7 +19,7 @@ export const addBackup: AddCommand = (program, context) => {
         arguments: { file: 'The file to write, which only you can read' },
         examples: [['Back up the cluster', 'skein backup cluster.backup']],
       })
-      .option('--force', 'Replace an existing file, once the new backup is complete')
+      .option('--force', 'Overwrite an existing file, once the new backup is complete')
       .addOption(outputOption()),
   ).action(
     action(context, async (file: string, flags: BackupFlags) =>
@@ -29,7 +29,7 @@ export const addBackup: AddCommand = (program, context) => {
   program
     .command('restore <file>')
     .document({
-      summary: 'Restore a backup into an empty data directory',
+      summary: 'Rebuild a cluster from a backup, in an empty data directory',
       details: [
         'Start a node on the directory afterwards. It leads a cluster with the runs, tables and files of the backup, and other nodes can join it.',
         'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup.',
@@ -40,7 +40,7 @@ export const addBackup: AddCommand = (program, context) => {
         ['Verify a backup', 'skein restore --check cluster.backup'],
       ],
     })
-    .option('--data-dir <dir>', `Restore into this directory (${DATA_DIR_DEFAULT})`)
+    .option('--data-dir <dir>', `Use this data directory (${DATA_DIR_DEFAULT})`)
     .option('--check', 'Verify the file and change nothing')
     .action(
       action(context, async (file: string, flags: RestoreFlags) =>

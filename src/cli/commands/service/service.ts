@@ -18,7 +18,7 @@ export const addService: AddCommand = (program, context) => {
   service
     .command('install')
     .document({
-      summary: 'Install and start the service',
+      summary: 'Set up and start the service',
       details: [
         'The service runs this program with your cluster key, data directory and configuration file. It records your `PATH` and your `SKEIN_*` options, but never a secret. Run the command again to update and restart the service.',
         'If a node is already running in a terminal, it is left alone and the service starts at the next boot. With `--replace`, that node is drained and the service takes over.',
@@ -28,7 +28,7 @@ export const addService: AddCommand = (program, context) => {
         ['Print a system unit without installing it', 'skein service install --system --print'],
       ],
     })
-    .option('--system', 'Install a system service, which requires root (the default for root)')
+    .option('--system', 'Set up a system service, which requires root (the default for root)')
     .option(
       '--run-as <user>',
       'Run the system service as this user (default: the user who ran sudo)',

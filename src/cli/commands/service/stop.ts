@@ -25,7 +25,7 @@ export const addStop: AddCommand = (program, context) => {
         ['Stop one of several nodes immediately', 'skein stop --now --data-dir /var/lib/skein'],
       ],
     })
-    .option('--now', 'Requeue running modules immediately')
+    .option('--now', 'Stop immediately, and requeue the running modules')
     .option('--data-dir <dir>', 'Stop the node that uses this data directory')
     .action(action(context, (flags: StopFlags) => stop(context.io, flags)));
 };
