@@ -74,3 +74,9 @@ export const PRIORITY_MIN = 1;
 export const PRIORITY_MAX = 10;
 /** Length of a module's `description`. @limit pipeline */
 export const DESCRIPTION_LENGTH_MAX = 1_000;
+
+/**
+ * Number of offline nodes that stay listed. Beyond it, those offline the longest are forgotten.
+ * @limit cluster
+ */
+export const OFFLINE_NODES_MAX = 256;

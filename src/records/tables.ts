@@ -3,7 +3,7 @@
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
 import { tokenValue } from './access.ts';
-import { CPU_PER_MODULE_MAX, NAME_LENGTH_MAX } from './limits.ts';
+import { CPU_PER_MODULE_MAX, NAME_LENGTH_MAX, OFFLINE_NODES_MAX } from './limits.ts';
 import { flag, struct, text, whole, type StructShape } from './shape.ts';
 
 export interface TableDefinition {
@@ -31,11 +31,6 @@ export interface TableDefinition {
 const PAUSE_REASON_LENGTH_MAX = 240;
 /** Maximum number of nodes that can be drained at the same time. */
 export const DRAINED_NODES_MAX = 10_000;
-/**
- * Number of offline nodes that stay listed. Beyond it, those offline the longest are forgotten.
- * @limit cluster
- */
-export const OFFLINE_NODES_MAX = 256;
 /** Maximum number of token names. */
 const TOKENS_MAX = 1000;
 

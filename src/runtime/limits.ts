@@ -36,3 +36,9 @@ export const NAMES_LISTED_MAX = 10;
 export const TOOLS_KEPT_MAX = 256;
 /** The maximum length of a node condition's text, in characters. */
 export const CONDITION_TEXT_LENGTH_MAX = 300;
+
+/**
+ * Number of modules per second whose start and end a node logs. The rest are summarised.
+ * @limit cluster
+ */
+export const MODULES_LOGGED_PER_SECOND_MAX = 20;

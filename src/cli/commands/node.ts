@@ -97,7 +97,7 @@ function addRemove(node: Parameters<AddCommand>[0], context: CommandContext): vo
       .command('remove <node>')
       .alias('rm')
       .document({
-        summary: 'Forget an offline node',
+        summary: 'Remove an offline node',
         details: [
           'The node is no longer listed, and no longer counts against the health of the cluster. Run this on any other node. A node that is online must be stopped first.',
           'A removed node that returns with the cluster key joins again. Removing a node does not confirm that it is off; see `skein node vouch`.',

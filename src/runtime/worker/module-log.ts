@@ -6,12 +6,8 @@
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
+import { MODULES_LOGGED_PER_SECOND_MAX } from '../limits.ts';
 
-/**
- * Number of modules per second whose start and end a node logs. The rest are summarised.
- * @limit cluster
- */
-export const MODULES_LOGGED_PER_SECOND_MAX = 20;
 const SUMMARY_MS = 10_000;
 /** The end of a module that ran for this long is logged even if its start was only counted. */
 const LONG_MS = 10_000;

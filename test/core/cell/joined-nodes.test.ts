@@ -1,11 +1,12 @@
 /** The record of the nodes that have joined. The scenario `offline-listed` covers merges. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { offlineNodes, SHORT_LIVED_MS } from '../../../src/core/cell/rules/joined-nodes.ts';
+import { SHORT_LIVED_MS } from '../../../src/core/cell/spec/limits.ts';
+import { offlineNodes } from '../../../src/core/cell/rules/joined-nodes.ts';
 import { TABLES_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
 import { memberId, nodeId, type SessionId } from '../../../src/core/lib/ids.ts';
-import { OFFLINE_NODES_MAX } from '../../../src/records/tables.ts';
+import { OFFLINE_NODES_MAX } from '../../../src/records/limits.ts';
 import { capabilities, TestCell } from './cells.ts';
 
 function newCell(): TestCell {

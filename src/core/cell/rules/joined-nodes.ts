@@ -5,20 +5,14 @@
  * The rows are written when sessions open and close, so they cost no log entries. They do not make
  * a cell established: a new cell that only knows its own nodes still closes without a merge.
  */
-import { OFFLINE_NODES_MAX } from '../../../records/tables.ts';
+import { OFFLINE_NODES_MAX } from '../../../records/limits.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
+import { SHORT_LIVED_MS } from '../spec/limits.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
 import { createRow, deleteRows, editRow, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../tables/values.ts';
-
-/**
- * An embedded or non-voting node that stops within this time of first joining is not listed as
- * offline, in milliseconds.
- * @limit cluster
- */
-export const SHORT_LIVED_MS = 10 * 60_000;
 
 export type JoinedNode = ValueOf<'nodes'> & { readonly nodeId: NodeId };
 

@@ -168,3 +168,10 @@ export const SNAPSHOT_FORMAT = 10;
 export const AUDIT_ENTRIES_MAX = 5000;
 /** The audit entries in one log command. */
 export const AUDIT_BATCH_MAX = 100;
+
+/**
+ * An embedded or non-voting node that stops within this time of first joining is not listed as
+ * offline.
+ * @limit cluster
+ */
+export const SHORT_LIVED_MS = 10 * 60_000;
