@@ -47,7 +47,7 @@ export const addKey: AddCommand = (program, context) => {
     key
       .command('rotate')
       .document({
-        summary: 'Change the cluster key without stopping the cluster',
+        summary: 'Set a new cluster key without stopping the cluster',
         details: [
           'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
         ],
@@ -56,20 +56,20 @@ export const addKey: AddCommand = (program, context) => {
           ['Lock out a node that was lost', 'skein key rotate --force'],
         ],
       })
-      .option('--force', 'Rotate without the unreachable nodes, which must then join again')
+      .option('--force', 'Skip the unreachable nodes, which must then join again')
       .addOption(outputOption()),
   ).action(action(context, (flags: RotateFlags) => rotate(context.io, flags)));
   key
     .command('accept')
     .document({
-      summary: 'Let a data directory switch to another cluster key',
+      summary: 'Allow a data directory to switch to another cluster key',
       details: [
         'A node refuses to start with another key than its cluster had. This command allows the key in `SKEIN_KEY` or in the key file, from the next start on. The runs of the node are kept, and are merged into the cluster that has that key.',
       ],
       examples: [['Accept a key file that was replaced', 'skein key accept']],
     })
     .option('--key-file <file>', 'Read the key from this file instead of the default location')
-    .option('--data-dir <dir>', 'Change this data directory instead of the default one')
+    .option('--data-dir <dir>', 'Use this data directory instead of the default one')
     .action(action(context, (flags: KeyFlags) => accept(context.io, flags)));
 };
 

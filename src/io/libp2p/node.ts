@@ -89,9 +89,7 @@ export interface NodeInit {
 }
 
 /** @throws SkeinError OPTION_INVALID when no port could be bound. */
-export async function startLibp2p(
-  init: NodeInit,
-): Promise<{
+export async function startLibp2p(init: NodeInit): Promise<{
   readonly node: SkeinLibp2p;
   readonly listening: Listening;
   readonly network: PrivateNetwork;
