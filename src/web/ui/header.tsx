@@ -83,7 +83,7 @@ function clusterSentence(known: StatusJson): ReturnType<typeof sentence> {
   if (health?.severity === 'error') {
     const online = `${health.online} of ${amount(health.online + health.offline.length, 'node')} online`;
     const paused = queuePaused === null ? '' : ' · queue paused';
-    return { tone: 'bad', text: `✗ ${health.summary} · ${online} · Leader: ${leader}${paused}` };
+    return { tone: 'bad', text: `✗ ${health.summary} · Leader: ${leader} · ${online}${paused}` };
   }
   const parts = [
     `Leader: ${leader}`,
