@@ -38,8 +38,6 @@ const notRun: readonly (readonly [RegExp, string])[] = [
   [/^node --test /, 'runs as a part of the unit tests'],
   [/^npm run docs$/, 'writes into the source tree'],
   [/^(?:[A-Z_]+=\S+ )*docker |\$\(docker /, 'needs a container engine'],
-  [/^sudo /, 'changes the machine'],
-  [/^nc /, 'uses a placeholder address'],
 ];
 
 /** Commands that are skipped unless the given program is installed. */

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { repository } from './pages.ts';
 import { plainEnvironment } from '../../support/environment.ts';
 
@@ -51,6 +52,8 @@ export async function startNode(t: TestContext, env: Environment): Promise<Clust
     });
     child.once('exit', (code) => reject(new Error(`the node ended with ${code}: ${errors}`)));
   });
+  // The first commands of the manual must not race with the first election.
+  while (!(await fetch(new URL('/readyz', String(told['httpUrl'])))).ok) await delay(50);
   const stop = async (): Promise<number | null> => {
     const ended = once(child, 'exit') as Promise<[number | null]>;
     child.kill('SIGTERM');
