@@ -60,7 +60,6 @@ const withoutConfiguredLocations: ReadonlySet<string> = new Set([
   'config',
   'join',
   'doctor',
-  'service install',
   'service',
   'version',
   'completion',
@@ -80,10 +79,8 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     }
     refuseKeys(argv);
     refuseUnknownCommand(program, argv, io.cwd);
-    program.hook('preAction', ({ args: [name = ''] }, command) => {
-      const names = [name, `${name} ${command.name()}`];
-      if (!names.some((one) => withoutConfiguredLocations.has(one)))
-        Object.assign(env, configuredLocations(env));
+    program.hook('preAction', ({ args: [name = ''] }) => {
+      if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));
     });
     await program.parseAsync([...withDefaultCommand(argv)], { from: 'user' });
     return context.exitCode;

@@ -408,8 +408,11 @@ export class NodeRuntime {
     const { clock } = this.context.ports;
     const silentMs = Math.min(this.host.leaderSilentMs, this.leaderReport.silentMs(clock.now()));
     if (Number.isFinite(silentMs)) return Math.round((clock.wall() - silentMs) / 1000) * 1000;
-    // The node has had no contact since it started, so use the last timestamp in its log.
-    return this.replica?.state.now;
+    // The node has had no contact since it started, so use the last timestamp in its log. If it
+    // has not applied any entry yet, the data is at least as old as this process.
+    const loggedAt = this.replica?.state.now;
+    if (loggedAt !== 0) return loggedAt;
+    return Math.round((clock.wall() - (clock.now() - this.context.startedAt)) / 1000) * 1000;
   }
 
   /** The cell that this node works for; '' while it is searching. */

@@ -82,3 +82,15 @@ test('a node without a log knows who votes and how many runs there are, also whe
   assert.equal(apiOf(worker).status().quorum, false);
   assert.ok((apiOf(worker).asOf() ?? 0) > 0);
 });
+
+test('a node that restarts without a quorum does not date its data to 1970', () => {
+  const stage = withOneRun(3);
+  const { cluster } = stage;
+  const [voter] = stage.others(stage.leader) as [SimNode];
+  const stoppedAt = voter.clock.wall(cluster.kernel.now);
+  for (const node of cluster.nodes) stage.crash(node);
+  stage.boot(voter);
+  stage.run(3000);
+  const asOf = apiOf(voter).asOf() ?? 0;
+  assert.ok(Math.abs(asOf - stoppedAt) < 10_000, `${asOf - stoppedAt} ms off`);
+});
