@@ -26,7 +26,7 @@ test('install --print records PATH and options, and writes nothing', { skip }, a
 test('install refuses secrets and invalid options in the environment', { skip }, async (t) => {
   const bed = new TestBed(t);
   const secret = 'a-secret-of-sufficient-length';
-  for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_SLOTS']) {
+  for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_FENCE_COMMAND', 'SKEIN_SLOTS']) {
     const result = await bed.run(['service', 'install', '--print'], { env: { [name]: secret } });
     assert.deepEqual([result.code, result.stdout], [2, '']);
     assert.match(result.stderr, new RegExp(name));

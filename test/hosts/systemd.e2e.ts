@@ -116,6 +116,9 @@ test('the node runs as a systemd service', { skip, timeout: TEST_MS_MAX }, async
   await until('the run succeeds', () => box.skein('runs', 'wait', 'latest'));
   assert.equal(starts().length, 4);
 
+  // Without the flag, the service would become another node in the default directory.
+  await assert.rejects(box.skein('service', 'install'), /uses another data directory/);
+
   await box.skein('service', 'uninstall');
   assert.ok(!existsSync(box.file('.config/systemd/user/skein.service')));
   assert.match(await box.skein('stop'), /No node is running/);

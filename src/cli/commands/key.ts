@@ -85,15 +85,17 @@ async function show(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
   return exitCodes.ok;
 }
 
-/** Returns the key in a stopped node's data directory, unless the user has named another key. */
+/** Returns the key in a stopped node's data directory, unless the user has named another valid key. */
 async function recordedKey(io: CliIo, flags: KeyFlags): Promise<string | undefined> {
   const isNamed = (io.env['SKEIN_KEY'] ?? '') !== '' || (io.env['SKEIN_KEY_FILE'] ?? '') !== '';
-  if (flags.keyFile !== undefined || (isNamed && flags.dataDir === undefined)) return undefined;
+  if (flags.keyFile !== undefined) return undefined;
   const dataDir = namedDataDir(io, flags) ?? knownDataDirs(io.env)[0];
   if (dataDir === undefined) return undefined;
   if (flags.dataDir !== undefined) checkExists(dataDir);
   const { Keyring } = await import('../../io/key/keyring.ts');
   const keyring = Keyring.read(dataDir);
+  if (isNamed && flags.dataDir === undefined)
+    return keyring?.wasRotatedOut(givenKey(io, flags)) === true ? keyring.key : undefined;
   // After `skein join`, the key file has the key that the node will start with.
   const isOutdated = flags.dataDir === undefined && hasAcceptedKey(dataDir);
   return isOutdated ? undefined : keyring?.key;

@@ -48,9 +48,11 @@ function compareKeys(io: CliIo, options: NodeOptions, dataDir: string, running: 
     ];
   const detail = `the keys differ: ${described(recorded, dataDir)}, and ${given}`;
   if (isAccepted) return [warn('key', detail, 'Restart the node to use the new key.'), recorded];
-  const isIgnored =
-    keyring?.wasRotatedOut(text) === true ||
-    (path !== '' && options.keyFile === '' && keyring?.keyFile !== path);
+  if (keyring?.wasRotatedOut(text) === true) {
+    const update = `The second key was rotated out, and the node ignores it. Put the key that \`skein key show\` prints into ${path || 'SKEIN_KEY'}.`;
+    return [warn('key', detail, update), recorded];
+  }
+  const isIgnored = path !== '' && options.keyFile === '' && keyring?.keyFile !== path;
   const accept = 'To switch the node to the second key, run `skein key accept`.';
   if (isIgnored) return [warn('key', detail, `The node uses the first key. ${accept}`), recorded];
   // A directory that has never been part of a larger cluster takes the key that it is given.

@@ -1,8 +1,8 @@
 /** Saves a cluster key as this user's key, so that nodes started without options use it. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { SkeinError } from '../../errors.ts';
-import { dataRoot, defaultDataDirNames } from '../paths.ts';
+import { knownDataDirs } from '../data-dir/known-dirs.ts';
 import { acceptKey } from './accepted-key.ts';
 import { defaultKeyFile, formatKey, parseKey } from './cluster-key.ts';
 import { replaceSecretFile } from './secret-file.ts';
@@ -14,7 +14,7 @@ export interface SaveKeyInit {
   readonly keyFile?: string;
   /**
    * The data directory that switches to the key at its next start, keeping its runs. Empty or
-   * absent means all default data directories.
+   * absent means all data directories that this user's nodes have used.
    */
   readonly dataDir?: string;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -34,9 +34,7 @@ export interface SavedKey {
 export function saveClusterKey({ key, keyFile = '', dataDir = '', env }: SaveKeyInit): SavedKey {
   const text = formatKey(parseKey(key, 'The key'));
   const path = resolve(keyFile === '' ? defaultKeyFile(env) : keyFile);
-  const root = dataRoot(env);
-  const dataDirs =
-    dataDir === '' ? defaultDataDirNames(root).map((name) => join(root, name)) : [resolve(dataDir)];
+  const dataDirs = dataDir === '' ? knownDataDirs(env) : [resolve(dataDir)];
   try {
     const before = existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
     const previousPath = before === '' || before === text ? '' : `${path}.previous`;

@@ -10,6 +10,7 @@ import { chooseKey, type ChosenKey } from '../../../src/io/key/choose-key.ts';
 import { defaultKeyFile, formatKey, pskOf } from '../../../src/io/key/cluster-key.ts';
 import { saveClusterKey } from '../../../src/io/key/save-key.ts';
 import { defaultDataDir } from '../../../src/io/paths.ts';
+import { rememberDataDir } from '../../../src/io/data-dir/known-dirs.ts';
 
 const A = formatKey(new Uint8Array(32).fill(1));
 const B = formatKey(new Uint8Array(32).fill(2));
@@ -116,4 +117,14 @@ test('a damaged keyring stops the node, and is not quoted', (t) => {
   assert.throws(() => start({ key: A }), {
     message: /keyring\.json cannot be read: it is damaged$/,
   });
+});
+
+test('a saved key also applies to a data directory outside the default location', (t) => {
+  const { env, dataDir: usual } = host(t);
+  const dataDir = join(usual, '../../../elsewhere');
+  mkdirSync(join(dataDir, 'log'), { recursive: true });
+  rememberDataDir(dataDir, env);
+  chooseKey(dataDir, { env }).keyring.notePeer();
+  saveClusterKey({ key: B, env });
+  assert.equal(chooseKey(dataDir, { env }).key.text, B);
 });

@@ -43,6 +43,7 @@ export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode>
   }
   if (isSystem) requireRoot('install');
   refuseHandwritten(manager.file);
+  if (flags.dataDir === undefined) refuseOtherDataDir(manager.file, text, plan.dataDir);
   await manager.prepare();
   const isOutside = (await manager.state()).pid === 0 && (await isRunning(plan.dataDir, io.env));
   save(manager.file, text);
@@ -183,6 +184,19 @@ function refuseHandwritten(file: string): void {
     throw new SkeinError('SERVICE_FAILED', `${file} was not written by Skein`, {
       hint: 'Nothing was changed. Stop that service and move the file away, or keep managing it yourself.',
     });
+}
+
+/** Another data directory would turn the installed service into another node, without its runs. */
+function refuseOtherDataDir(file: string, text: string, dataDir: string): void {
+  const dataDirIn = (unit: string): string | undefined => /--data-dir\S*\s+(.*)/.exec(unit)?.[1];
+  if (existsSync(file) && dataDirIn(readFileSync(file, 'utf8')) !== dataDirIn(text))
+    throw new SkeinError(
+      'SERVICE_FAILED',
+      `The installed service uses another data directory than ${dataDir}`,
+      {
+        hint: `Nothing was changed. Choose the directory with --data-dir; ${file} names the current one.`,
+      },
+    );
 }
 
 function save(file: string, text: string): void {

@@ -39,6 +39,9 @@ async function stop(io: CliIo, flags: StopFlags): Promise<ExitCode> {
   if (dataDir === undefined) {
     const where = isNamed ? `in ${dataDirOf(io, flags.dataDir)}` : 'for this user';
     line(io.stdout, `No node is running ${where}.`);
+    for (const other of isNamed ? knownDataDirs(io.env) : [])
+      if (await isRunning(other, io.env))
+        line(io.stderr, `A node is running in ${other}. To stop it, name it with --data-dir.`);
     return exitCodes.ok;
   }
   if (running.length > 1)

@@ -154,6 +154,11 @@ function set(io: CliIo, key: string, given: readonly string[]): ExitCode {
   resolveOptions({}, {}, parseConfig(text, path, io.env));
   writeConfig(path, text);
   line(io.stdout, `Set ${key} in ${path}. ${RESTART}`);
+  if (key === 'data-dir')
+    line(
+      io.stdout,
+      'A service keeps its directory until you run `skein service install --data-dir DIR`.',
+    );
   if (isSet(io, option.env))
     line(io.stderr, `warning: ${option.env} is set in this shell and overrides the file`);
   return exitCodes.ok;

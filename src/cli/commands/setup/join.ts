@@ -1,7 +1,7 @@
 /** `skein join`: checks an invitation against the cluster and saves it for later starts. */
 import { SkeinError, isSkeinError } from '../../../errors.ts';
 import { loadClusterKey } from '../../../io/key/cluster-key.ts';
-import { saveClusterKey } from '../../../io/key/save-key.ts';
+import { saveClusterKey, type SavedKey } from '../../../io/key/save-key.ts';
 import { programName } from '../../../io/program-name.ts';
 import { resolveOptions } from '../../../options.ts';
 import { editedConfig, writeConfig } from '../../../options/config-edit.ts';
@@ -54,7 +54,8 @@ async function join(io: CliIo, words: readonly string[], flags: JoinFlags): Prom
   const invitation = decodeInvitation(given === '' || given === '-' ? await readLine(io) : given);
   const { key, clusterName, profile } = invitation;
   const path = configPath(io.env);
-  const file = parseConfig(readConfigText(path) ?? '', path, io.env);
+  const before = readConfigText(path) ?? '';
+  const file = parseConfig(before, path, io.env);
   const { keyFile, dataDir } = resolveOptions({}, io.env, file);
   const reached = await reachable(invitation, flags.bootstrap ?? invitation.addresses);
   const running = await runningNode(io, dataDir, invitation);
@@ -65,7 +66,14 @@ async function join(io: CliIo, words: readonly string[], flags: JoinFlags): Prom
   });
   resolveOptions({}, {}, parseConfig(text, path, io.env));
   writeConfig(path, text);
-  const saved = saveClusterKey({ key, keyFile, dataDir, env: io.env });
+  let saved: SavedKey;
+  try {
+    saved = saveClusterKey({ key, keyFile, dataDir, env: io.env });
+  } catch (error) {
+    // With the new settings and the old key, the node would belong to neither cluster.
+    writeConfig(path, before);
+    throw error;
+  }
   line(io.stdout, `Reached the cluster "${clusterName}" at ${reached.join(', ')}.`);
   line(io.stdout, `Saved the key in ${saved.path} and the settings in ${path}.`);
   if (saved.previousPath !== '')
