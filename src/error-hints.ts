@@ -36,7 +36,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   KEY_ROTATION_FAILED: 'Check the nodes with `skein status`, then try again.',
   VERSION_MISMATCH: 'Run the same version of Skein on both nodes.',
   API_UNREACHABLE:
-    'Start a node with `skein`, or select one with --api URL, --data-dir DIR or SKEIN_API.',
+    'Start a node with `skein`, or select one with --api URL, --data-dir DIR or SKEIN_API. A node accepts requests from other hosts only with --http-host.',
   DISK_FAILED: 'Check the disk, then restart the node. It recovers its state from the Raft log.',
   LOG_DAMAGED:
     'Run `skein log check` to see what is readable, and `skein log recover` to rebuild the log from it.',

@@ -159,7 +159,7 @@ async function runningNode(
     const current = await runningNodeKey(io, flags);
     if (current?.key === key && current.clusterName === clusterName)
       return `The running node ${node.name} already has this key and cluster name. It uses the saved addresses after its next restart.`;
-    return `The running node ${node.name} has not joined yet: it stays in its current cluster until you restart it.\nStop it with \`${programName()} stop\` and start it again, or restart its service. It then joins this cluster and brings its runs with it.`;
+    return `The running node ${node.name} has not joined yet: it stays in its current cluster until you restart it.\nStop it with \`${programName()} stop\` and start it again, or restart its service with \`${programName()} service install\`. It then joins this cluster and brings its runs with it.`;
   } catch (error) {
     if (isSkeinError(error, 'API_UNREACHABLE')) return '';
     throw error;

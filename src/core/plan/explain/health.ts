@@ -91,7 +91,7 @@ function cutOff(names: readonly string[]): Health {
   const they = names.length === 1 ? 'It' : 'They';
   return error('cut-off', `This node is cut off from ${listed(names)}`, [
     `${they} may still be working. New runs start here; earlier runs wait.`,
-    'Everything merges when the network is back.',
+    'Everything merges when the network is back. To check the network and the key: skein doctor',
     `If ${names.length === 1 ? 'it is' : 'they are'} permanently lost: skein cluster recover`,
   ]);
 }
