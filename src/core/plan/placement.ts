@@ -239,7 +239,7 @@ export class Choices {
     for (let top = this.heap.peek(); top !== undefined; top = this.heap.peek()) {
       const { room } = top;
       // Capacity only decreases during a planner call, so a full node can be dropped from the heap
-      // for good.
+      // permanently.
       if (!hasCapacity(room, this.requirement)) this.heap.pop();
       else if (top.milliCpu === room.milliCpu) return room;
       else {

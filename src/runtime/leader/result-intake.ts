@@ -1,6 +1,6 @@
 /**
  * Batches module results on the leader. All results that arrive in one event loop turn share a log
- * entry. Each worker is told whether its own results were accepted.
+ * entry. Each worker learns whether its own results were accepted.
  */
 import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';

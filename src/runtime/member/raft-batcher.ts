@@ -27,7 +27,7 @@ import type { NodeContext } from '../context.ts';
 const WAIT_MS_MAX = 20;
 const WAIT_SHARE_MAX = 0.2;
 /**
- * The maximum delay before followers are told that a new run is committed. It is short because a
+ * The maximum delay before followers learn that a new run is committed. It is short because a
  * client that submitted the run through a follower may query that follower next.
  */
 const NEW_RUN_WAIT_MS = 1;

@@ -1,5 +1,5 @@
 /**
- * Determines who sent a request. The node's owner is whoever can open the Unix socket, has the
+ * Determines who sent a request. The node's owner is anyone who can open the Unix socket, has the
  * node's own token, or is a trusted local program. Everybody else needs a cluster token.
  */
 import { timingSafeEqual } from 'node:crypto';
