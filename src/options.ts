@@ -7,7 +7,7 @@ import { SkeinError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
 import type { Timing } from './runtime/init.ts';
-import type { ConfigFile } from './options/config-file.ts';
+import type { ConfigFile } from './options/config-values.ts';
 import {
   definitions,
   otherVariables,

@@ -10,22 +10,12 @@ import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, type Docume
 import { SkeinError } from '../errors.ts';
 import { decodeText } from '../pipeline/text/decode-text.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
+import type { ConfigEntry, ConfigFile } from './config-values.ts';
 import { definitions, type OptionDefinition } from './definitions.ts';
 import { CONFIG_BYTES_MAX } from './limits.ts';
 import { expandPath } from './normalise.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-export interface ConfigFile {
-  readonly path: string;
-  readonly entries: ReadonlyMap<string, ConfigEntry>;
-}
-
-interface ConfigEntry {
-  /** The values as they would be written after the flag. Paths are absolute. */
-  readonly values: readonly string[];
-  readonly line: number;
-}
 
 /** The options that the file can set. Secrets have no flag, and are kept in their own files. */
 export const configKeys: readonly OptionDefinition[] = definitions.filter(

@@ -12,8 +12,8 @@ import {
   loadConfig,
   parseConfig,
   readConfigText,
-  type ConfigFile,
 } from '../../../options/config-file.ts';
+import type { ConfigFile } from '../../../options/config-values.ts';
 import { definitions, type OptionDefinition } from '../../../options/definitions.ts';
 import { expandPath } from '../../../options/normalise.ts';
 import { action, type AddCommand } from '../../command.ts';
