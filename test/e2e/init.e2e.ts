@@ -10,6 +10,7 @@ const noFfmpeg = spawnSync('ffmpeg', ['-version']).status === 0 ? false : 'ffmpe
 
 scenario('init', {}, async (cluster, step, t) => {
   const node = await cluster.launch('anser', { env: { PATH: process.env['PATH'] ?? '' } });
+  await cluster.ready();
   const results = (name: string): string => join(cluster.root, name, 'results');
   const run = (name: string, file: string): ReturnType<typeof runCli> =>
     runCli(cluster, ['run', file, '--logs', '--out', results(name), '--data-dir', node.dataDir]);
