@@ -31,6 +31,8 @@ export async function checkEvidence({ nodes, accepted, ledger }: Case): Promise<
       assert.equal(view.phase, phase, `run ${runId} as ${node.name} says`);
       assert.notEqual(view.finishedAt, null);
       const before = views.get(runId);
+      // Earlier releases do not have this field.
+      if (node.isOtherBuild && before?.startedBy !== undefined) view.startedBy ??= before.startedBy;
       if (before !== undefined)
         assert.deepEqual(
           factsOf(view),

@@ -72,6 +72,8 @@ export function spawnTied(
 }
 
 export class TestNode {
+  /** Whether the node runs another program than this build, such as an earlier release. */
+  readonly isOtherBuild: boolean;
   readonly name: string;
   readonly dataDir: string;
   readonly mark: string;
@@ -83,6 +85,7 @@ export class TestNode {
   #errors = '';
 
   constructor(init: TestNodeInit) {
+    this.isOtherBuild = (init.program ?? script) !== script;
     this.name = init.name;
     this.dataDir = init.dataDir;
     this.mark = init.mark;
