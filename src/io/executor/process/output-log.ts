@@ -11,6 +11,7 @@
  * tail is still kept.
  */
 import { open, rm, type FileHandle } from 'node:fs/promises';
+import type { StepEnd } from '../../../core/lib/log-index.ts';
 import { truncationMarker } from '../../../core/lib/truncation-marker.ts';
 import {
   LOG_END_BYTES,
@@ -20,6 +21,7 @@ import {
   LOG_SEGMENT_BYTES,
 } from '../shared/limits.ts';
 import { Tail } from '../shared/tail.ts';
+import { LogIndexWriter } from './log-index-writer.ts';
 
 export interface LogSizes {
   readonly headBytes: number;
@@ -68,6 +70,9 @@ export class OutputLog {
   readonly #path: string;
   readonly #onLive: (live: LiveLog) => void;
   readonly #sizes: LogSizes;
+  readonly #index = new LogIndexWriter();
+  /** The number of bytes of output so far. */
+  #length = 0;
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #written = 0;
@@ -109,6 +114,8 @@ export class OutputLog {
   append(bytes: Uint8Array): boolean {
     if (bytes.byteLength === 0 || this.#finished) return true;
     this.tail.append(bytes);
+    this.#index.output(this.#length, Date.now());
+    this.#length += bytes.byteLength;
     if (this.#problem !== '') return true;
     this.#pending.push(bytes);
     this.#pendingBytes += bytes.byteLength;
@@ -116,6 +123,20 @@ export class OutputLog {
     else if (this.#pump === undefined)
       this.#timer ??= setTimeout(() => this.#write(), LOG_FLUSH_MS);
     return !this.full;
+  }
+
+  /**
+   * Marks that the following output belongs to a step. Boundaries add nothing to the output; readers
+   * of the log show them.
+   */
+  beginStep(name: string): void {
+    this.#index.step(this.#length, Date.now(), { name });
+  }
+
+  /** Marks the end of a step, after its last output. A skipped step needs no `beginStep`. */
+  endStep(name: string, { result, exitCode, durationMs }: StepEnd): void {
+    const end = { result, exitCode, durationMs: Math.round(durationMs) };
+    this.#index.step(this.#length, Date.now(), { name, end });
   }
 
   whenDrained(callback: () => void): void {
