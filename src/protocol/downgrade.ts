@@ -11,7 +11,7 @@ import type { AssignItem, WorkMessage } from './messages.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(command: Command, level: number): Command {
-  const recent = level >= 5 ? command : withoutWriteId(command);
+  const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
   const known = level >= 3 ? recent : beforeLevel3(recent);
   if (level < 1) return commandAtLevel0(known);
   if (level >= 2 || known.type !== 'results') return known;
@@ -22,6 +22,20 @@ function withoutWriteId(command: Command): Command {
   if (!('write' in command)) return command;
   const { write: _write, ...rest } = command;
   return rest;
+}
+
+/** Removes the failed step and the kept directory, which level 5 added, from results. */
+export function withoutLogDetails<M extends Command | WorkMessage>(message: M): M {
+  if (message.type !== 'results') return message;
+  const items = changed(message.items, resultWithoutLogDetails);
+  return items === message.items ? message : { ...message, items };
+}
+
+function resultWithoutLogDetails(item: ResultItem): ResultItem {
+  const { error } = item.outcome;
+  if (error === null || (error.step ?? error.keptDirectory) === undefined) return item;
+  const { code, message } = error;
+  return { ...item, outcome: { ...item.outcome, error: { code, message } } };
 }
 
 /** Removes idempotency keys from assignments to older nodes, which compute the key themselves. */

@@ -3,6 +3,7 @@
  * template, and each distinct template is stored once. A run of 10,000 similar modules therefore
  * does not repeat those fields.
  */
+import { errorFields, moduleError } from '../core/cell/spec/module-error.ts';
 import type {
   Beginning,
   FilesRef,
@@ -194,7 +195,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     tail,
     exitCode,
     hasValues ? flat(values) : null,
-    error === null ? null : [error.code, error.message],
+    error === null ? null : errorFields(error),
   ];
   const more = [files, log, digests, beginning, names, remark, memoryUsed];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
@@ -308,5 +309,6 @@ function readValues(reader: Reader): Record<string, Json> {
 }
 
 function readError(reader: Reader): ModuleError {
-  return { code: reader.string(), message: reader.string(TEXT_LENGTH_MAX * 4) };
+  const optional = (): string => (reader.remaining === 0 ? '' : reader.string(TEXT_LENGTH_MAX * 4));
+  return moduleError(reader.string(), reader.string(TEXT_LENGTH_MAX * 4), optional(), optional());
 }

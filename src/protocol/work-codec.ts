@@ -5,6 +5,7 @@ import {
   messageAtLevel0,
   beforeLevel3,
   withoutIdempotencyKeys,
+  withoutLogDetails,
   withoutNeedEnds,
 } from './downgrade.ts';
 import { encodeMessage } from './message-bytes.ts';
@@ -25,7 +26,7 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  * @param level The recipient's protocol level (`Transport.levelOf`).
  */
 export function encodeWork(message: WorkMessage, level: number): Uint8Array {
-  const keyed = level >= 5 ? message : withoutIdempotencyKeys(message);
+  const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
   const latest = level >= 3 ? keyed : beforeLevel3(keyed);
   const recent = level >= 2 ? latest : withoutNeedEnds(latest);
   const said = level >= 1 ? recent : messageAtLevel0(recent);

@@ -27,6 +27,7 @@ import {
   VALUES_PER_RUN_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from '../spec/limits.ts';
+import { moduleError } from '../spec/module-error.ts';
 import { clip } from '../state/mutate.ts';
 import type { ModuleRecord, RunRecord } from '../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
@@ -69,10 +70,12 @@ function sizeOfValues(run: RunRecord, values: Outcome['values']): string | numbe
 function keptError(error: ModuleError | null): ModuleError | null {
   return error === null
     ? null
-    : {
-        code: clip(error.code, ERROR_CODE_LENGTH_MAX),
-        message: clip(error.message, ERROR_MESSAGE_LENGTH_MAX),
-      };
+    : moduleError(
+        clip(error.code, ERROR_CODE_LENGTH_MAX),
+        clip(error.message, ERROR_MESSAGE_LENGTH_MAX),
+        clip(error.step ?? '', NAME_LENGTH_MAX),
+        clip(error.keptDirectory ?? '', ERROR_MESSAGE_LENGTH_MAX),
+      );
 }
 
 /**

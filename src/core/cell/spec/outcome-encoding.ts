@@ -9,7 +9,8 @@ import {
   readLogRef,
   readOutcomeFiles,
 } from './files.ts';
-import type { Beginning, Outcome, MemoryTaken } from './types.ts';
+import { errorFields, moduleError } from './module-error.ts';
+import type { Beginning, ModuleError, Outcome, MemoryTaken } from './types.ts';
 
 export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): EncodedValue[] {
   return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
@@ -45,7 +46,7 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
   return [
     ok,
     valuesText(values),
-    error === null ? null : [error.code, error.message],
+    error === null ? null : errorFields(error),
     exitCode,
     tail,
     startedAt,
@@ -137,8 +138,9 @@ function readValues(text: string): Outcome['values'] {
   return values as Outcome['values'];
 }
 
-function readError(reader: EncodedReader): { code: string; message: string } {
-  const error = { code: reader.text(), message: reader.text() };
+function readError(reader: EncodedReader): ModuleError {
+  const optional = (): string => (reader.remaining === 0 ? '' : reader.text());
+  const error = moduleError(reader.text(), reader.text(), optional(), optional());
   reader.end();
   return error;
 }

@@ -33,6 +33,10 @@ export interface RunSpec extends RunRest {
 export interface ModuleError {
   readonly code: string;
   readonly message: string;
+  /** The name of the step that failed. Absent if the module has no steps, or failed outside them. */
+  readonly step?: string;
+  /** The path of the working directory on the module's node, if it was kept (`keepFailed`). */
+  readonly keptDirectory?: string;
 }
 
 /** A content-addressed reference to the file or files of one output. */

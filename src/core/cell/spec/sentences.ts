@@ -161,5 +161,5 @@ const translatedCodes: ReadonlySet<string> = new Set([
 /** Translates the stored error of a module for display. Returns null if there is no error. */
 export function shownError(error: ModuleError | null | undefined): ModuleError | null {
   if (error == null || !translatedCodes.has(error.code)) return error ?? null;
-  return { code: error.code, message: translate(error.message, 'error') };
+  return { ...error, message: translate(error.message, 'error') };
 }

@@ -4,7 +4,7 @@
  */
 import { errorCodes } from '../../../errors.ts';
 import type { Outcome } from '../../../core/cell/spec/types.ts';
-import { ERROR_MESSAGE_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';
+import { ERROR_MESSAGE_BYTES_MAX, STEP_NAME_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
 import type { EndHead } from '../shared/messages.ts';
 import { clipText } from '../shared/tail.ts';
@@ -39,7 +39,11 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
       typeof head.code === 'string' && Object.hasOwn(errorCodes, head.code)
         ? head.code
         : 'MODULE_THREW';
-    return failed(code, typeof head.message === 'string' ? head.message : '', exitCode, tail, own);
+    const message = typeof head.message === 'string' ? head.message : '';
+    const outcome = failed(code, message, exitCode, tail, own);
+    return typeof head.step === 'string' && head.step !== ''
+      ? { ...outcome, error: { ...outcome.error!, step: clipText(head.step, STEP_NAME_BYTES_MAX) } }
+      : outcome;
   }
   const checked = checkValues(record(body));
   if (!checked.ok) return failed('MODULE_OUTPUT', checked.message, exitCode, tail, own);

@@ -100,3 +100,10 @@ export const KILL_WAIT_MS = 5_000;
 export const CHECKPOINT_AGAIN_MS = 1_000;
 /** The longest delay that a Node.js timer supports. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Output that follows a timestamp within this time shares that timestamp. */
+export const LOG_TIME_GAP_MS = 10;
+/** LOG_TIME_GAP_MS doubles each time a log has gained this many timestamps. */
+export const LOG_TIMES_PER_GAP = 16_384;
+/** A longer step name is truncated in logs and errors. */
+export const STEP_NAME_BYTES_MAX = 200;

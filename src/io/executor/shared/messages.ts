@@ -178,6 +178,8 @@ export interface EndHead {
   readonly tail?: string;
   /** The peak memory use of the execution's processes in bytes, if known. */
   readonly memory?: number;
+  /** The name of the step that failed, if the module has steps. */
+  readonly step?: string;
 }
 
 /**

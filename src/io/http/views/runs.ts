@@ -96,6 +96,17 @@ const logRef = z
   .nullable()
   .meta({ description: 'The blob with the full log; null if `tail` is the full log' });
 
+const moduleError = z
+  .strictObject({
+    code: z.string(),
+    message: z.string(),
+    step: z.string().exactOptional().meta({ description: 'Name of the step that failed' }),
+    keptDirectory: z.string().exactOptional().meta({
+      description: "Path of the working directory on the module's node, if `keepFailed` kept it",
+    }),
+  })
+  .nullable();
+
 /** The fields for an execution's peak and reserved memory. */
 const memoryShape = {
   memoryUsed: count.exactOptional().meta({
@@ -129,7 +140,7 @@ const moduleView = z.strictObject({
   ...memoryShape,
   values,
   exitCode: z.int().nullable(),
-  error: z.strictObject({ code: z.string(), message: z.string() }).nullable(),
+  error: moduleError,
   tail: z.string(),
   log: logRef,
   earlierExecutions: count.meta({
@@ -242,7 +253,7 @@ export const runTableSchema = z
       z.strictObject({
         module: count,
         exitCode: z.int().nullable(),
-        error: z.strictObject({ code: z.string(), message: z.string() }).nullable(),
+        error: moduleError,
         tail: z.string(),
         note: z.string(),
       }),
