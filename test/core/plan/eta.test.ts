@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleEtaMs, runEtaMs } from '../../../src/core/plan/explain/eta.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { module, succeeded, TestCell } from '../cell/cells.ts';
+import { list, over } from '../cell/foreach-cells.ts';
 
 function took(durationMs: number): ReturnType<typeof succeeded> {
   return { ...succeeded(), durationMs };
@@ -73,5 +75,50 @@ test('a pipeline that never ran has no estimate until one of its modules says so
   assert.equal(
     runEtaMs(cell.state, run, cell.now, (asked) => (asked === fence ? 0.2 : undefined)),
     8_000,
+  );
+});
+
+/** Starts a run of eight items after a quick first module, and claims two of them. */
+function sweep(slots: number, parallelMax = 0) {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: LEVEL });
+  const session = cell.open('x', { capabilities: { slots } });
+  const items = over(list(1, 2, 3, 4, 5, 6, 7, 8), { parallelMax });
+  const number = cell.submit([module('prepare'), module('frame', [0], items)]);
+  cell.result(number, 0, cell.claim(number, 0, session), took(10));
+  const fences = [2, 3].map((index) => cell.claim(number, index, session));
+  return { cell, run: cell.state.runs.get(number)!, fences };
+}
+
+test('the progress of running items predicts the items that have not started', () => {
+  for (const { cell, run } of [sweep(2), sweep(16, 2)]) {
+    cell.now += 8_000;
+    assert.equal(
+      runEtaMs(cell.state, run, cell.now, () => 0.4),
+      72_000,
+    );
+  }
+});
+
+test('finished items predict the others', () => {
+  const { cell, run, fences } = sweep(2);
+  cell.now += 5_000;
+  cell.result(run.number, 2, fences[0]!, took(20_000));
+  assert.equal(
+    runEtaMs(cell.state, cell.state.runs.get(run.number)!, cell.now, () => undefined),
+    (15_000 + 6 * 20_000) / 2,
+  );
+});
+
+test('a list that has not been expanded yet counts with all its items', () => {
+  const cell = new TestCell();
+  cell.open('x', { capabilities: { slots: 2 } });
+  const number = cell.submit([
+    module('prepare', [], { durationMs: 1_000 }),
+    module('frame', [0], { ...over(list(1, 2, 3, 4)), durationMs: 10_000 }),
+  ]);
+  assert.equal(
+    runEtaMs(cell.state, cell.state.runs.get(number)!, cell.now, () => undefined),
+    20_500,
   );
 });

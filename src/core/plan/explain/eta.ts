@@ -1,8 +1,8 @@
 /**
- * Estimates the remaining time of a run and its modules, from reported progress or else from the
- * durations of earlier runs. The estimate for a run is the larger of its critical path and its
- * total work divided by all slots. It assumes that the run has the cluster to itself, so it is
- * optimistic.
+ * Estimates the remaining time of a run and its modules, from reported progress and finished items,
+ * or else from the durations of earlier runs. The estimate for a run is the larger of its critical
+ * path and its total work divided by the parallelism. It assumes that the run has the cluster to
+ * itself, so it is optimistic.
  */
 import {
   isFinal,
@@ -10,6 +10,8 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../cell/state/state.ts';
+import { countItems } from '../../cell/state/foreach.ts';
+import { runPolicy } from '../../cell/spec/policy.ts';
 import type { Fence } from '../../lib/ids.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
@@ -49,37 +51,84 @@ export function runEtaMs(
   now: number,
   fractionOf: FractionOf,
 ): number | null {
-  const open = run.modules.filter(({ phase }) => !isFinal(phase));
-  if (
-    !open.some(
-      (module) =>
-        knownDurationMs(state, module) !== undefined ||
-        (module.phase === 'claimed' && typeof fractionOf(module.fence) === 'number'),
-    )
-  )
-    return null;
+  const observed = observedDurations(run, now, fractionOf);
+  const isKnown = (module: ModuleRecord): boolean =>
+    observed.has(module.template) || knownDurationMs(state, module) !== undefined;
+  if (!run.modules.some((module) => !isFinal(module.phase) && isKnown(module))) return null;
   const { eachMs: expected } = runToCompletion((slice) =>
     expectedDurationsOf(state, run.spec, slice),
   );
-  const left = expected.slice();
+  for (const [template, ms] of observed) expected[template] = ms;
+  const remainingMs = (module: ModuleRecord): number => {
+    const { phase, template } = module;
+    if (isFinal(phase) || phase === 'expanded') return 0;
+    if (phase !== 'claimed') return expected[template]! * itemsExpected(run, module);
+    const fraction = fractionOf(module.fence);
+    if (typeof fraction === 'number' && fraction > 0)
+      return moduleEtaMs(state, module, now, fraction) ?? 0;
+    return isKnown(module) ? Math.max(0, expected[template]! - (now - module.startedAt)) : 0;
+  };
+  const longest = new Float64Array(expected.length);
+  const total = new Float64Array(expected.length);
   let workMs = 0;
   for (const module of run.modules) {
-    const { template, item, phase } = module;
-    // In `run.modules`, the items of a `foreach` come after their parent module. Only the longest
-    // item counts towards the critical path, but every item counts towards the total work.
-    const own =
-      isFinal(phase) || phase === 'expanded'
-        ? 0
-        : phase === 'claimed'
-          ? (moduleEtaMs(state, module, now, fractionOf(module.fence)) ?? 0)
-          : expected[template]!;
-    left[template] = item === -1 ? own : Math.max(left[template]!, own);
-    workMs += own * module.requirement.milliCpu;
+    const { template, phase } = module;
+    const ms = remainingMs(module);
+    // Items run side by side, so only the longest counts towards the critical path.
+    const oneMs = phase === 'claimed' ? ms : Math.min(ms, expected[template]!);
+    longest[template] = Math.max(longest[template]!, oneMs);
+    total[template]! += ms;
+    workMs += ms * module.requirement.milliCpu;
   }
-  const remaining = remainingPaths(run.spec.modules, left, run.childStart);
+  const left = longest.map((ms, template) =>
+    Math.max(ms, sharedMs(total[template]!, run.spec.modules[template]!.foreach?.parallelMax ?? 0)),
+  );
+  const paths = remainingPaths(run.spec.modules, left, run.childStart);
   let milliSlots = 0;
   for (const { capabilities, nodeId } of state.sessions.values())
     if (!state.drained.has(nodeId)) milliSlots += 1000 * capabilities.slots;
-  const path = remaining.reduce((longest, each) => Math.max(longest, each), 0);
-  return milliSlots === 0 ? path : Math.max(path, workMs / milliSlots);
+  return Math.max(
+    paths.reduce((most, ms) => Math.max(most, ms), 0),
+    sharedMs(workMs, milliSlots),
+    sharedMs(
+      total.reduce((sum, ms) => sum + ms, 0),
+      runPolicy(run.spec).parallelMax,
+    ),
+  );
+}
+
+/** Returns how long work takes at a given parallelism, where 0 means that there is no limit. */
+function sharedMs(workMs: number, parallelism: number): number {
+  return parallelism === 0 ? 0 : workMs / parallelism;
+}
+
+/** Returns how many items a waiting module will have, or 1 if it has none or that is not known. */
+function itemsExpected(run: RunRecord, { item, template }: ModuleRecord): number {
+  const { foreach } = run.spec.modules[template]!;
+  if (item !== -1 || foreach === undefined || 'module' in foreach.source) return 1;
+  const count = countItems(run, foreach);
+  return typeof count === 'number' ? count : 1;
+}
+
+/**
+ * Returns the mean duration of each module's executions in this run, by the module's position. An
+ * execution that reports progress counts as that fraction of one.
+ */
+function observedDurations(
+  run: RunRecord,
+  now: number,
+  fractionOf: FractionOf,
+): Map<number, number> {
+  const sums = new Map<number, { ms: number; count: number }>();
+  const add = (template: number, ms: number, count: number): void => {
+    const sum = sums.get(template) ?? { ms: 0, count: 0 };
+    sums.set(template, { ms: sum.ms + ms, count: sum.count + count });
+  };
+  for (const { phase, item, template, outcome, reusedFrom, fence, startedAt } of run.modules) {
+    const fraction = phase === 'claimed' ? (fractionOf(fence) ?? 0) : 0;
+    if (fraction > 0) add(template, Math.max(0, now - startedAt), fraction);
+    else if (phase === 'succeeded' && item !== -1 && reusedFrom === 0 && outcome !== null)
+      add(template, outcome.durationMs, 1);
+  }
+  return new Map(Array.from(sums, ([template, { ms, count }]) => [template, ms / count]));
 }
