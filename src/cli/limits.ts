@@ -35,3 +35,5 @@ export const PLAN_ROWS_MAX = 50;
  * pipeline.
  */
 export const PLAN_RUNS_SEARCHED_MAX = 1000;
+/** Number of columns that `runs results` prints as a table or as CSV. @limit results */
+export const RESULT_COLUMNS_MAX = 256;

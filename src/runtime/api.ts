@@ -70,6 +70,8 @@ export interface RunSummary {
   readonly rerunOf: RunId | '';
   /** Who started the run: the name of a token, or `USER@NODE`. Absent if it is unknown. */
   readonly startedBy?: string;
+  /** The parameters on one short line. Absent if the run has none. */
+  readonly paramSummary?: string;
   /**
    * Set only for runs with `concurrency`. `waitsFor` is the run that must finish first, or '' if
    * this run may proceed.
@@ -231,6 +233,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
 
 /** A run with its modules. */
 export interface RunView extends RunSummary {
+  /** The original text of numeric parameters that JavaScript prints differently, such as 3.10. */
+  readonly spelledParams?: Readonly<Record<string, string>>;
   readonly policy: RunPolicy;
   readonly params: Readonly<Record<string, Json>>;
   readonly moduleList: readonly ModuleView[];
@@ -945,6 +949,27 @@ export interface RunTable {
   }[];
 }
 
+/** The output values of a run, with one row for each module or item. */
+export interface RunResults {
+  readonly runId: RunId;
+  /** The keys of `item` in all rows, in the order of the pipeline. */
+  readonly itemKeys: readonly string[];
+  readonly rows: readonly ResultRow[];
+}
+
+export interface ResultRow {
+  readonly module: string;
+  /** The module's name, or an item's name such as `train[3]`. */
+  readonly name: string;
+  readonly phase: ModulePhaseShown;
+  readonly durationMs: number;
+  /** The combination of a matrix. Any other item is under the key `item`. */
+  readonly item: Readonly<Record<string, Json>>;
+  readonly values: Readonly<Record<string, Json>>;
+  /** Whether the values exceeded the size that is kept for a finished run. */
+  readonly valuesDropped: boolean;
+}
+
 /** The progress of a run. */
 export interface RunProgress {
   readonly runId: RunId;
@@ -1166,6 +1191,8 @@ export interface NodeApi {
    * @param run A run ID or a unique prefix.
    */
   table(run: string, options?: ReadOptions): Promise<RunTable>;
+  /** Returns the output values of each module or item of a run. */
+  results?(run: string, options?: ReadOptions): Promise<RunResults>;
   /**
    * Calls `listener` for each event of a run, or of all runs if `run` is ''. Events after
    * `afterSequence` are replayed as far as the node still has them; pass undefined for new events

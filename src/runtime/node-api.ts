@@ -43,6 +43,7 @@ import type {
   RunList,
   RunListOptions,
   RunProgress,
+  RunResults,
   RunSummary,
   RunTable,
   RunView,
@@ -348,6 +349,11 @@ export class RuntimeNodeApi implements NodeApi {
 
   async progress(run: string, signal?: AbortSignal): Promise<RunProgress> {
     return (await this.#explained('progress', run, signal)).json as unknown as RunProgress;
+  }
+
+  async results(run: string, options: ReadOptions = {}): Promise<RunResults> {
+    const { runId } = await this.summary(run, options);
+    return (await this.#read('results', runId, options)) as unknown as RunResults;
   }
 
   async activity(signal?: AbortSignal): Promise<Activity> {

@@ -7,7 +7,8 @@ import { filesOfParam } from '../../src/core/cell/spec/files.ts';
 import { parse } from 'yaml';
 import { SkeinError } from '../../src/errors.ts';
 import { rememberDataDir } from '../../src/io/data-dir/known-dirs.ts';
-import { FakeNode, fakeSpec } from '../support/fake-node.ts';
+import { localTime } from '../../src/cli/output/format.ts';
+import { FAKE_START, FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { TestBed, fourModulesYaml, parseLines } from './harness.ts';
 
 test('runs list prints a table, newest first, and says in words that there is none', async (t) => {
@@ -23,9 +24,9 @@ test('runs list prints a table, newest first, and says in words that there is no
   assert.equal(
     stdout,
     [
-      'RUN    NAME           PHASE       MODULES   DURATION   AGE',
-      '7f02   transcode      queued      0/1       -          56s',
-      '7f01   four-modules   succeeded   4/4       00:00:04   60s',
+      'RUN    NAME           PHASE       MODULES   DURATION   AGE   STARTED',
+      '7f02   transcode      queued      0/1       -          56s   -',
+      `7f01   four-modules   succeeded   4/4       00:00:04   60s   ${localTime(new Date(FAKE_START).toISOString()).slice(0, 16)}`,
       '',
     ].join('\n'),
   );
@@ -50,7 +51,7 @@ test('-o gives the same data to programs', async (t) => {
   );
   assert.match(
     (await bed.run(['runs', 'list', '-o', 'wide'])).stdout,
-    new RegExp(`SUBMITTED +ID +REASON\n[^]*${runId}`),
+    new RegExp(`SUBMITTED +ID +REASON +STARTED +BY +PARAMS\n[^]*${runId}`),
   );
 });
 
@@ -78,7 +79,7 @@ test('runs view shows modules and the summary; a prefix is enough', async (t) =>
   assert.equal(code, 0);
   assert.match(
     stdout,
-    /^run 7f01 four-modules \(7f01-5bd1e7c09a4f4e0c8a8f7d2b6e3c1a90\)\n\nMODULE +PHASE +NODE +ATTEMPT +DURATION +NOTE\nFetchData +succeeded +node1 +1 +00:00:01 +-\n/,
+    /^run 7f01 four-modules \(7f01-5bd1e7c09a4f4e0c8a8f7d2b6e3c1a90\)\nstarted [\d-]+ [\d:]+\n\nMODULE +PHASE +NODE +ATTEMPT +DURATION +NOTE\nFetchData +succeeded +node1 +1 +00:00:01 +-\n/,
   );
   assert.match(
     stdout,

@@ -3,6 +3,8 @@
  * and `cancel`.
  */
 import { Option, type Command } from 'commander';
+import { paramText } from '../../core/cell/spec/param-text.ts';
+import { declaredParams } from '../../core/cell/spec/source.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RunExplanationJson, RunPausedJson } from '../../io/http/views/queue.ts';
 import { PAGE_LIMIT_MAX } from '../../io/http/limits.ts';
@@ -11,10 +13,11 @@ import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunPipelineJson } from '../../io/http/views/specs.ts';
 import { addDownload } from '../download/download.ts';
 import { addRerun } from './rerun.ts';
+import { addResults } from './run-results.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
-import { age, clock, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
+import { age, clock, localTime, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from './module.ts';
 import { outputOption, printData, printList, printOne, type Format } from '../output/output.ts';
@@ -43,6 +46,9 @@ import { waitForRun } from './wait.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
+/** The width of the PARAMS column, and of a value in `runs view`, without `-o wide`. */
+const PARAMS_WIDTH = 48;
+const PARAM_VALUE_WIDTH = 200;
 const phases = ['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled'];
 
 interface ListFlags extends EndpointFlags {
@@ -141,6 +147,7 @@ export const addRuns: AddCommand = (program, context) => {
     context,
     'resume',
   );
+  addResults(runs, context);
   addRerun(runs, context);
   withNode(
     runs
@@ -258,7 +265,11 @@ function addPause(command: Command, context: CommandContext, verb: 'pause' | 're
   );
 }
 
-function runColumns(runs: readonly RunSummaryJson[], now: number): Column<RunSummaryJson>[] {
+function runColumns(
+  runs: readonly RunSummaryJson[],
+  now: number,
+  wide: boolean,
+): Column<RunSummaryJson>[] {
   const waits = runs.some(isWaiting);
   return [
     { head: 'RUN', cell: (run) => run.shortId },
@@ -282,6 +293,38 @@ function runColumns(runs: readonly RunSummaryJson[], now: number): Column<RunSum
       cell: (run) => oneLine(run.paused?.reason ?? run.reason),
       wide: !waits,
     },
+    { head: 'STARTED', cell: (run) => localTime(run.startedAt).slice(0, wide ? undefined : -3) },
+    {
+      head: 'BY',
+      cell: (run) => oneLine(run.startedBy ?? ''),
+      wide: runs.every((run) => run.startedBy === undefined),
+    },
+    {
+      head: 'PARAMS',
+      cell: (run) => shortLine(run.paramSummary ?? '', wide ? Infinity : PARAMS_WIDTH),
+      wide: runs.every((run) => run.paramSummary === undefined),
+    },
+  ];
+}
+
+function shortLine(text: string, width: number): string {
+  const whole = oneLine(text);
+  return whole.length <= width ? whole : `${whole.slice(0, width - 1).toWellFormed()}…`;
+}
+
+/** Describes when a run started, who started it, and with which parameters. */
+function startLines(run: RunJson, wide: boolean): string[] {
+  const when =
+    run.startedAt === null
+      ? `submitted ${localTime(run.submittedAt)}`
+      : `started ${localTime(run.startedAt)}`;
+  const given = { ...declaredParams(run.params), ...run.spelledParams };
+  const params = Object.keys(given).sort();
+  const width = wide ? Infinity : PARAM_VALUE_WIDTH;
+  return [
+    run.startedBy === undefined ? when : `${when} by ${oneLine(run.startedBy)}`,
+    ...(params.length === 0 ? [] : ['parameters:']),
+    ...params.map((name) => `  ${oneLine(name)}: ${shortLine(paramText(given, name), width)}`),
   ];
 }
 
@@ -300,7 +343,7 @@ async function list(io: CliIo, flags: ListFlags): Promise<ExitCode> {
   printList(io, flags.output, {
     whole,
     rows: whole.runs,
-    columns: runColumns(whole.runs, io.now()),
+    columns: runColumns(whole.runs, io.now(), flags.output === 'wide'),
     name: (run) => run.runId,
     empty: 'No runs.',
   });
@@ -374,8 +417,8 @@ function describeRun(
   const policy = policyLine(run, now, paint);
   const head = [
     `run ${run.shortId} ${oneLine(run.name)} (${run.runId})`,
-    ...(run.startedBy === undefined ? [] : [`started by ${oneLine(run.startedBy)}`]),
     ...(policy === '' ? [] : [policy]),
+    ...startLines(run, wide),
   ].join('\n');
   const blocks = [
     head,
@@ -430,7 +473,13 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
   const found = new Map<string, RunSummaryJson>();
   for (const name of names) {
     const run = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`);
-    const { moduleList: _modules, policy: _policy, params: _params, ...summary } = run;
+    const {
+      moduleList: _modules,
+      policy: _policy,
+      params: _params,
+      spelledParams: _spelled,
+      ...summary
+    } = run;
     found.set(run.runId, summary);
   }
   for (const [runId, before] of found) {

@@ -55,6 +55,14 @@ export function timeOf(text: string | null): number {
   return text === null ? 0 : Date.parse(text);
 }
 
+/** Formats an RFC 3339 timestamp in the local time zone, as `2026-03-01 14:05:09`. Null becomes ''. */
+export function localTime(text: string | null): string {
+  if (text === null) return '';
+  const time = new Date(text);
+  const shifted = new Date(time.getTime() - time.getTimezoneOffset() * 60_000);
+  return shifted.toISOString().slice(0, 19).replace('T', ' ');
+}
+
 /** Abbreviates a peer ID to its last characters, because all peer IDs start alike. */
 export function shortPeer(id: string): string {
   return id.slice(-8);

@@ -30,6 +30,7 @@ import type { RunListOptions } from '../api.ts';
 import { runProgress } from '../progress/view.ts';
 import { moduleLogs } from '../logs/view.ts';
 import { listOfRuns } from './views/run-list.ts';
+import { runResults } from './views/results.ts';
 import { runTable } from './views/run-table.ts';
 import { listAudit, listTokens } from './access-queries.ts';
 import { listRows } from './tables.ts';
@@ -68,6 +69,10 @@ export function* answerInSlices(
   }
   if (query === 'spec' && run !== undefined) return plain(yield* keptSpec(state, run, slice));
   if (query === 'table' && run !== undefined) return plain(yield* runTable(state, run, slice));
+  if (query === 'results' && run !== undefined) {
+    const spec = yield* keptSpec(state, run, slice);
+    return plain(yield* runResults(run, spec instanceof SkeinError ? undefined : spec, slice));
+  }
   if (query === 'explainRun' && run !== undefined) {
     const known = context();
     return plain(
@@ -156,6 +161,7 @@ function answerAtOnce(
     case 'run':
     case 'spec':
     case 'table':
+    case 'results':
     case 'explainRun':
       return unknownRun(state, argument);
     case 'modulePositions':

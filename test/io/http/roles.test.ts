@@ -14,7 +14,7 @@ const granted = {
   viewer: `
     GET ~/runs ~/runs/{run} ~/runs/{run}/table ~/runs/{run}/explain ~/runs/{run}/progress
     GET ~/runs/{run}/files ~/runs/{run}/spec ~/runs/{run}/pipeline ~/runs/{run}/log
-    GET ~/runs/{run}/events ~/runs/{run}/modules ~/runs/{run}/modules/{module}
+    GET ~/runs/{run}/results ~/runs/{run}/events ~/runs/{run}/modules ~/runs/{run}/modules/{module}
     GET ~/runs/{run}/modules/{module}/executions ~/runs/{run}/modules/{module}/explain
     GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
     GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain

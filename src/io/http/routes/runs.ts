@@ -25,6 +25,7 @@ import {
   sequenceSchema,
 } from '../server/schemas.ts';
 import * as eventView from '../views/events.ts';
+import { runResultsSchema } from '../views/results.ts';
 import * as runView from '../views/runs.ts';
 import { warningShape } from '../views/common.ts';
 import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
@@ -179,6 +180,22 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     },
     async ({ params: { run }, query: { consistency = 'local' } }, reply) =>
       sendLarge(reply, runView.presentTable(await api.table(run, { consistency }))),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/results',
+    {
+      summary: 'Get the output values of each module or item of a run',
+      role: 'viewer',
+      query: runQuerySchema,
+      answer: runResultsSchema,
+    },
+    async ({ params: { run }, query: { consistency = 'local' } }, reply) => {
+      if (api.results === undefined)
+        throw new SkeinError('VERSION_MISMATCH', 'This node does not provide results');
+      return sendLarge(reply, await api.results(run, { consistency }));
+    },
   );
   route(
     app,

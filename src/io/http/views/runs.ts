@@ -60,6 +60,9 @@ export const runSummaryShape = {
   startedBy: z.string().exactOptional().meta({
     description: 'Who started the run: the name of a token, or `USER@NODE`. Absent if unknown',
   }),
+  paramSummary: z.string().exactOptional().meta({
+    description: 'The parameters on one line of at most 200 characters. Absent if there are none',
+  }),
   concurrency: z
     .strictObject({
       group: z.string(),
@@ -172,7 +175,16 @@ const policy = z.strictObject({
 
 export const runSummarySchema = z.strictObject(runSummaryShape).meta({ id: 'RunSummary' });
 export const runViewSchema = z
-  .strictObject({ ...runSummaryShape, policy, params: values, moduleList: z.array(moduleView) })
+  .strictObject({
+    ...runSummaryShape,
+    policy,
+    params: values,
+    spelledParams: z
+      .record(z.string(), z.string())
+      .exactOptional()
+      .meta({ description: 'The original text of numeric parameters such as 3.10' }),
+    moduleList: z.array(moduleView),
+  })
   .meta({ id: 'Run' });
 export const moduleListSchema = z
   .strictObject({ count, modules: z.array(moduleView) })
@@ -336,6 +348,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     paused: presentPause(paused),
     rerunOf,
     ...(startedBy !== undefined && { startedBy }),
+    ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
     ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
   };
 }
@@ -352,6 +365,7 @@ export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
     ...presentSummary(run),
     policy: run.policy,
     params: run.params,
+    ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
     moduleList: new MappedList(run.moduleList, presentModule),
   };
 }

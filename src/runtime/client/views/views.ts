@@ -7,6 +7,7 @@ import { runToCompletion, type Slice } from '../../../core/lib/slice.ts';
 import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
 import { aheadOf } from '../../../core/cell/state/groups.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage.ts';
+import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import { modulePolicy, runPolicy } from '../../../core/cell/spec/policy.ts';
 import {
   countOf,
@@ -100,6 +101,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     paused: run.paused,
     rerunOf: run.rerunOfId,
     ...(run.startedBy !== '' && { startedBy: run.startedBy }),
+    ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
     ...concurrencyOf(state, run),
   };
 }
@@ -158,7 +160,15 @@ export function* runViewInSlices(
     if (seen === run) seen = copyOfRun(run);
     yield undefined;
   }
-  return { ...summary, policy: runPolicy(seen.spec), params: seen.spec.params, moduleList };
+  const { params, origin } = seen.spec;
+  const spelledParams = origin?.written ?? {};
+  return {
+    ...summary,
+    policy: runPolicy(seen.spec),
+    params,
+    ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
+    moduleList,
+  };
 }
 
 /**

@@ -1,0 +1,40 @@
+/** Formats the parameters of a run for people. */
+import { jsonText } from '../../lib/json-text.ts';
+import { filesOfParam } from './files.ts';
+import { declaredParams } from './source.ts';
+import type { Json, RunSpec } from './types.ts';
+
+/** Length of the parameter summary in a list of runs. */
+const SUMMARY_LENGTH_MAX = 200;
+/** Length of one value in the summary, so that a long value does not hide the others. */
+const VALUE_LENGTH_MAX = 60;
+
+type Params = Readonly<Record<string, Json>>;
+
+/** Returns a parameter's value as text. A file is shown by name, and a directory by its file count. */
+export function paramText(params: Params, name: string): string {
+  const files = filesOfParam(params, name);
+  if (files?.kind === 'tree') return `(${files.count} ${files.count === 1 ? 'file' : 'files'})`;
+  if (files !== undefined) return files.name;
+  const value = params[name] ?? null;
+  return typeof value === 'string' ? value : jsonText(value);
+}
+
+const summaries = new WeakMap<Params, string>();
+
+/** Returns the parameters on one short line, such as `quality=high, clips=(3 files)`. */
+export function paramSummary({ params, origin }: Pick<RunSpec, 'params' | 'origin'>): string {
+  const known = summaries.get(params);
+  if (known !== undefined) return known;
+  const given = { ...declaredParams(params), ...origin?.written };
+  const pairs = Object.keys(given)
+    .sort()
+    .map((name) => `${name}=${shorten(paramText(given, name), VALUE_LENGTH_MAX)}`);
+  const summary = shorten(pairs.join(', '), SUMMARY_LENGTH_MAX);
+  summaries.set(params, summary);
+  return summary;
+}
+
+function shorten(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`;
+}

@@ -1,0 +1,34 @@
+/** The response schema for the results of a run. */
+import * as z from 'zod';
+import { values } from './common.ts';
+import { modulePhase } from './runs.ts';
+
+export const runResultsSchema = z
+  .strictObject({
+    runId: z.string(),
+    itemKeys: z
+      .array(z.string())
+      .readonly()
+      .meta({ description: 'The keys of `item` in all rows, in the order of the pipeline' }),
+    rows: z
+      .array(
+        z.strictObject({
+          module: z.string(),
+          name: z.string().meta({ description: 'For an item, its name such as `train[3]`' }),
+          phase: modulePhase,
+          durationMs: z.number(),
+          item: values.meta({
+            description:
+              'The combination of a matrix. Any other item is under the key `item`. Empty if the module has no items',
+          }),
+          values,
+          valuesDropped: z.boolean().meta({
+            description: 'Whether the values exceeded the size that is kept for a finished run',
+          }),
+        }),
+      )
+      .readonly(),
+  })
+  .meta({ id: 'RunResults' });
+
+export type RunResultsJson = z.infer<typeof runResultsSchema>;

@@ -1,0 +1,75 @@
+/** Builds the results of a run: each item of a sweep with the values that it reported. */
+import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
+import { isFiles, itemsAhead, itemsOf } from '../../../core/cell/state/foreach.ts';
+import { itemName } from '../../../core/cell/state/item-names.ts';
+import type { Expansion, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import { fieldsOfItems } from '../../../core/cell/spec/foreach-spec.ts';
+import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import type { ResultRow, RunResults } from '../../api.ts';
+import { copyOfRun, shownPhase } from './views.ts';
+
+/** The cost of one row, in steps of a `Slice`. */
+const ROW_STEPS = 20;
+
+type Fields = ResultRow['item'];
+
+/**
+ * Returns one row for each module or item, in the order of the pipeline.
+ * @param spec The specification that the run was submitted with. A finished run keeps only the
+ * names of its items, so without it the items have no fields.
+ */
+export function* runResults(
+  live: RunRecord,
+  spec: RunSpec | undefined,
+  slice: Slice,
+): Generator<undefined, RunResults> {
+  const run = copyOfRun(live);
+  const rows: ResultRow[] = [];
+  const itemKeys = new Set<string>();
+  for (const module of run.modules.slice(0, run.spec.modules.length)) {
+    const expansion = run.expansions.get(module.index);
+    if (expansion === undefined) {
+      rows.push(rowOf(module, {}));
+      if (slice.spent(ROW_STEPS)) yield undefined;
+      continue;
+    }
+    for (const key of fieldsOfItems(spec?.modules[module.index]?.foreach)) itemKeys.add(key);
+    const values = itemValues(run, spec, expansion);
+    for (const item of itemsOf(run, expansion)) {
+      const fields = fieldsOf(values[item.item] ?? itemName(item));
+      for (const key of Object.keys(fields)) itemKeys.add(key);
+      rows.push(rowOf(item, fields));
+      if (slice.spent(ROW_STEPS)) yield undefined;
+    }
+  }
+  return { runId: run.runId, itemKeys: [...itemKeys], rows };
+}
+
+/** Returns the value of each item, or none if the list holds files or is no longer known. */
+function itemValues(run: RunRecord, spec: RunSpec | undefined, { template }: Expansion): Json[] {
+  const foreach = spec?.modules[template]?.foreach;
+  if (spec === undefined || foreach === undefined || isFiles(foreach.source)) return [];
+  const items = itemsAhead({ ...run, spec }, foreach);
+  // The list is shorter if the output that it came from was dropped when the run finished.
+  if (items.length !== run.expansions.get(template)!.count) return [];
+  return items.map((item) => (item.type === 'value' ? (item.written ?? item.value) : null));
+}
+
+function fieldsOf(value: Json): Fields {
+  const isMap = typeof value === 'object' && value !== null && !Array.isArray(value);
+  return isMap ? (value as Fields) : { item: value };
+}
+
+function rowOf(module: ModuleRecord, item: Fields): ResultRow {
+  const { outcome } = module;
+  return {
+    module: specOf(module).name,
+    name: moduleName(module),
+    phase: shownPhase(module.phase, module),
+    durationMs: outcome?.durationMs ?? 0,
+    item,
+    values: outcome?.values ?? {},
+    valuesDropped: outcome?.valuesCut === true,
+  };
+}
