@@ -108,7 +108,8 @@ export function checkCondition(
           reference.offset,
           'check the file in the command, and exit 0 to skip it',
         );
-      checkReference(reference, scope);
+      // The leader evaluates conditions, and it has the whole list that the items do not get.
+      checkReference(reference, { ...scope, list: '' });
     }
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;

@@ -1,4 +1,9 @@
 /** Helpers for building shell commands: quoting, and isolating steps from each other. */
+import {
+  unexpandedExpressions,
+  type QuotedDocument,
+  type TextRange,
+} from '../expressions/shell-scan.ts';
 import { hasExpression, parseTemplate } from '../expressions/syntax.ts';
 
 /** Quotes arbitrary text as a single shell word. */
@@ -54,50 +59,36 @@ export function group(command: string): string {
 }
 
 /**
- * Closes and reopens single quotes around each expression. Expressions become shell variables,
- * which are not expanded inside single quotes.
+ * Rewrites the quoting around expressions so that the shell expands them. Other tools insert values
+ * into the text of a command, whereas Skein passes them as variables.
+ * @throws ExpressionProblem
  */
-export function outOfSingleQuotes(command: string): string {
-  if (!hasExpression(command)) return command;
-  const scan = new QuoteScan();
-  return parseTemplate(command)
-    .map((part) => {
-      if (part.kind === 'literal') {
-        scan.read(part.text);
-        return part.text;
-      }
-      const written = `\${{${part.text}}}`;
-      return scan.isSingle ? `'"${written}"'` : written;
-    })
-    .join('');
-}
-
-/** Tracks quotes, comments and `$( )` while scanning a shell command. */
-export class QuoteScan {
-  /** The stack of open quotes and `(` of command substitutions, innermost last. */
-  readonly #open: string[] = [];
-  #isComment = false;
-
-  get isSingle(): boolean {
-    return !this.#isComment && this.#open.at(-1) === "'";
+export function withExpandableExpressions(command: string): string {
+  const all = unexpandedExpressions(command);
+  const edits: (TextRange & { readonly text: string })[] = [];
+  const documents = new Set<QuotedDocument>();
+  for (const found of all) {
+    const { start, end, cause } = found;
+    const written = command.slice(start, end);
+    if (found.cause === 'document') documents.add(found.document);
+    else if (cause === 'single-quotes') edits.push({ start, end, text: `'"${written}"'` });
+    else if (cause === 'dollar-quotes') edits.push({ start, end, text: `'"${written}"$'` });
   }
-
-  read(text: string): void {
-    for (let at = 0; at < text.length; at++) {
-      const char = text[at]!;
-      const inner = this.#open.at(-1);
-      if (this.#isComment) this.#isComment = char !== '\n';
-      else if (inner === "'") {
-        if (char === "'") this.#open.pop();
-      } else if (char === '\\') at++;
-      else if (char === '"') {
-        if (inner === '"') this.#open.pop();
-        else this.#open.push(char);
-      } else if (char === '(' && (inner === '(' || text[at - 1] === '$')) this.#open.push(char);
-      else if (inner === '"') continue;
-      else if (char === "'") this.#open.push(char);
-      else if (char === ')' && inner === '(') this.#open.pop();
-      else if (char === '#' && (at === 0 || /\s/.test(text[at - 1]!))) this.#isComment = true;
-    }
+  for (const { word: opening, delimiter, body } of documents) {
+    // Such a delimiter cannot be written without quotes, so validation reports the expression.
+    if (!/^\w[\w.-]*$/.test(delimiter)) continue;
+    const text = parseTemplate(command.slice(body.start, body.end))
+      .map((part) =>
+        part.kind === 'literal'
+          ? part.text.replaceAll(/[\\$`]/g, String.raw`\$&`)
+          : `\${{${part.text}}}`,
+      )
+      .join('');
+    edits.push({ ...opening, text: delimiter }, { ...body, text });
   }
+  edits.sort((a, b) => a.start - b.start);
+  const edited = edits.map(
+    ({ start, text }, at) => command.slice(edits[at - 1]?.end, start) + text,
+  );
+  return edited.join('') + command.slice(edits.at(-1)?.end);
 }

@@ -19,7 +19,13 @@ import {
 import { ALIAS_NODES_MAX, ALIAS_TEXT_LENGTH_MAX, NESTING_MAX } from '../limits.ts';
 import { withoutJsonComments } from './json-comments.ts';
 import { NOWHERE, quote, type Problems, type Span } from './problems.ts';
-import { explainSyntax, findDroppedText, oddSpaceAt, type YamlMistake } from './yaml-pitfalls.ts';
+import {
+  explainSyntax,
+  expressionInFlow,
+  findDroppedText,
+  oddSpaceAt,
+  type YamlMistake,
+} from './yaml-pitfalls.ts';
 
 export type Scalar = string | number | boolean | null;
 
@@ -81,6 +87,13 @@ export function readText(
     logLevel: 'error',
     strict: true,
   });
+  const [first] = document.errors;
+  const unquoted = first === undefined ? undefined : expressionInFlow(first, yaml);
+  if (unquoted !== undefined) {
+    // The parser loses track of the brackets here, so its other errors would mislead.
+    problems.add(unquoted.span, unquoted.message, unquoted.detail);
+    return undefined;
+  }
   const explained = new Set<number>();
   const unexplained: YAMLError[] = [];
   for (const error of [...document.errors, ...document.warnings]) {

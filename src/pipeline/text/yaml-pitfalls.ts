@@ -25,6 +25,21 @@ const indicators: Readonly<Record<string, string>> = {
   '>': 'a block scalar',
 };
 
+/**
+ * Detects an unquoted `${{ … }}` inside `{ … }` or `[ … ]`, where YAML reads its braces as a map.
+ * @param error The parser's first error.
+ */
+export function expressionInFlow(error: YAMLError, text: string): YamlMistake | undefined {
+  const start = error.pos[0] - 1;
+  if (!text.startsWith('${{', start)) return undefined;
+  const close = text.slice(start, lineEnd(text, start)).indexOf('}}');
+  return {
+    span: { start, end: start + (close === -1 ? 3 : close + 2) },
+    message: 'a value with `${{ … }}` must be quoted inside `{ … }` or `[ … ]`',
+    detail: { hint: 'put the whole value in quotes, as in { run: \'echo "${{ params.name }}"\' }' },
+  };
+}
+
 /** Explains a syntax error, or returns undefined if the parser's own message must be used. */
 export function explainSyntax(error: YAMLError, text: string): YamlMistake | undefined {
   const start = text.lastIndexOf('\n', error.pos[0] - 1) + 1;

@@ -1,5 +1,5 @@
 /** Translates an Argo `container` or `script` template into a module's command and limits. */
-import { outOfSingleQuotes, group, hereScript, word } from '../shell-text.ts';
+import { withExpandableExpressions, group, hereScript, word } from '../shell-text.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
@@ -228,7 +228,7 @@ function commandOf(container: InputNode, textOf: (written: string) => string): s
   const isScript =
     /^(?:ba|da|z)?sh$/.test(program) && /^-[euxl]*c[euxl]*$/.test(all[1] ?? '') && all.length === 3;
   if (!isScript) return all.map((each) => shellWord(textOf(each))).join(' ');
-  const script = outOfSingleQuotes(textOf(all[2]!).trimEnd());
+  const script = withExpandableExpressions(textOf(all[2]!).trimEnd());
   const flags = all[1]!.replaceAll(/[cel-]/g, '');
   // Skein runs commands with `-eo pipefail`, whereas `sh -c` continues after a failed command
   // unless it is given `-e`.

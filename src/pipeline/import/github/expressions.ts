@@ -17,7 +17,7 @@ import { quote } from '../../text/problems.ts';
 import { asExpression, parenthesized, renamed } from '../../expressions/renaming.ts';
 import { subtreeText } from '../yaml-access.ts';
 import type { Notes } from '../notes.ts';
-import { QuoteScan, escapeInDoubleQuotes, word } from '../shell-text.ts';
+import { escapeInDoubleQuotes, withExpandableExpressions, word } from '../shell-text.ts';
 
 /**
  * Collects the pipeline parameters that replace values which GitHub would provide, such as
@@ -159,21 +159,17 @@ export class Expressions {
   }
 
   /**
-   * Translates text that is part of a command. Expressions become shell variables, so single quotes
-   * around them are closed and reopened.
+   * Translates text that is part of a command. Expressions become shell variables, so quotes
+   * that would keep the shell from expanding them are rewritten.
    * @throws UntranslatableError
    */
   shell(template: string, node: InputNode): string {
-    const scan = new QuoteScan();
+    const expandable = checked(() => withExpandableExpressions(template));
     return this.#map(
-      template,
+      expandable,
       node,
-      (text) => {
-        scan.read(text);
-        return text;
-      },
+      (text) => text,
       (dynamic) => dynamic,
-      (value) => (scan.isSingle ? `'"${value}"'` : value),
     );
   }
 
@@ -207,7 +203,6 @@ export class Expressions {
     node: InputNode,
     literal: (text: string) => string,
     dynamicText: (dynamic: string) => string,
-    placed: (value: string) => string = (value) => value,
   ): string {
     if (!hasExpression(template)) return literal(template);
     return checked(() => parseTemplate(template))
@@ -218,12 +213,12 @@ export class Expressions {
           throw new UntranslatableError(
             `it applies an operator or function to a value that exists only while the job runs`,
           );
-        if (dynamic !== undefined) return placed(dynamicText(dynamic));
+        if (dynamic !== undefined) return dynamicText(dynamic);
         const constant = /^\s*\(?'((?:[^']|'')*)'\)?\s*$/.exec(text)?.[1];
         if (constant !== undefined && !hasExpression(constant))
           return literal(constant.replaceAll("''", "'"));
         checked(() => parseExpression(text));
-        return placed(`\${{ ${text.trim()} }}`);
+        return `\${{ ${text.trim()} }}`;
       })
       .join('');
   }

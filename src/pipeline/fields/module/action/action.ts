@@ -10,7 +10,7 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate } from '../../references.ts';
 import * as types from '../../value-types.ts';
 import { defineField, type CompileContext } from '../field.ts';
-import { checkCommand } from './check-command.ts';
+import { checkCommand, checkExpansion } from './check-command.ts';
 import { compileCommand } from './command.ts';
 import type { RunAction } from './run-action.ts';
 import { checkServices, servicesKey, servicesToJson, type Service } from './services.ts';
@@ -70,7 +70,11 @@ export const actionField = defineField({
     check(command.command, '`run`');
     checkCommand(command, actionSpan, text, `${scope.label}: \`run\``, problems);
     for (const { name, run, ready } of command.services ?? [])
-      for (const each of [run, ready]) check(each, `\`services\`: ${quote(name)}`);
+      for (const each of [run, ready]) {
+        const key = `\`services\`: ${quote(name)}`;
+        check(each, key);
+        checkExpansion({ command: each }, actionSpan, text, `${scope.label}: ${key}`, problems);
+      }
     if (command.folder !== undefined) check(command.folder, '`working-directory`');
   },
   rewrite({ action }, rename) {

@@ -1,17 +1,18 @@
 /** Checks how the expressions in a command will reach the shell. */
-import {
-  hasExpression,
-  parseTemplate,
-  type TemplateExpression,
-  type TemplatePart,
-} from '../../../expressions/syntax.ts';
+import { unreachable } from '../../../../core/lib/assert.ts';
+import { unexpandedExpressions, type Unexpanded } from '../../../expressions/shell-scan.ts';
+import { ExpressionProblem, hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
 import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../../../limits.ts';
 import { bytesOf } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { spanInTemplate } from '../../references.ts';
 import { compileCommand } from './command.ts';
 import type { RunAction } from './run-action.ts';
+import { interpreterOf } from './shebang.ts';
 import { programOf } from './shell.ts';
+
+/** The most unexpanded expressions that are reported for one command. */
+const REPORTED_MAX = 20;
 
 /** Reports a command with too many expressions, or with one that the shell would not expand. */
 export function checkCommand(
@@ -22,21 +23,8 @@ export function checkCommand(
   problems: Problems,
 ): void {
   const { command } = action;
-  const interpreter = programOf(action);
-  if (!hasExpression(command) && interpreter === undefined) return;
-  let parts: TemplatePart[];
-  try {
-    parts = parseTemplate(command);
-  } catch {
-    return;
-  }
-  const expression = parts.find(({ kind }) => kind === 'expression');
-  if (interpreter !== undefined && expression !== undefined)
-    problems.add(
-      spanInTemplate(command, (expression as TemplateExpression).start - 3, span, text),
-      `${label}: expressions are passed as shell variables, but this command is run by ${quote(interpreter)}`,
-      { hint: 'move the expression to `env` and read the environment variable in the script' },
-    );
+  if ((!hasExpression(command) && programOf(action) === undefined) || !isTemplate(command)) return;
+  checkExpansion(action, span, text, label, problems);
   const compiled = compileCommand(action);
   const count = Object.keys(compiled.env).length;
   if (count > EXPRESSIONS_MAX)
@@ -49,45 +37,69 @@ export function checkCommand(
       `${label} exceeds ${COMMAND_BYTES_MAX} bytes after its expressions are replaced with variables`,
       { hint: 'move the command to a script file' },
     );
-  const quoted = interpreter === undefined ? singleQuotedOffsets(command, parts) : [];
-  for (const at of quoted) {
+}
+
+/**
+ * Reports the expressions whose values would not reach a script, such as the command of a module,
+ * a step or a service. Values are passed as variables, which only a shell expands, and not
+ * everywhere.
+ * @param span The position of the script in the file `text`.
+ */
+export function checkExpansion(
+  script: Pick<RunAction, 'command' | 'shell'>,
+  span: Span,
+  text: string,
+  label: string,
+  problems: Problems,
+): void {
+  const { command } = script;
+  if (!hasExpression(command) || !isTemplate(command)) return;
+  const interpreter = programOf(script) ?? interpreterOf(command);
+  if (interpreter !== undefined)
+    return problems.add(
+      spanInTemplate(command, command.indexOf('${{'), span, text),
+      `${label}: expressions are passed as shell variables, but this command is run by ${quote(interpreter)}`,
+      { hint: 'move the expression to `env` and read the environment variable in the script' },
+    );
+  for (const found of unexpandedExpressions(command).slice(0, REPORTED_MAX)) {
+    const [place, fix] = adviceFor(found);
     problems.add(
-      spanInTemplate(command, at, span, text),
-      `${label}: an expression inside single quotes would not be expanded`,
-      {
-        hint: 'expressions are passed as shell variables, so use double quotes: "${{ … }}"',
-      },
+      spanInTemplate(command, found.start, span, text),
+      `${label}: an expression ${place} would not be expanded`,
+      { hint: `expressions are passed as shell variables, so ${fix}` },
     );
   }
 }
 
-/**
- * Returns the offsets of expressions inside single quotes. It understands only simple quoting, so
- * it skips commands with here-documents or command substitution.
- */
-function singleQuotedOffsets(command: string, parts: readonly TemplatePart[]): number[] {
-  if (/<<|\$\(|`/.test(command)) return [];
-  const found: number[] = [];
-  let state: 'plain' | 'single' | 'double' | 'comment' = 'plain';
-  for (const part of parts) {
-    if (part.kind === 'expression') {
-      if (state === 'single') found.push(part.start - 3);
-      continue;
-    }
-    for (let at = 0; at < part.text.length; at++) {
-      const char = part.text[at];
-      if (state === 'comment') state = char === '\n' ? 'plain' : 'comment';
-      else if (state === 'single') state = char === "'" ? 'plain' : 'single';
-      else if (char === '\\') at++;
-      else if (char === '"') state = state === 'double' ? 'plain' : 'double';
-      else if (state === 'plain' && char === "'") state = 'single';
-      else if (
-        state === 'plain' &&
-        char === '#' &&
-        (at === 0 ? part === parts[0] : /\s/.test(part.text[at - 1] ?? ''))
-      )
-        state = 'comment';
-    }
+/** Whether every `${{` is closed. `checkTemplate` reports one that is not. */
+function isTemplate(command: string): boolean {
+  try {
+    parseTemplate(command);
+    return true;
+  } catch (error) {
+    if (error instanceof ExpressionProblem) return false;
+    throw error;
   }
-  return found;
+}
+
+function adviceFor(found: Unexpanded): readonly [place: string, fix: string] {
+  switch (found.cause) {
+    case 'single-quotes':
+      return ['inside single quotes', 'use double quotes: "${{ … }}"'];
+    case 'dollar-quotes':
+      return ["inside $'…'", "put it in double quotes between two strings: $'…'\"${{ … }}\"$'…'"];
+    case 'backslash':
+      return ['after a backslash', 'double the backslash or remove it'];
+    case 'dollar':
+      return ['after `$`', 'write \\$ for the dollar sign'];
+    case 'nesting':
+      return ['in such deeply nested shell code', 'move the code to a script file'];
+    case 'document':
+      return [
+        'in a quoted here-document',
+        'remove the quotes from the delimiter, and put a backslash before any other $, ` or \\ in the text; if the text is a program, move the expression to `env` and read the variable there',
+      ];
+    default:
+      return unreachable(found);
+  }
 }

@@ -90,7 +90,10 @@ function readFolder(fields: Fields): string | undefined {
  * Returns the interpreter that runs the command, such as `python3`, or undefined if the command is
  * run by a POSIX-style shell.
  */
-export function programOf({ command, shell }: RunAction): string | undefined {
+export function programOf({
+  command,
+  shell,
+}: Pick<RunAction, 'command' | 'shell'>): string | undefined {
   if (shell === undefined) return interpreterOf(command);
   const name = shell.split(/\s/)[0]!.replace(/^.*\//, '');
   return shells.has(name) ? undefined : name;
