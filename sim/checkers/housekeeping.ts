@@ -119,6 +119,6 @@ function* refsOf({ spec, modules }: RunRecord): Generator<Pick<FilesRef, 'cid' |
     yield* Object.values(outcome?.files ?? {});
     if (checkpoint !== null) yield checkpoint.files;
     for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
-      if (log) yield { cid: log.cid, kind: 'file' };
+      for (const blob of [log, log?.index]) if (blob) yield { cid: blob.cid, kind: 'file' };
   }
 }

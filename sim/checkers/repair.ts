@@ -84,7 +84,7 @@ function* retainedIn({ runs }: CellState): Generator<Retained> {
       for (const { cid, kind } of Object.values(outcome?.files ?? {})) yield { cid, kind, owner };
       if (checkpoint !== null) yield { ...checkpoint.files, owner };
       for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
-        if (log) yield { cid: log.cid, kind: 'log', owner };
+        for (const blob of [log, log?.index]) if (blob) yield { cid: blob.cid, kind: 'log', owner };
     }
   }
 }

@@ -2,6 +2,8 @@
  * The simulated Executor port. Modules run in their own processes, so they continue while the node
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
+import { LOG_INDEX_INLINE_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
+import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
 import type { FilesRef, Json, Outcome } from '../../src/core/cell/spec/types.ts';
@@ -45,6 +47,8 @@ const TAIL_BYTES = 1024;
  * seconds.
  */
 const LOG_BYTES_MIN = 256;
+/** The log of a module that sets this environment variable has timestamps and a step. */
+export const INDEXED_VARIABLE = 'SIM_INDEXED';
 /**
  * Longest time from a node's death until its last module dies. docs/internals/leases.md allows 1 s.
  */
@@ -294,16 +298,34 @@ export class SimExecutor implements Executor {
     offset: number,
     length: number,
     done: (piece: LogPiece | undefined) => void,
+    indexFrom?: number,
   ): void {
     const running = this.#running.get(fence);
     const printed = new TextEncoder().encode(running === undefined ? '' : this.#printed(running));
+    const index =
+      running === undefined || indexFrom === undefined
+        ? {}
+        : { index: this.#indexOf(running).slice(indexFrom) };
     this.#kernel.after(0, this.#process, () =>
       done(
         running === undefined
           ? undefined
-          : { offset, bytes: printed.subarray(offset, offset + length) },
+          : { offset, bytes: printed.subarray(offset, offset + length), ...index },
       ),
     );
+  }
+
+  /** Returns the index of the execution's output so far, which is one step. Times are simulated. */
+  #indexOf(running: Running): string {
+    if (running.execution.spec.env[INDEXED_VARIABLE] === undefined) return '';
+    const began = Math.round(running.record.startedAt);
+    const marks: LogMark[] = [{ offset: 0, at: began, step: { name: 'print' } }];
+    let offset = 0;
+    for (const [i, text] of this.#printed(running).split('\n').slice(0, -1).entries()) {
+      marks.push({ offset, at: began + (i + 1) * PRINT_MS });
+      offset += text.length + 1;
+    }
+    return marks.map((mark, i) => markLine(mark, marks[i - 1])).join('');
   }
 
   /** Returns the execution's output so far: one line per `PRINT_MS`. */
@@ -412,12 +434,18 @@ export class SimExecutor implements Executor {
   }
 
   /** Stores what an execution printed as a blob, if it is long enough and the disk has space. */
-  #leaveLog(running: Running): Pick<Outcome, 'log'> {
+  #leaveLog(running: Running): Pick<Outcome, 'log' | 'logIndex'> {
     const bytes = new TextEncoder().encode(this.#printed(running));
     if (bytes.byteLength < LOG_BYTES_MIN) return {};
     const blob = simBlobOf(bytes);
     if (!storeSimBlob(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
-    return { log: { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 } };
+    const log = { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 };
+    const logIndex = this.#indexOf(running);
+    if (logIndex === '') return { log };
+    if (logIndex.length <= LOG_INDEX_INLINE_LENGTH_MAX) return { log, logIndex };
+    const index = simBlobOf(new TextEncoder().encode(logIndex));
+    if (!storeSimBlob(this.#shelf, index, this.#process.wall(), this.#added)) return { log };
+    return { log: { ...log, index: { cid: index.cid, size: logIndex.length } } };
   }
 
   #stopped(running: Running): void {
@@ -452,6 +480,7 @@ export class SimExecutor implements Executor {
       tail?: string;
       files?: NonNullable<Outcome['files']>;
       log?: NonNullable<Outcome['log']>;
+      logIndex?: string;
       memoryUsed?: number;
     },
   ): void {

@@ -149,6 +149,8 @@ export interface LogPiece {
   readonly offset: number;
   /** The output at that offset, or empty if there is no new output yet. */
   readonly bytes: Uint8Array;
+  /** The next part of the log's index, if it was requested. It covers all of `bytes`. */
+  readonly index?: string;
 }
 
 export interface Executor {
@@ -198,12 +200,14 @@ export interface Executor {
   /**
    * Reads the output of a running execution. Never calls back synchronously.
    * @param done Receives undefined if the execution is not on this node or has finished.
+   * @param indexFrom Also reads the log's index (`core/lib/log-index.ts`), from this character on.
    */
   readLog(
     fence: Fence,
     offset: number,
     length: number,
     done: (piece: LogPiece | undefined) => void,
+    indexFrom?: number,
   ): void;
   /** Kills all remaining executions and stops the supervisor. */
   stop(done: () => void): void;

@@ -4,6 +4,7 @@
  */
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
+import { LOG_INDEX_PIECE_LENGTH } from '../core/lib/log-index.ts';
 import { readEntireList } from '../records/positional.ts';
 import {
   added,
@@ -72,6 +73,8 @@ const cache = struct({
 
 /** The first protocol level that supports `inventory`, its reply and the `repair` field. */
 export const INVENTORY_LEVEL = 5;
+/** The first protocol level at which logs have timestamps and step boundaries. */
+export const LOG_INDEX_LEVEL = 5;
 
 /**
  * Set if the blob is being fetched to restore a missing replica. Such a read does not mark the blob
@@ -133,12 +136,26 @@ const listed = union({
    * Requests an execution's output from `offset` on. With `wait`, the recipient waits a few seconds
    * if there is no new output. The reply is one `logPiece`.
    */
-  readLog: struct({ id: count, fence: count, offset: count, wait: flag }),
+  readLog: struct({
+    id: count,
+    fence: count,
+    offset: count,
+    wait: flag,
+    /** Also requests the log's index, from this character on. */
+    indexFrom: added(LOG_INDEX_LEVEL, count),
+  }),
   /**
    * The reply to `readLog`. `over` means that the execution is not running on the replying node. If
    * `offset` is greater than requested, the output in between was discarded.
    */
-  logPiece: struct({ id: count, over: flag, offset: count, bytes: piece }),
+  logPiece: struct({
+    id: count,
+    over: flag,
+    offset: count,
+    bytes: piece,
+    /** The requested part of the index. It covers all of `bytes`. */
+    index: added(LOG_INDEX_LEVEL, text(LOG_INDEX_PIECE_LENGTH)),
+  }),
   kept: struct({
     cid,
     /** `tree` and `check` are copied from the `keep` request that this message answers. */

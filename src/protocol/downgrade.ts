@@ -24,7 +24,7 @@ function withoutWriteId(command: Command): Command {
   return rest;
 }
 
-/** Removes the failed step and the kept directory, which level 5 added, from results. */
+/** Removes what level 5 added to results: the log index, the failed step and the kept directory. */
 export function withoutLogDetails<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
   const items = changed(message.items, resultWithoutLogDetails);
@@ -32,10 +32,14 @@ export function withoutLogDetails<M extends Command | WorkMessage>(message: M): 
 }
 
 function resultWithoutLogDetails(item: ResultItem): ResultItem {
-  const { error } = item.outcome;
-  if (error === null || (error.step ?? error.keptDirectory) === undefined) return item;
-  const { code, message } = error;
-  return { ...item, outcome: { ...item.outcome, error: { code, message } } };
+  const { logIndex, log, error, ...rest } = item.outcome;
+  if ((logIndex ?? log?.index ?? error?.step ?? error?.keptDirectory) === undefined) return item;
+  const outcome = {
+    ...rest,
+    error: error && { code: error.code, message: error.message },
+    ...(log && { log: { cid: log.cid, size: log.size, cut: log.cut, cutAt: log.cutAt } }),
+  };
+  return { ...item, outcome };
 }
 
 /** Removes idempotency keys from assignments to older nodes, which compute the key themselves. */

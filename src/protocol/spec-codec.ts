@@ -22,8 +22,9 @@ import {
   DIGEST_BYTES,
   FOREACH_ITEMS_MAX,
   LISTED_NAMES_LENGTH_MAX,
+  LOG_INDEX_INLINE_LENGTH_MAX,
 } from '../core/cell/spec/limits.ts';
-import { bundleBlobs, knownFields, submittedFiles } from '../core/cell/spec/files.ts';
+import { bundleBlobs, encodeLogRef, knownFields, submittedFiles } from '../core/cell/spec/files.ts';
 import { jsonText } from '../core/lib/json-text.ts';
 import { runToCompletion, type Slice } from '../core/lib/slice.ts';
 import type { Cid } from '../core/lib/ids.ts';
@@ -186,9 +187,9 @@ function readModule(fields: Reader, templates: readonly ModuleTemplate[]): Modul
 /** Encodes an outcome. Most small modules report only success, which takes about eight bytes. */
 export function outcomeFields(outcome: Outcome): unknown[] {
   const { ok, values, error, exitCode, tail, startedAt, durationMs } = outcome;
-  const { files, log, digests, beginning, names, remark, memoryUsed } = outcome;
+  const { files, log, digests, beginning, names, remark, memoryUsed, logIndex } = outcome;
   const hasValues = Object.keys(values).length > 0;
-  const fields = [
+  const fields: unknown[] = [
     ok,
     startedAt,
     durationMs,
@@ -197,16 +198,17 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     hasValues ? flat(values) : null,
     error === null ? null : errorFields(error),
   ];
-  const more = [files, log, digests, beginning, names, remark, memoryUsed];
+  const more = [files, log, digests, beginning, names, remark, memoryUsed, logIndex];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
-  if (last >= 2) fields.push(log === undefined ? null : [log.cid, log.size, log.cut, log.cutAt]);
+  if (last >= 2) fields.push(encodeLogRef(log));
   if (last >= 3) fields.push(flat(digests ?? {}));
   if (last >= 4)
     fields.push(beginning === undefined ? null : [beginning.filesMs, beginning.beganMs]);
   if (last >= 5) fields.push(flat(names ?? {}));
   if (last >= 6) fields.push(remark ?? '');
-  if (last >= 7) fields.push(memoryUsed!);
+  if (last >= 7) fields.push(memoryUsed ?? null);
+  if (last >= 8) fields.push(logIndex!);
   return fields;
 }
 
@@ -233,7 +235,8 @@ export function readOutcome(reader: Reader): Outcome {
       ? undefined
       : reader.record((list) => list.string(LISTED_NAMES_LENGTH_MAX));
   const remark = reader.remaining === 0 ? '' : reader.string(VALUE_BYTES_MAX);
-  const memoryUsed = reader.remaining === 0 ? undefined : reader.int();
+  const memoryUsed = reader.remaining === 0 ? null : reader.intOrNull();
+  const logIndex = reader.remaining === 0 ? '' : reader.string(LOG_INDEX_INLINE_LENGTH_MAX);
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -244,7 +247,8 @@ export function readOutcome(reader: Reader): Outcome {
     ...(beginning == null ? {} : { beginning }),
     ...(names === undefined || Object.keys(names).length === 0 ? {} : { names }),
     ...(remark === '' ? {} : { remark }),
-    ...(memoryUsed === undefined ? {} : { memoryUsed }),
+    ...(memoryUsed === null ? {} : { memoryUsed }),
+    ...(logIndex === '' ? {} : { logIndex }),
   };
 }
 
@@ -266,6 +270,7 @@ function readLogRef(reader: Reader): LogRef {
     size: reader.int(),
     cut: reader.int(),
     cutAt: reader.int(),
+    ...(reader.remaining === 0 ? {} : { index: { cid: readName(reader), size: reader.int() } }),
   };
   reader.end();
   return log;

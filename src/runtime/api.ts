@@ -6,6 +6,7 @@
 import type { ConditionFields } from '../core/cell/state/conditions.ts';
 import type { PassthroughFields } from '../records/module.ts';
 import type { CellId, Fence, NodeId, RunId } from '../core/lib/ids.ts';
+import type { StepEnd } from '../core/lib/log-index.ts';
 import type { NodeCondition } from '../core/lib/node-condition.ts';
 import type { Pause } from '../core/cell/state/state.ts';
 import type {
@@ -1026,7 +1027,25 @@ export type LogEvent =
       readonly offset: number;
       readonly next: number;
       readonly bytes: Uint8Array;
+      /**
+       * With `timestamps`: when the output from each offset on was printed, by the clock of its
+       * node. The first entry is for `offset`. Absent if the log has no timestamps.
+       */
+      readonly times?: readonly { readonly offset: number; readonly at: number }[];
     }
+  /**
+   * With `steps`: a step begins at `offset`, or ends there if `result` is set. `number` counts the
+   * boundaries of an execution, so that a resuming reader can drop those that it has seen.
+   */
+  | ({
+      readonly type: 'step';
+      readonly fence: Fence;
+      readonly attempt: number;
+      readonly number: number;
+      readonly offset: number;
+      readonly at: number;
+      readonly name: string;
+    } & Partial<StepEnd>)
   /**
    * The rest of an execution's output is unavailable. `node`: it was lost with its node. `dropped`:
    * the execution was stopped or requeued. `silent`: the node is not responding.
@@ -1047,6 +1066,16 @@ export type LogEvent =
 
 /** Options for reading a module's log. */
 export interface LogOptions {
+  /**
+   * Whether `output` events have `times`.
+   * @default false
+   */
+  readonly timestamps?: boolean;
+  /**
+   * Whether to emit `step` events.
+   * @default false
+   */
+  readonly steps?: boolean;
   /**
    * Whether to keep streaming output until the module finishes.
    * @default false

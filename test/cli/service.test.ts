@@ -49,5 +49,8 @@ test("Python's plistlib reads the launchd agent", { skip: noPython }, () => {
 });
 
 test('modules do not inherit the socket of the service manager', () => {
-  assert.deepEqual(baseEnvironment({ NOTIFY_SOCKET: '/run/notify' }), { CI: 'true' });
+  assert.deepEqual(baseEnvironment({ NOTIFY_SOCKET: '/run/notify' }), {
+    CI: 'true',
+    PYTHONUNBUFFERED: '1',
+  });
 });

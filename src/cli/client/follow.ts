@@ -151,7 +151,11 @@ class Follower {
     );
     if (logs)
       this.#logs = new LogFollower(
-        new LogReader(client, view.runId, { follow: true, signal: this.#over.signal }),
+        new LogReader(client, view.runId, {
+          follow: true,
+          steps: format !== 'jsonl',
+          signal: this.#over.signal,
+        }),
         format === 'jsonl' ? jsonLines(io) : namedLines(io, view, { titles: this.#tracker }),
       );
     this.#outages = new OutageWatch(client, (notice, isNews) =>

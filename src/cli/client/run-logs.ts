@@ -6,17 +6,23 @@ import type { Client } from './client.ts';
 import { titleOf } from '../output/format.ts';
 import type { CliIo } from '../io.ts';
 import { LOG_STREAMS_MAX } from '../limits.ts';
-import { logColours, LogLines } from '../output/log-lines.ts';
+import { logColours, LogLines, type LogLinesInit } from '../output/log-lines.ts';
 import { printData } from '../output/output.ts';
 
 /** Prints one log event of a module. */
 export type Print = (module: string, event: LogEventJson) => void;
+
+type LogEnd = Extract<LogEventJson, { type: 'end' }>;
 
 export interface LogReading {
   /** Whether to keep streaming until the module has finished. */
   readonly follow: boolean;
   /** Limits the output to this attempt. */
   readonly attempt?: number | undefined;
+  /** Whether to request the time of each line. */
+  readonly timestamps?: boolean | undefined;
+  /** Whether to request step boundaries. */
+  readonly steps?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -25,9 +31,13 @@ export class LogReader {
   readonly #client: Client;
   readonly #path: string;
   readonly #query: string;
+  /** The query parameters that nodes of earlier versions refuse; '' once one has. */
+  #details: string;
   readonly #signal: AbortSignal;
 
-  constructor(client: Client, runId: string, { follow, attempt, signal }: LogReading) {
+  constructor(client: Client, runId: string, reading: LogReading) {
+    const { follow, attempt, timestamps = false, steps = false, signal } = reading;
+    this.#details = `${timestamps ? '&timestamps=true' : ''}${steps ? '&steps=true' : ''}`;
     this.#client = client;
     this.#path = `/api/v1/runs/${encodeURIComponent(runId)}`;
     this.#query = `?follow=${follow}${attempt === undefined ? '' : `&attempt=${attempt}`}`;
@@ -38,12 +48,20 @@ export class LogReader {
    * Prints a module's log.
    * @returns The `end` event, which has the module's phase, or undefined if reading was aborted.
    */
-  async read(
-    module: string,
-    print: Print,
-  ): Promise<Extract<LogEventJson, { type: 'end' }> | undefined> {
+  async read(module: string, print: Print): Promise<LogEnd | undefined> {
+    const details = this.#details;
+    try {
+      return await this.#read(module, print, details);
+    } catch (error) {
+      if (details === '' || !isSkeinError(error, 'REQUEST_INVALID')) throw error;
+      this.#details = '';
+      return this.#read(module, print, '');
+    }
+  }
+
+  async #read(module: string, print: Print, details: string): Promise<LogEnd | undefined> {
     for await (const { data } of this.#client.events(
-      `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}`,
+      `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}${details}`,
       0,
       this.#signal,
     )) {
@@ -76,7 +94,11 @@ interface Titles {
 export function namedLines(
   io: CliIo,
   view: RunJson,
-  { tail, titles }: { readonly tail?: number | undefined; readonly titles?: Titles } = {},
+  {
+    tail,
+    timestamps,
+    titles,
+  }: Partial<Pick<LogLinesInit, 'tail' | 'timestamps'>> & { readonly titles?: Titles } = {},
 ): Print {
   const known = new Map(view.moduleList.map((module) => [module.name, titleOf(module)]));
   // `Math.max(...lengths)` would fail, because a run can have more modules than a call can have
@@ -95,6 +117,7 @@ export function namedLines(
           width,
           colour: logColours[(positions.get(name) ?? 0) % logColours.length]!,
           tail,
+          timestamps,
         })),
       );
     lines.take(event);

@@ -33,6 +33,7 @@ interface LogsFlags extends EndpointFlags {
   readonly follow?: boolean;
   readonly tail?: number;
   readonly attempt?: number;
+  readonly timestamps?: boolean;
   readonly output: 'text' | 'jsonl';
 }
 
@@ -41,12 +42,13 @@ export const addLogs: AddCommand = (program, context) => {
     program.command('logs <run> [module]').document({
       summary: 'Print the output of a run or module',
       details: [
-        'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` go to stderr. For a `foreach` module, the output of its items is printed.',
+        'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` and `--- step build` go to stderr. For a `foreach` module, the output of its items is printed.',
         "For a whole run, each line is prefixed with its module's name. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
         'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
       ],
       examples: [
         ['Follow all modules of the most recent run', 'skein logs latest -f'],
+        ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
         ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
       ],
     }),
@@ -57,6 +59,7 @@ export const addLogs: AddCommand = (program, context) => {
 export function defineLogsCommand(command: Command, context: CommandContext): void {
   withNode(command)
     .option('-f, --follow', 'Stream new output until the module or run finishes')
+    .option('-t, --timestamps', 'Prefix each line with the time at which it was printed, in UTC')
     .option(
       '--tail <n>',
       'Show only the last n lines of the existing output of each module',
@@ -94,13 +97,15 @@ async function logs(
     const reader = new LogReader(client, view.runId, {
       follow: flags.follow === true,
       attempt: flags.attempt,
+      timestamps: flags.timestamps,
+      // Programs that read `-o jsonl` get the newer kinds of event only on request.
+      steps: flags.output === 'text' || flags.timestamps,
       signal,
     });
     const loop = module === undefined ? undefined : loopCalled(view, module);
     if (module !== undefined && loop === undefined) return await ofOne(io, reader, module, flags);
     const shown = loop === undefined ? view : itemsOf(view, loop);
-    const print =
-      flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, { tail: flags.tail });
+    const print = flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, flags);
     if (flags.follow !== true) return await ofRun(io, shown, reader, print, signal);
     const crowd = new LogFollower(reader, print);
     return loop === undefined
@@ -120,7 +125,8 @@ async function ofOne(
   module: string,
   flags: LogsFlags,
 ): Promise<ExitCode> {
-  const lines = new LogLines({ io, name: '', width: 0, colour: 'cyan', tail: flags.tail });
+  const { tail, timestamps } = flags;
+  const lines = new LogLines({ io, name: '', width: 0, colour: 'cyan', tail, timestamps });
   const print: Print =
     flags.output === 'jsonl' ? jsonLines(io) : (_name, event) => lines.take(event);
   let executions = 0;

@@ -2,10 +2,11 @@
  * Prints module output: unchanged for a single module, or line by line with a name prefix for
  * several.
  */
+import { LineStamper } from '../../io/http/streams/line-stamper.ts';
 import type { LogEventJson } from '../../io/http/views/events.ts';
 import type { LogWriter } from '../../terminal/output.ts';
 import { render } from '../../terminal/sanitize.ts';
-import { oneLine, painter, type Colour } from './format.ts';
+import { estimate, oneLine, painter, type Colour } from './format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { LOG_LINE_BYTES_MAX, LOG_NAME_WIDTH_MAX } from '../limits.ts';
 
@@ -18,6 +19,16 @@ export interface LogLinesInit {
   readonly colour: Colour;
   /** The number of lines to show of the output that already exists. Undefined shows all of it. */
   readonly tail: number | undefined;
+  /** Whether each line begins with the time at which it was printed. */
+  readonly timestamps?: boolean | undefined;
+}
+
+type StepEvent = Extract<LogEventJson, { type: 'step' }>;
+
+/** A line that `--tail` holds back, with the step boundaries before it. */
+interface HeldLine {
+  readonly notes: readonly string[];
+  readonly bytes: Buffer;
 }
 
 const NEWLINE = 0x0a;
@@ -28,6 +39,7 @@ const RETURN = 0x0d;
  */
 const UNENDED_MS_MIN = 1000;
 const UNENDED_MS_MAX = 30_000;
+const UNTIMED_REASON = 'an earlier version of Skein was involved, or they were not kept';
 const RESET = '\u001b[0m';
 export const logColours: readonly Colour[] = ['cyan', 'green', 'yellow', 'magenta', 'blue', 'red'];
 
@@ -56,9 +68,18 @@ export class LogLines {
    * With `--tail`, a ring buffer of the most recent lines, kept until all existing output has
    * arrived. `#heldAt` is the index for the next line.
    */
-  #held: Buffer[] | undefined;
+  #held: HeldLine[] | undefined;
   #heldAt = 0;
+  /** The step boundaries that follow the last held line. */
+  #heldNotes: string[] = [];
   #executions = 0;
+  readonly #stamper = new LineStamper();
+  /** The fence of the last execution that was reported to have no timestamps. */
+  #untimedFence = -1;
+  /** The last step boundary. A resumed stream may repeat it and those before it. */
+  #boundary: StepEvent | undefined;
+  /** Whether the output written so far ends within a line. */
+  #isMidLine = false;
 
   constructor(init: LogLinesInit) {
     this.#init = init;
@@ -89,7 +110,9 @@ export class LogLines {
 
   #write(): void {
     if (this.#ready.length === 0) return;
-    this.#writer.write(Buffer.concat(this.#ready));
+    const bytes = Buffer.concat(this.#ready);
+    if (bytes.length > 0) this.#isMidLine = bytes.at(-1) !== NEWLINE;
+    this.#writer.write(bytes);
     this.#ready = [];
   }
 
@@ -121,15 +144,14 @@ export class LogLines {
     switch (event.type) {
       case 'execution':
         this.#executions++;
+        this.#stamper.reset();
         if (this.#executions > 1 || event.attempt > 1)
           this.#note(`attempt ${event.attempt} on ${oneLine(event.node)}`);
         return;
       case 'output':
-        return this.#output(
-          event.text === undefined
-            ? Buffer.from(event.base64 ?? '', 'base64')
-            : Buffer.from(event.text),
-        );
+        return this.#output(this.#bytesOf(event));
+      case 'step':
+        return this.#step(event);
       case 'lost':
         return this.#note(lostWords(event));
       case 'idle':
@@ -139,6 +161,37 @@ export class LogLines {
         if (this.#openBytes > 0 && this.#prefix.length > 0)
           this.#line(Buffer.concat([...this.#takeOpen(), Buffer.of(NEWLINE)]));
     }
+  }
+
+  #bytesOf(event: Extract<LogEventJson, { type: 'output' }>): Buffer {
+    const { text, base64 = '', fence, attempt, times } = event;
+    const bytes = text === undefined ? Buffer.from(base64, 'base64') : Buffer.from(text);
+    if (this.#init.timestamps !== true) return bytes;
+    if (times === undefined && fence !== this.#untimedFence) {
+      this.#untimedFence = fence;
+      this.#note(`the log of attempt ${attempt} has no timestamps: ${UNTIMED_REASON}`);
+    }
+    return Buffer.from(this.#stamper.stamp(bytes, event));
+  }
+
+  #step(event: StepEvent): void {
+    if (event.fence === this.#boundary?.fence && event.number <= this.#boundary.number) return;
+    this.#boundary = event;
+    // A line with a name prefix ends with its step. Without a prefix, the bytes stay as they are.
+    if (this.#prefix.length > 0) {
+      if (this.#openBytes > 0) this.#end(Buffer.concat([...this.#takeOpen(), Buffer.of(NEWLINE)]));
+      this.#stamper.reset();
+    }
+    const note = `${this.#init.timestamps === true ? `${event.at} ` : ''}${stepWords(event)}`;
+    if (this.#held === undefined) this.#stepNote(note);
+    else this.#heldNotes.push(note);
+  }
+
+  #stepNote(text: string): void {
+    this.#write();
+    if (this.#isMidLine) line(this.#init.io.stderr, '');
+    this.#isMidLine = false;
+    this.#note(text);
   }
 
   /** Prints a note from Skein on stderr, so that it does not mix with the module's output. */
@@ -178,7 +231,7 @@ export class LogLines {
       return;
     }
     if (tail === undefined || tail === 0) return;
-    this.#held[this.#heldAt] = bytes;
+    this.#held[this.#heldAt] = { notes: this.#heldNotes.splice(0), bytes };
     this.#heldAt = (this.#heldAt + 1) % tail;
   }
 
@@ -187,10 +240,13 @@ export class LogLines {
     const held = this.#held;
     if (held === undefined) return;
     this.#held = undefined;
-    for (const bytes of [...held.slice(this.#heldAt), ...held.slice(0, this.#heldAt)])
+    for (const { notes, bytes } of [...held.slice(this.#heldAt), ...held.slice(0, this.#heldAt)]) {
+      for (const note of notes) this.#stepNote(note);
       this.#line(bytes);
+    }
     if (this.#prefix.length === 0 && (this.#init.tail ?? 0) > 0)
       this.#ready.push(...this.#takeOpen());
+    if (this.#init.tail !== 0) for (const note of this.#heldNotes.splice(0)) this.#stepNote(note);
   }
 
   #takeOpen(): Buffer[] {
@@ -210,6 +266,23 @@ function lastWritten(line: Buffer): Buffer {
   while (end > 0 && line[end - 1] === RETURN) end--;
   const start = end === 0 ? 0 : line.lastIndexOf(RETURN, end - 1) + 1;
   return start === 0 ? line : Buffer.concat([line.subarray(start, end), Buffer.of(NEWLINE)]);
+}
+
+function stepWords({ name, result, exitCode = null, durationMs = 0 }: StepEvent): string {
+  const step = `step ${oneLine(name)}`;
+  const took = durationMs < 60_000 ? `${(durationMs / 1000).toFixed(1)}s` : estimate(durationMs);
+  switch (result) {
+    case undefined:
+      return step;
+    case 'success':
+      return `${step} succeeded in ${took}`;
+    case 'failure':
+      return `${step} failed${exitCode === null ? '' : ` with exit code ${exitCode}`} after ${took}`;
+    case 'cancelled':
+      return `${step} was cancelled after ${took}`;
+    case 'skipped':
+      return `${step} was skipped`;
+  }
 }
 
 function lostWords({ attempt, node, why }: Extract<LogEventJson, { type: 'lost' }>): string {

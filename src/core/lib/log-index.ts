@@ -12,6 +12,9 @@
  * so they stay valid when the middle of a log is dropped.
  */
 
+/** The most characters of a running execution's index that one message carries. */
+export const LOG_INDEX_PIECE_LENGTH = 64 * 1024;
+
 export const stepResults = ['success', 'failure', 'cancelled', 'skipped'] as const;
 export type StepResult = (typeof stepResults)[number];
 

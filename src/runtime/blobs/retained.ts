@@ -2,6 +2,7 @@
  * Lists the blobs that a retained run needs so that its results can be downloaded and it can be
  * rerun.
  */
+import { blobsOfLog } from '../../core/cell/state/execution-log.ts';
 import { blobsOf, submittedBlobs, type BlobRef } from '../../core/cell/spec/files.ts';
 import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import type { FilesRef, LogRef } from '../../core/cell/spec/types.ts';
@@ -36,8 +37,9 @@ export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
   const blobs = Object.values(outcome?.files ?? {}).flatMap((ref) =>
     ofFiles(ref, phase === 'succeeded' ? holders : executor),
   );
-  if (outcome?.log !== undefined) blobs.push(ofLog(outcome.log, executor));
-  for (const { log, nodeId: node } of executions) if (log !== null) blobs.push(ofLog(log, [node]));
+  if (outcome?.log !== undefined) blobs.push(...ofLog(outcome.log, executor));
+  for (const { log, nodeId: node } of executions)
+    if (log !== null) blobs.push(...ofLog(log, [node]));
   if (checkpoint !== null && isFinal(phase)) blobs.push(...ofFiles(checkpoint.files, executor));
   return blobs;
 }
@@ -50,6 +52,6 @@ function ofFiles(ref: FilesRef, holders: readonly NodeId[]): RetainedBlob[] {
   );
 }
 
-function ofLog({ cid, size }: LogRef, holders: readonly NodeId[]): RetainedBlob {
-  return { cid, tree: false, size, files: 1, holders };
+function ofLog(log: LogRef, holders: readonly NodeId[]): RetainedBlob[] {
+  return blobsOfLog(log).map(({ cid, size }) => ({ cid, tree: false, size, files: 1, holders }));
 }

@@ -8,16 +8,18 @@
  *                     → ended: read the blob or tail → query again
  *                     → none: end the stream, or wait and query again
  */
+import { LOG_INDEX_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LogEvent, LogPosition } from '../api.ts';
 import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
+import { LogAnnotations } from './annotations.ts';
 import type { LogResponse, LogRequests } from './requests.ts';
 import { lastLines, type ReadLogBlob } from './last-lines.ts';
 import { LOG_RETRY_MAX_MS, LOG_RETRY_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
-import { partOfTail, placeInBlob, wholeCharacters } from './stored.ts';
+import { partOfTail, placeInBlob, retainedRangeOf, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
 
 export interface FollowerInit {
@@ -41,6 +43,10 @@ export interface FollowerInit {
    * @default all
    */
   readonly tail?: number | undefined;
+  /** Whether `output` events have `times`. */
+  readonly timestamps?: boolean;
+  /** Whether to emit `step` events. */
+  readonly steps?: boolean;
 }
 
 type Next = (error: Error | undefined, event?: LogEvent) => void;
@@ -50,6 +56,12 @@ export class LogFollower {
   readonly #shown = new Set<Fence>();
   #current: ExecutionLog | undefined;
   #offset = 0;
+  /** Annotates the current execution's output. It is undefined if the reader wants plain output. */
+  #annotations: LogAnnotations | undefined;
+  /** Whether `#annotations` has the whole index of the current execution, which has ended. */
+  #isIndexRead = false;
+  /** The events that remain of the last piece of output, last one first. */
+  #queued: LogEvent[] = [];
   /** The position to start from; undefined for the beginning. */
   #after: LogPosition | undefined;
   /** Whether the start position is known. With `tail`, it must be searched for first. */
@@ -98,6 +110,11 @@ export class LogFollower {
     next?.(undefined, event);
   }
 
+  #giveAll(events: LogEvent[]): void {
+    this.#queued = events.toReversed();
+    this.#step();
+  }
+
   #fail(error: Error): void {
     const next = this.#next;
     this.#next = undefined;
@@ -107,16 +124,22 @@ export class LogFollower {
 
   #step(): void {
     if (this.#next === undefined) return;
+    const queued = this.#queued.pop();
+    if (queued !== undefined) return this.#give(queued);
     if (this.#ended) {
       const next = this.#next;
       this.#next = undefined;
       return next(undefined);
     }
     const { state } = this.#current ?? {};
-    if (this.#isAtEnd()) this.#finished();
+    if (this.#isAtEnd()) return this.#finished();
+    if (state === undefined || state === 'lost') return this.#look();
+    if (state === 'ended' && this.#annotations !== undefined && !this.#isIndexRead)
+      return this.#readIndex(this.#annotations);
+    const boundaries = this.#annotations?.boundariesUpTo(this.#offset) ?? [];
+    if (boundaries.length > 0) this.#giveAll(boundaries);
     else if (state === 'running') this.#ask();
-    else if (state === 'ended') this.#read();
-    else this.#look();
+    else this.#read();
   }
 
   // ── Choosing the execution ──
@@ -182,6 +205,12 @@ export class LogFollower {
     this.#idleTold = false;
     this.#missingSince = undefined;
     this.#offset = after?.fence === fence ? after.offset : 0;
+    const { timestamps = false, steps = false } = this.#init;
+    this.#isIndexRead = false;
+    this.#annotations =
+      timestamps || steps
+        ? new LogAnnotations({ execution, from: this.#offset, timestamps, steps })
+        : undefined;
     // A resuming reader has already received this execution's header event.
     if (this.#offset > 0 && this.#init.tail === undefined) return this.#step();
     this.#give({
@@ -247,15 +276,27 @@ export class LogFollower {
   #ask(): void {
     const { nodeId, fence } = this.#current!;
     const askedAt = this.#init.context.now();
-    this.#cancel = this.#init.asks.ask(nodeId, fence, this.#offset, this.#idleTold, (answer) => {
+    const done = (answer: LogResponse | undefined): void => {
       this.#cancel = undefined;
       if (this.#next !== undefined) this.#answered(answer, this.#init.context.now() - askedAt);
-    });
+    };
+    const indexFrom = this.#annotations?.indexLength;
+    this.#cancel = this.#init.asks.ask(
+      nodeId,
+      fence,
+      this.#offset,
+      this.#idleTold,
+      done,
+      indexFrom,
+    );
   }
 
   #answered(answer: LogResponse | undefined, tookMs: number): void {
     if (answer === undefined && !this.#init.follow) return this.#lost(this.#current!, 'silent');
     if (answer === undefined || answer.over) return this.#look();
+    const { index = '' } = answer;
+    this.#annotations?.addIndex(index);
+    if ((this.#annotations?.indexLength ?? 0) > LOG_INDEX_BYTES_MAX) this.#annotations = undefined;
     if (answer.offset > this.#offset)
       return this.#part(
         answer.offset,
@@ -264,6 +305,7 @@ export class LogFollower {
     const whole = answer.bytes.subarray(0, wholeCharacters(answer.bytes));
     if (answer.offset === this.#offset && whole.byteLength > 0)
       this.#part(this.#offset + whole.byteLength, whole);
+    else if (index !== '') this.#step();
     // Repeat the request immediately only if the node waited for output before it responded. An
     // overloaded node responds without waiting.
     else if (this.#idleTold && tookMs >= LOG_RETRY_MS) this.#ask();
@@ -285,6 +327,36 @@ export class LogFollower {
   }
 
   // ── Finished executions ──
+
+  /**
+   * Reads the rest of a finished execution's index. The output matters more than its times, so it
+   * is served without them if the index is missing or unavailable.
+   */
+  #readIndex(annotations: LogAnnotations): void {
+    const execution = this.#current!;
+    const { log, logIndex = '' } = execution;
+    const finish = (isUsable: boolean): void => {
+      if (!isUsable) this.#annotations = undefined;
+      this.#isIndexRead = true;
+      this.#step();
+    };
+    const from = annotations.indexLength;
+    if (log?.index === undefined) {
+      annotations.addIndex(logIndex.slice(from));
+      // A truncated tail comes as one piece with its marker, so the marks cannot be placed in it.
+      return finish(logIndex !== '' && (log !== null || retainedRangeOf(execution).cut === 0));
+    }
+    const { size } = log.index;
+    if (size > LOG_INDEX_BYTES_MAX || from >= size) return finish(from >= size);
+    const length = Math.min(LOG_PIECE_BYTES, size - from);
+    this.#init.readBlob(log.index, from, length, (error, bytes) => {
+      if (this.#next === undefined) return;
+      if (error !== undefined || bytes === undefined || bytes.byteLength === 0)
+        return finish(false);
+      annotations.addIndex(new TextDecoder().decode(bytes));
+      this.#step();
+    });
+  }
 
   #read(): void {
     const { log, tail } = this.#current!;
@@ -328,7 +400,9 @@ export class LogFollower {
     // Cut the bytes at `before`, unless they are a truncation marker. A marker's length differs
     // from the range of offsets it stands for, so it is kept whole.
     const part = next - offset === bytes.byteLength ? bytes.subarray(0, end - offset) : bytes;
-    this.#give({ type: 'output', fence, attempt, offset, next: end, bytes: part });
+    const output = { type: 'output', fence, attempt, offset, next: end, bytes: part } as const;
+    if (this.#annotations === undefined) this.#give(output);
+    else this.#giveAll(this.#annotations.annotate(output));
   }
 }
 

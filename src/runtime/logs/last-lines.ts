@@ -14,7 +14,7 @@ const NEWLINE = 0x0a;
 
 /** Reads a byte range of a stored log, fetching the blob first if this node does not have it. */
 export type ReadLogBlob = (
-  log: NonNullable<ExecutionLog['log']>,
+  blob: Pick<NonNullable<ExecutionLog['log']>, 'cid'>,
   from: number,
   length: number,
   done: (error: Error | undefined, bytes?: Uint8Array) => void,

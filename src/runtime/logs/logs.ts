@@ -50,7 +50,15 @@ export class Logs {
   follow(
     run: string,
     module: string,
-    { follow = false, attempt = 0, after, before, tail }: LogOptions = {},
+    {
+      follow = false,
+      attempt = 0,
+      after,
+      before,
+      tail,
+      timestamps = false,
+      steps = false,
+    }: LogOptions = {},
   ): LogFollower {
     return new LogFollower({
       context: this.#context,
@@ -62,6 +70,8 @@ export class Logs {
       after,
       before,
       tail,
+      timestamps,
+      steps,
     });
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';
-import type { BlobMessage } from '../../protocol/blob-codec.ts';
+import { LOG_INDEX_LEVEL, type BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { LOG_RESPONSE_MS } from './limits.ts';
 
@@ -14,7 +14,7 @@ import { LOG_RESPONSE_MS } from './limits.ts';
  */
 export type LogResponse = Pick<
   Extract<BlobMessage, { type: 'logPiece' }>,
-  'over' | 'offset' | 'bytes'
+  'over' | 'offset' | 'bytes' | 'index'
 >;
 
 interface Asked {
@@ -36,6 +36,7 @@ export class LogRequests {
   /**
    * Requests the log from `offset`.
    * @param wait Whether the node should wait for more output if there is none yet.
+   * @param indexFrom Also requests the log's index from this character on, if the node has one.
    * @returns A function that cancels the request.
    */
   ask(
@@ -44,6 +45,7 @@ export class LogRequests {
     offset: number,
     wait: boolean,
     done: (answer: LogResponse | undefined) => void,
+    indexFrom?: number,
   ): () => void {
     const id = this.#nextId++;
     this.#asked.set(id, {
@@ -51,9 +53,17 @@ export class LogRequests {
       done,
       timeout: this.#context.after(LOG_RESPONSE_MS, () => this.#end(id, undefined)),
     });
-    if (!this.#context.sendBlob(node, { type: 'readLog', id, fence, offset, wait }))
+    const index = indexFrom !== undefined && this.#hasIndexes(node) ? { indexFrom } : {};
+    if (!this.#context.sendBlob(node, { type: 'readLog', id, fence, offset, wait, ...index }))
       this.#context.defer(() => this.#end(id, undefined));
     return () => this.#forget(id);
+  }
+
+  #hasIndexes(node: NodeId): boolean {
+    const { self, level, ports } = this.#context;
+    return (
+      Math.min(level, node === self ? level : ports.transport.levelOf(node)) >= LOG_INDEX_LEVEL
+    );
   }
 
   answered(from: NodeId, message: Extract<BlobMessage, { type: 'logPiece' }>): void {

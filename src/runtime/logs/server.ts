@@ -14,6 +14,7 @@ interface Question {
   readonly id: number;
   readonly fence: Fence;
   readonly offset: number;
+  readonly indexFrom: number | undefined;
   readonly until: number;
   timer: Timer | undefined;
 }
@@ -28,13 +29,14 @@ export class LogServer {
 
   asked(
     from: NodeId,
-    { id, fence, offset, wait }: Extract<BlobMessage, { type: 'readLog' }>,
+    { id, fence, offset, wait, indexFrom }: Extract<BlobMessage, { type: 'readLog' }>,
   ): void {
     const question: Question = {
       from,
       id,
       fence,
       offset,
+      indexFrom,
       until: wait ? this.#context.now() + LOG_WAIT_MS : -Infinity,
       timer: undefined,
     };
@@ -49,13 +51,15 @@ export class LogServer {
   }
 
   #look(question: Question): void {
-    const { fence, offset, until } = question;
-    this.#context.ports.executor.readLog(fence, offset, LOG_PIECE_BYTES, (piece) => {
+    const { fence, offset, indexFrom, until } = question;
+    const read = (piece: LogPiece | undefined): void => {
       if (!this.#questions.has(question) || this.#context.stopped) return;
-      if (piece !== undefined && piece.bytes.byteLength === 0 && this.#context.now() < until)
+      const isEmpty = piece?.bytes.byteLength === 0 && (piece.index ?? '') === '';
+      if (isEmpty && this.#context.now() < until)
         question.timer = this.#context.after(LOG_POLL_MS, () => this.#look(question));
       else this.#answer(question, piece);
-    });
+    };
+    this.#context.ports.executor.readLog(fence, offset, LOG_PIECE_BYTES, read, indexFrom);
   }
 
   #answer(question: Question, piece: LogPiece | undefined): void {
@@ -67,6 +71,7 @@ export class LogServer {
       over: piece === undefined,
       offset: piece?.offset ?? offset,
       bytes: piece?.bytes ?? nothing,
+      ...(piece?.index === undefined || piece.index === '' ? {} : { index: piece.index }),
     });
   }
 

@@ -1,6 +1,7 @@
 /**
  * Lists where the output of each execution of a module is stored, according to the cell's state.
  */
+import { logOf } from '../../core/cell/state/execution-log.ts';
 import { moduleName } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
@@ -30,6 +31,8 @@ export interface ExecutionLog {
   readonly tail: string;
   /** The full log; null if `tail` contains all of it. */
   readonly log: LogRef | null;
+  /** The log's index, unless it has none or `log.index` refers to it. */
+  readonly logIndex?: string;
 }
 
 export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
@@ -49,7 +52,7 @@ export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
 
 function endedLog(
   state: CellState,
-  { fence, attempt, nodeId, code, tail, log }: EarlierExecution,
+  { fence, attempt, nodeId, code, tail, log, logIndex }: EarlierExecution,
 ): ExecutionLog {
   return {
     fence,
@@ -60,6 +63,7 @@ function endedLog(
     code,
     tail,
     log,
+    ...(logIndex === undefined ? {} : { logIndex }),
   };
 }
 
@@ -85,7 +89,6 @@ function presentLog(
     node,
     state: 'ended',
     code: outcome.error?.code ?? '',
-    tail: outcome.tail,
-    log: outcome.log ?? null,
+    ...logOf(outcome),
   };
 }

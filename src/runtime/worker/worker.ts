@@ -3,6 +3,7 @@
  * runs them and resends each result until the leader confirms it. It does not use the log, so it
  * works the same way on nodes without one.
  */
+import { blobsOfLog } from '../../core/cell/state/execution-log.ts';
 import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/carried-claims.ts';
@@ -153,7 +154,7 @@ export class Worker {
   *unrecorded(): Generator<BlobRef> {
     for (const { outcome } of this.#executions.unrecorded()) {
       yield* blobsOfOutcome(outcome);
-      if (outcome.log !== undefined) yield { cid: outcome.log.cid, tree: false };
+      for (const { cid } of blobsOfLog(outcome.log)) yield { cid, tree: false };
     }
   }
 

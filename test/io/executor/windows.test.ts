@@ -19,8 +19,9 @@ test('names of environment variables ignore case on Windows only', () => {
     PATH: 'C:\\bin',
     windir: 'C:\\Windows',
     CI: 'true',
+    PYTHONUNBUFFERED: '1',
   });
-  assert.deepEqual(baseEnvironment(env, 'linux'), { ...env, CI: 'true' });
+  assert.deepEqual(baseEnvironment(env, 'linux'), { ...env, CI: 'true', PYTHONUNBUFFERED: '1' });
   const layers = [{ PATH: 'node' }, { Path: 'module' }];
   assert.deepEqual(mergeEnvironments(layers, 'win32'), { Path: 'module' });
   assert.deepEqual(mergeEnvironments(layers, 'linux'), { PATH: 'node', Path: 'module' });

@@ -2,6 +2,7 @@
  * Handles a module whose claim ended without success. Every function here expects that the claim
  * has already been dropped.
  */
+import { logOf } from '../state/execution-log.ts';
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { specOf } from '../state/accessors.ts';
@@ -205,8 +206,7 @@ export function failAttempt(
     attempt: module.failures,
     nodeId: module.nodeId as NodeId,
     code,
-    tail: outcome.tail,
-    log: outcome.log ?? null,
+    ...logOf(outcome),
   });
   keepPast(state, module, fence, 'failed', outcome);
   const memory = code === 'MODULE_MEMORY' ? memoryForNext(state, module) : 0;

@@ -3,6 +3,7 @@
  * merge never reports finished work as cancelled or as never run. These results change only the
  * record. They never start a module or decide how the run ends. See docs/internals/merges.md.
  */
+import { logOf } from '../state/execution-log.ts';
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { specOf } from '../state/accessors.ts';
@@ -243,7 +244,6 @@ function keepLog(state: CellState, module: ModuleRecord, of: ModuleRecord, outco
     attempt: of.attempt,
     nodeId: of.nodeId as NodeId,
     code: outcome.error?.code ?? SUPERSEDED,
-    tail: outcome.tail,
-    log: outcome.log ?? null,
+    ...logOf(outcome),
   });
 }

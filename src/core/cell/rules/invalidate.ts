@@ -5,6 +5,7 @@
  * the rebuilt outputs differ. The run fails instead if the module is effectful, or if one of its
  * dependencies has failed since.
  */
+import { logOf, storedLength } from '../state/execution-log.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { moduleName, openNeeds, specOf } from '../state/accessors.ts';
 import { forgetResult } from './cache.ts';
@@ -100,7 +101,7 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
   const { run } = module;
   const totals = editRun(state, run);
   totals.valuesBytes -= valuesBytes(module.outcome);
-  totals.tailsLength -= module.outcome?.tail.length ?? 0;
+  totals.tailsLength -= storedLength(module.outcome);
   totals.remade++;
   const { outcome, acceptedFence, attempt, nodeId } = module;
   if (outcome !== null && nodeId !== '' && acceptedFence !== 0) {
@@ -109,8 +110,7 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
       attempt,
       nodeId,
       code: 'OUTPUT_LOST',
-      tail: outcome.tail,
-      log: outcome.log ?? null,
+      ...logOf(outcome),
     });
     keepPast(state, module, acceptedFence, 'succeeded', outcome);
   }

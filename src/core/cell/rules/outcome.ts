@@ -18,6 +18,7 @@ import {
   DURATION_MS_MAX,
   ERROR_CODE_LENGTH_MAX,
   ERROR_MESSAGE_LENGTH_MAX,
+  LOG_INDEX_INLINE_LENGTH_MAX,
   MEMORY_BYTES_MAX,
   NAME_LENGTH_MAX,
   NOW_MAX_MS,
@@ -88,6 +89,18 @@ function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['dig
     return given === undefined ? [] : [[output, given]];
   });
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
+}
+
+/**
+ * Returns the log index to store. It is dropped if it does not fit, or if all that remains of the
+ * log is a shortened tail, to which its offsets do not apply.
+ * @param room The length that the run can still store for the tail and the index together.
+ */
+function keptIndex(reported: Outcome, keptTail: string, room: number): Pick<Outcome, 'logIndex'> {
+  const { logIndex, log, tail } = reported;
+  if (logIndex === undefined || !logIndex.isWellFormed()) return {};
+  const fits = logIndex.length <= Math.min(LOG_INDEX_INLINE_LENGTH_MAX, room - keptTail.length);
+  return fits && (isSoundLog(log) || keptTail === tail) ? { logIndex } : {};
 }
 
 /** Returns the start-up times to store. They are omitted if the execution started immediately. */
@@ -167,6 +180,7 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
       startedAt: within(reported.startedAt, NOW_MAX_MS),
       durationMs: within(reported.durationMs, DURATION_MS_MAX),
       ...(isSoundLog(reported.log) ? { log: reported.log } : {}),
+      ...keptIndex(reported, tail, TAILS_PER_RUN_LENGTH_MAX - run.tailsLength),
       ...keptBeginning(reported.beginning),
       ...keptMemory(module, reported.memoryUsed),
       ...(files === undefined ? {} : { files }),
@@ -178,8 +192,12 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
 }
 
 /** Returns the log tail and log reference to keep for an execution whose result does not count. */
-export function logOfOutcome({ tail, log }: Outcome): Pick<EarlierExecution, 'tail' | 'log'> {
+export function logOfOutcome(
+  outcome: Outcome,
+): Pick<EarlierExecution, 'tail' | 'log' | 'logIndex'> {
+  const { tail, log } = outcome;
   return {
+    ...keptIndex(outcome, tail.slice(-TAIL_LENGTH_MAX), Infinity),
     tail: clip(tail.slice(-TAIL_LENGTH_MAX), TAIL_LENGTH_MAX),
     log: isSoundLog(log) ? log : null,
   };

@@ -2,6 +2,7 @@
  * Reruns a finished run as a new run with the same spec, optionally reusing the results of
  * succeeded modules.
  */
+import { storedLength } from '../state/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
@@ -231,7 +232,7 @@ function take(
     ...reused(source, run.submittedAt),
   });
   run.valuesBytes += valuesBytes(outcome);
-  run.tailsLength += outcome?.tail.length ?? 0;
+  run.tailsLength += storedLength(outcome);
   // An effectful module never runs again, so there is no need to confirm that its files still
   // exist.
   if (outcome?.files !== undefined && !specOf(module).effectful) run.unconfirmed.add(module.index);

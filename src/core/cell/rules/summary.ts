@@ -1,4 +1,5 @@
 /** Reduces a finished run to the summary that the cell keeps. */
+import { storedLength, withoutTail } from '../state/execution-log.ts';
 import { jsonText, utf8Length } from '../../lib/json-text.ts';
 import { forgetResult } from './cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
@@ -47,23 +48,19 @@ export function summarise(state: CellState, run: RunRecord): void {
   }
   if (run.tailsLength > SUMMARY_TAILS_LENGTH_MAX) {
     for (const module of run.modules) {
-      if (module.executions.some(({ tail }) => tail !== ''))
-        editModule(state, module).executions = module.executions.map((execution) => ({
-          ...execution,
-          tail: '',
-        }));
+      if (module.executions.some((execution) => storedLength(execution) > 0))
+        editModule(state, module).executions = module.executions.map(withoutTail);
     }
     const failedFirst = [
       ...run.modules.filter((m) => m.phase === 'failed'),
       ...run.modules.filter((m) => m.phase !== 'failed'),
     ];
-    const tailLength = (outcome: Outcome | null): number => outcome?.tail.length ?? 0;
     writable.tailsLength = cutOutcomes(
       state,
       failedFirst,
       SUMMARY_TAILS_LENGTH_MAX,
-      tailLength,
-      (_module, outcome) => ({ ...outcome, tail: '' }),
+      storedLength,
+      (_module, outcome) => withoutTail(outcome),
     );
   }
 }

@@ -2,6 +2,7 @@
  * Rebuilds a cell from the sections of a snapshot, and validates everything. An inconsistent
  * snapshot raises LOG_DAMAGED, and one in an unknown newer format raises LOG_NEWER.
  */
+import { storedLength } from '../state/execution-log.ts';
 import { readCheckpoint } from '../rules/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
 import { readLogRef } from '../spec/files.ts';
@@ -597,6 +598,7 @@ function readExecution(reader: EncodedReader): EarlierExecution {
     code: reader.text(),
     tail: reader.text(),
     log: readLogRef(reader.listOrNull()),
+    ...(reader.remaining === 0 ? {} : { logIndex: reader.text() }),
   };
   reader.end();
   return execution;
@@ -693,7 +695,7 @@ function deriveModule(state: CellState, run: RunRecord, module: ModuleRecord): v
   const totals = run as Writable<RunRecord>;
   totals.remade += module.generation - 1;
   totals.valuesBytes += valuesBytes(module.outcome);
-  totals.tailsLength += (module.outcome?.tail.length ?? 0) + tailsOf(module.executions);
+  totals.tailsLength += storedLength(module.outcome) + tailsOf(module.executions);
   if (module.session === 0) {
     if (module.hedge !== null) throw damaged(`${where} has a hedge but no claim`);
     return;

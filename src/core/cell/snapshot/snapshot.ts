@@ -237,13 +237,14 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
     encodeCheckpoint(module.checkpoint),
     module.cacheKey,
     module.reusedFrom,
-    module.executions.map(({ fence, attempt, nodeId, code, tail, log }) => [
+    module.executions.map(({ fence, attempt, nodeId, code, tail, log, logIndex }) => [
       fence,
       attempt,
       nodeId,
       code,
       tail,
       encodeLogRef(log),
+      ...(logIndex === undefined ? [] : [logIndex]),
     ]),
     module.holders.map(numberOf),
     module.staleFence,

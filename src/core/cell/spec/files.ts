@@ -206,10 +206,16 @@ export function filesOfFailure(
 /** Whether a log reference is valid. An invalid one is dropped without failing the module. */
 export function isSoundLog(log: LogRef | undefined): log is LogRef {
   if (log === undefined) return false;
-  const sizes = [log.size, log.cut, log.cutAt].every(
+  const { index = log } = log;
+  const sizes = [log.size, log.cut, log.cutAt, index.size].every(
     (value) => Number.isSafeInteger(value) && value >= 0 && value <= FILES_BYTES_MAX,
   );
-  return sizes && log.cid !== '' && log.cid.length <= CID_LENGTH_MAX && log.cid.isWellFormed();
+  return (
+    sizes &&
+    [log, index].every(
+      ({ cid }) => cid !== '' && cid.length <= CID_LENGTH_MAX && cid.isWellFormed(),
+    )
+  );
 }
 
 /**
@@ -481,7 +487,9 @@ function read<T>(plain: EncodedValue, what: string, fields: (reader: EncodedRead
 }
 
 export function encodeLogRef(log: LogRef | null | undefined): EncodedValue {
-  return log === null || log === undefined ? null : [log.cid, log.size, log.cut, log.cutAt];
+  if (log === null || log === undefined) return null;
+  const { cid, size, cut, cutAt, index } = log;
+  return [cid, size, cut, cutAt, ...(index === undefined ? [] : [index.cid, index.size])];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
@@ -493,5 +501,8 @@ export function readLogRef(plain: readonly EncodedValue[] | null): LogRef | null
         size: reader.count(),
         cut: reader.count(),
         cutAt: reader.count(),
+        ...(reader.remaining === 0
+          ? {}
+          : { index: { cid: reader.text() as Cid, size: reader.count() } }),
       }));
 }

@@ -175,3 +175,8 @@ export const AUDIT_BATCH_MAX = 100;
  * @limit cluster
  */
 export const SHORT_LIVED_MS = 10 * 60_000;
+
+/** A log index up to this length is part of the result. A longer one is stored as a blob. */
+export const LOG_INDEX_INLINE_LENGTH_MAX = 1024;
+/** The largest log index that is read. Its writer stays far below this. */
+export const LOG_INDEX_BYTES_MAX = 16 * 1024 * 1024;

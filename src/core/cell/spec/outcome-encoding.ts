@@ -61,7 +61,15 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
 
 /** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
 function lastPlain(outcome: Outcome): EncodedValue[] {
-  const { beginning, names, memoryUsed } = outcome;
+  const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
+  if (logIndex !== undefined)
+    return [
+      encodeBeginning(beginning),
+      names === undefined ? null : sortedPairs(names),
+      memoryUsed ?? 0,
+      memoryAsked,
+      logIndex,
+    ];
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
     ...(beginning !== undefined || isNamed ? [encodeBeginning(beginning)] : []),
@@ -104,6 +112,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const beginning = reader.remaining === 0 ? undefined : readBeginning(reader);
   const names = reader.remaining === 0 ? null : reader.listOrNull();
   const memory = readMemory(reader);
+  const logIndex = reader.remaining === 0 ? undefined : reader.text();
   reader.end();
   return {
     ok,
@@ -119,7 +128,9 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(digests === undefined ? {} : { digests }),
     ...(names === null ? {} : { names: readNames(names) }),
     ...(beginning === undefined ? {} : { beginning }),
-    ...memory,
+    // A memory use of 0 only fills the place before a later field.
+    ...(memory.memoryUsed === 0 ? {} : memory),
+    ...(logIndex === undefined ? {} : { logIndex }),
   };
 }
 

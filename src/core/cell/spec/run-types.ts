@@ -121,6 +121,8 @@ export interface LogRef {
   readonly cut: number;
   /** The offset in the blob of the line that marks the truncation. */
   readonly cutAt: number;
+  /** The blob with the log's index, if that is too long for `Outcome.logIndex`. */
+  readonly index?: { readonly cid: Cid; readonly size: number };
 }
 
 /** An ended execution whose result does not count, with the part of its log that was kept. */
@@ -132,6 +134,8 @@ export interface EarlierExecution {
   readonly code: string;
   readonly tail: string;
   readonly log: LogRef | null;
+  /** See `Outcome.logIndex`. */
+  readonly logIndex?: string;
 }
 
 /** The start-up times of an execution, in ms since its node received the assignment. */
@@ -166,6 +170,11 @@ export interface Outcome {
    * @default `tail` is the full log
    */
   readonly log?: LogRef;
+  /**
+   * The timestamps and step boundaries of the log (`core/lib/log-index.ts`), if they are few.
+   * @default those in `log.index`, or none
+   */
+  readonly logIndex?: string;
   /**
    * The file digests of each output that a `foreach` iterates over, by output name: 16 bytes per
    * file, in tree order.

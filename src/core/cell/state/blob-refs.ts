@@ -1,4 +1,5 @@
 /** Lists the blobs that a run refers to. */
+import { blobsOfLog } from './execution-log.ts';
 import { blobsOf, blobsOfOutcome, submittedBlobs, type BlobRef } from '../spec/files.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
 
@@ -32,6 +33,7 @@ function* moduleBlobRefs(module: ModuleRecord): Generator<BlobRef> {
  * kept in the state.
  */
 export function* logRefs({ outcome, executions }: ModuleRecord): Generator<BlobRef> {
-  if (outcome?.log !== undefined) yield { cid: outcome.log.cid, tree: false };
-  for (const { log } of executions) if (log !== null) yield { cid: log.cid, tree: false };
+  for (const { cid } of blobsOfLog(outcome?.log)) yield { cid, tree: false };
+  for (const { log } of executions)
+    for (const { cid } of blobsOfLog(log)) yield { cid, tree: false };
 }

@@ -2,6 +2,7 @@
  * Mutates runs, modules and sessions. The `edit…` functions return the writable view of a record
  * and mark its run as changed, so that the next snapshot encodes it again.
  */
+import { storedLength, withoutTail } from './execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Fence, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -270,7 +271,7 @@ export function setOutcome(
   valuesBytes: number,
 ): void {
   const run = editRun(state, module.run);
-  run.tailsLength += outcome.tail.length - (module.outcome?.tail.length ?? 0);
+  run.tailsLength += storedLength(outcome) - storedLength(module.outcome);
   run.valuesBytes += valuesBytes;
   editModule(state, module).outcome = outcome;
 }
@@ -288,8 +289,8 @@ export function keepExecution(
   const lengthMax = state.finished.has(run.number)
     ? SUMMARY_TAILS_LENGTH_MAX
     : TAILS_PER_RUN_LENGTH_MAX;
-  const tail = run.tailsLength + execution.tail.length <= lengthMax ? execution.tail : '';
-  const kept = { ...execution, tail };
+  const fits = run.tailsLength + storedLength(execution) <= lengthMax;
+  const kept = fits ? execution : withoutTail(execution);
   const isKnown = executions.some(({ fence }) => fence === execution.fence);
   setExecutions(
     state,
@@ -323,5 +324,5 @@ function setExecutions(
 }
 
 export function tailsOf(executions: readonly EarlierExecution[]): number {
-  return executions.reduce((sum, { tail }) => sum + tail.length, 0);
+  return executions.reduce((sum, execution) => sum + storedLength(execution), 0);
 }

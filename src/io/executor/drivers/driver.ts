@@ -99,5 +99,10 @@ export interface Handle {
   cancel(mode: CancelMode, code: ErrorCode): void;
   progress(): Progress | undefined;
   /** Must not call `done` synchronously. */
-  readLog(offset: number, length: number, done: (piece: LogPiece) => void): void;
+  readLog(
+    offset: number,
+    length: number,
+    done: (piece: LogPiece) => void,
+    indexFrom?: number,
+  ): void;
 }

@@ -54,6 +54,7 @@ export interface Job {
  * @param values The output values as JSON text.
  * @param problem The reason the log could not be kept, or ''.
  * @param taken The files of the job's outputs.
+ * @param logIndex The log's index, if it is short enough to be part of the result.
  */
 export type JobEnd = (
   id: number,
@@ -62,6 +63,7 @@ export type JobEnd = (
   log: KeptLog | undefined,
   problem: string,
   taken: readonly StagedFile[],
+  logIndex?: string,
 ) => void;
 
 /** The services that the supervisor offers to all jobs. */
@@ -98,8 +100,11 @@ export function endWithLog(
   onEnd: JobEnd,
   taken: readonly StagedFile[] = [],
 ): void {
-  if (log.endWithoutFile()) onEnd(id, head, values, undefined, '', taken);
-  else void log.finish().then((kept) => onEnd(id, head, values, kept, log.problem, taken));
+  if (log.endWithoutFile()) onEnd(id, head, values, undefined, '', taken, log.shortIndex);
+  else
+    void log
+      .finish()
+      .then((kept) => onEnd(id, head, values, kept, log.problem, taken, log.shortIndex));
 }
 
 export function processGroupsOf(jobs: JobTools['jobs']): Set<number> {

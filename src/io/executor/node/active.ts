@@ -19,6 +19,8 @@ export interface ActiveExecution {
    * lost artifacts. It is '' if there is none.
    */
   remark: string;
+  /** The index of the finished log, if it is short enough to be part of the result. */
+  logIndex?: string;
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   readonly startedWall: number;
   readonly startedAt: number;

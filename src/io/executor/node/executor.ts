@@ -203,10 +203,11 @@ class NodeExecutor implements ProcessExecutor {
     offset: number,
     length: number,
     done: (piece: LogPiece | undefined) => void,
+    indexFrom?: number,
   ): void {
     const handle = this.#active.get(fence)?.handle;
     if (handle === undefined) this.#clock.defer(() => done(undefined));
-    else handle.readLog(offset, length, done);
+    else handle.readLog(offset, length, done, indexFrom);
   }
 
   stop(done: () => void): void {

@@ -239,15 +239,16 @@ function messageOf(error: unknown): string {
  * @throws SkeinError BLOB_…
  */
 async function recordLog(
-  { path: live, cut, cutAt }: KeptLog,
+  { path: live, cut, cutAt, indexPath }: KeptLog,
   shelf: BlobFileStore,
 ): Promise<LogRef> {
-  const file = keptFolder(live);
+  const files = (indexPath === undefined ? [live] : [live, indexPath]).map(keptFolder);
   try {
-    const [named] = await shelf.takeFiles([file]);
-    return { cid: named!.cid, size: named!.size, cut, cutAt };
+    const [named, index] = await shelf.takeFiles(files);
+    const log = { cid: named!.cid, size: named!.size, cut, cutAt };
+    return index === undefined ? log : { ...log, index: { cid: index.cid, size: index.size } };
   } finally {
-    await rm(file, { force: true });
+    for (const file of files) await rm(file, { force: true });
   }
 }
 

@@ -28,7 +28,7 @@ import type {
   JobHead,
   TakenHead,
 } from '../shared/messages.ts';
-import { readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
+import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { outcomeOfLine } from './outcome.ts';
 import { SupervisorLink } from './supervisor-link.ts';
@@ -141,11 +141,13 @@ export class SupervisedExecutions {
     return {
       cancel: (mode, code) => this.#cancel(active, { mode, code }),
       progress: () => active.progress,
-      readLog: (offset, length, done) => {
+      readLog: (offset, length, done, indexFrom) => {
         const nothing = (): void => done({ offset, bytes: new Uint8Array(0) });
         if (active.live === undefined) this.#init.clock.defer(nothing);
         // After a read error, the caller retries later or reads the finished log from its blob.
-        else void readLog(active.live, offset, length).then(done, nothing);
+        else if (indexFrom === undefined)
+          void readLog(active.live, offset, length).then(done, nothing);
+        else void readIndexedLog(active.live, offset, length, indexFrom).then(done, nothing);
       },
     };
   }
@@ -277,6 +279,7 @@ export class SupervisedExecutions {
       active.taken.push(...(JSON.parse(line.head) as TakenHead).files);
     else if (line.kind === 'cached') active.cached.push(JSON.parse(line.head) as CachedHead);
     else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
+    else if (line.kind === 'index') active.logIndex = JSON.parse(line.head) as string;
     else if (line.kind === 'absent') active.request?.onAbsent?.();
     else if (line.kind === 'end') this.#onEnd(active, line);
   }
@@ -286,13 +289,16 @@ export class SupervisedExecutions {
    */
   #takenLog(kept: KeptLog): KeptLog | undefined {
     if (this.#init.files !== undefined) return kept;
-    rm(kept.path, { force: true }, () => undefined);
+    for (const path of [kept.path, kept.indexPath])
+      if (path !== undefined) rm(path, { force: true }, () => undefined);
     return undefined;
   }
 
   #onEnd(active: ActiveExecution, line: Line): void {
     const { clock, observer } = this.#init;
-    const outcome = outcomeOfLine(line, timesOf(active, clock));
+    const { logIndex } = active;
+    const reported = outcomeOfLine(line, timesOf(active, clock));
+    const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
     const { kept, cached } = active;
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;

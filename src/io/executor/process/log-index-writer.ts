@@ -1,15 +1,29 @@
 /** Builds the index of a log (`core/lib/log-index.ts`) while the output arrives. */
+import { LOG_INDEX_INLINE_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { markLine, type LogMark, type StepBoundary } from '../../../core/lib/log-index.ts';
 import { LOG_TIME_GAP_MS, LOG_TIMES_PER_GAP, STEP_NAME_BYTES_MAX } from '../shared/limits.ts';
 import { clipText } from '../shared/tail.ts';
 
 export class LogIndexWriter {
-  #text = '';
+  #short: string | undefined = '';
+  #unwritten = '';
   #last: LogMark | undefined;
   #times = 0;
 
-  get text(): string {
-    return this.#text;
+  /** The whole index, or undefined if it is too long to be part of a result. */
+  get short(): string | undefined {
+    return this.#short;
+  }
+
+  get hasUnwritten(): boolean {
+    return this.#unwritten !== '';
+  }
+
+  /** Returns the text that was added since the last call. */
+  takeUnwritten(): string {
+    const text = this.#unwritten;
+    this.#unwritten = '';
+    return text;
   }
 
   /**
@@ -30,7 +44,10 @@ export class LogIndexWriter {
   }
 
   #add(mark: LogMark): void {
-    this.#text += markLine(mark, this.#last);
+    const line = markLine(mark, this.#last);
+    this.#unwritten += line;
+    const fits = (this.#short?.length ?? Infinity) + line.length <= LOG_INDEX_INLINE_LENGTH_MAX;
+    this.#short = fits ? this.#short + line : undefined;
     this.#last = mark;
   }
 }

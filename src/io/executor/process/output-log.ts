@@ -5,14 +5,20 @@
  *
  *     l7        the first LOG_HEAD_BYTES
  *     l7.1 …    the rest, in segments; the oldest is deleted once there are enough newer ones
+ *     l7.index  the timestamps and step boundaries, always written before the output they cover
  *
  * The files are joined when the execution ends. While too much output is waiting for the disk, the
  * pipe is not read and the process blocks. A write error ends the log but not the module, and the
  * tail is still kept.
  */
-import { open, rm, type FileHandle } from 'node:fs/promises';
-import type { StepEnd } from '../../../core/lib/log-index.ts';
+import { appendFile, open, rm, type FileHandle } from 'node:fs/promises';
+import {
+  LOG_INDEX_PIECE_LENGTH,
+  type StepBoundary,
+  type StepEnd,
+} from '../../../core/lib/log-index.ts';
 import { truncationMarker } from '../../../core/lib/truncation-marker.ts';
+import type { LogPiece } from '../../../ports/executor.ts';
 import {
   LOG_END_BYTES,
   LOG_FLUSH_MS,
@@ -52,6 +58,8 @@ export interface KeptLog {
   readonly path: string;
   readonly cut: number;
   readonly cutAt: number;
+  /** The file with the log's index, if the index is too long to be part of the result. */
+  readonly indexPath?: string;
 }
 
 /** Once this much output is pending, it is written without waiting for the flush timer. */
@@ -103,6 +111,16 @@ export class OutputLog {
     return this.#problem;
   }
 
+  /** The log's index if it is short, and '' if it is empty or has its own file. */
+  get shortIndex(): string {
+    return this.#index.short ?? '';
+  }
+
+  /** Whether the result can hold the whole log, so that no file has to be stored. */
+  get #isShort(): boolean {
+    return this.tail.isWhole && this.#index.short !== undefined;
+  }
+
   get full(): boolean {
     return this.#pendingBytes >= this.#sizes.pendingBytesMax;
   }
@@ -114,14 +132,13 @@ export class OutputLog {
   append(bytes: Uint8Array): boolean {
     if (bytes.byteLength === 0 || this.#finished) return true;
     this.tail.append(bytes);
+    if (this.#problem !== '') return true;
     this.#index.output(this.#length, Date.now());
     this.#length += bytes.byteLength;
-    if (this.#problem !== '') return true;
     this.#pending.push(bytes);
     this.#pendingBytes += bytes.byteLength;
     if (this.#pendingBytes >= Math.min(BATCH_BYTES, this.#sizes.pendingBytesMax)) this.#write();
-    else if (this.#pump === undefined)
-      this.#timer ??= setTimeout(() => this.#write(), LOG_FLUSH_MS);
+    else this.#writeSoon();
     return !this.full;
   }
 
@@ -130,13 +147,19 @@ export class OutputLog {
    * of the log show them.
    */
   beginStep(name: string): void {
-    this.#index.step(this.#length, Date.now(), { name });
+    this.#mark({ name });
   }
 
   /** Marks the end of a step, after its last output. A skipped step needs no `beginStep`. */
   endStep(name: string, { result, exitCode, durationMs }: StepEnd): void {
     const end = { result, exitCode, durationMs: Math.round(durationMs) };
-    this.#index.step(this.#length, Date.now(), { name, end });
+    this.#mark({ name, end });
+  }
+
+  #mark(boundary: StepBoundary): void {
+    if (this.#finished || this.#problem !== '') return;
+    this.#index.step(this.#length, Date.now(), boundary);
+    this.#writeSoon();
   }
 
   whenDrained(callback: () => void): void {
@@ -149,7 +172,7 @@ export class OutputLog {
    * exists. Otherwise it does nothing and returns false.
    */
   endWithoutFile(): boolean {
-    if (!this.tail.isWhole || this.#segment >= 0 || this.#pump !== undefined) return false;
+    if (!this.#isShort || this.#segment >= 0 || this.#pump !== undefined) return false;
     this.#finished = true;
     clearTimeout(this.#timer);
     this.#pending = [];
@@ -162,11 +185,11 @@ export class OutputLog {
   async finish(): Promise<KeptLog | undefined> {
     this.#finished = true;
     clearTimeout(this.#timer);
-    if (this.tail.isWhole) this.#pending = [];
+    if (this.#isShort) this.#discardPending();
     else this.#write();
     while (this.#pump !== undefined) await this.#pump;
     const kept =
-      this.tail.isWhole || this.#problem !== ''
+      this.#isShort || this.#problem !== ''
         ? undefined
         : await this.#join().catch((error: unknown) => this.#giveUp(error));
     await this.#handle?.close().catch(() => undefined);
@@ -174,7 +197,23 @@ export class OutputLog {
     if (kept === undefined && this.#segment >= 0)
       await rm(this.#path, { force: true }).catch(() => undefined);
     await this.#removeSegments(this.#firstSegment, this.#segment + 1);
+    const indexPath = indexPathOf(this.#path);
+    if (kept !== undefined && this.#index.short === undefined) return { ...kept, indexPath };
+    await rm(indexPath, { force: true }).catch(() => undefined);
     return kept;
+  }
+
+  get #hasPending(): boolean {
+    return this.#pending.length > 0 || this.#index.hasUnwritten;
+  }
+
+  #discardPending(): void {
+    this.#pending = [];
+    this.#index.takeUnwritten();
+  }
+
+  #writeSoon(): void {
+    if (this.#pump === undefined) this.#timer ??= setTimeout(() => this.#write(), LOG_FLUSH_MS);
   }
 
   #write(): void {
@@ -185,7 +224,7 @@ export class OutputLog {
       .finally(() => {
         this.#pump = undefined;
         // More output arrived while the last write was finishing.
-        if (this.#pending.length > 0) this.#write();
+        if (this.#hasPending) this.#write();
         this.#drained();
       });
   }
@@ -193,9 +232,12 @@ export class OutputLog {
   async #writeAll(): Promise<void> {
     // Yield first, so that `#pump` is assigned and `finish` can wait for it.
     await Promise.resolve();
-    while (this.#pending.length > 0) {
+    while (this.#hasPending) {
       const batch = this.#pending.length === 1 ? this.#pending[0]! : Buffer.concat(this.#pending);
       this.#pending = [];
+      const marks = this.#index.takeUnwritten();
+      if (this.#segment < 0) await this.#begin(0);
+      if (marks !== '') await appendFile(indexPathOf(this.#path), marks, { mode: 0o600 });
       await this.#writeParts(batch);
       this.#pendingBytes -= batch.byteLength;
       this.#drained();
@@ -272,7 +314,7 @@ export class OutputLog {
 
   #giveUp(error: unknown): undefined {
     this.#problem = error instanceof Error ? error.message : String(error);
-    this.#pending = [];
+    this.#discardPending();
     this.#pendingBytes = 0;
   }
 
@@ -285,6 +327,10 @@ export class OutputLog {
     for (let segment = from; segment < to; segment++)
       await rm(segmentPath(this.#path, segment), { force: true }).catch(() => undefined);
   }
+}
+
+function indexPathOf(path: string): string {
+  return `${path}.index`;
 }
 
 function segmentPath(path: string, segment: number): string {
@@ -329,6 +375,25 @@ export async function readLog(
   if (firstSegment > segment + 1) return readLog(live, from + room, length, sizes);
   const rest = await readSegment(segmentPath(path, segment + 1), 0, length - room);
   return { offset: from, bytes: Buffer.concat([bytes, rest]) };
+}
+
+/**
+ * Reads part of a live log together with its index from `indexFrom` on. While the rest of the index
+ * is longer than one piece, no output is returned, so that a reader never has output without its
+ * marks.
+ */
+export async function readIndexedLog(
+  live: LiveLog,
+  at: number,
+  length: number,
+  indexFrom: number,
+): Promise<LogPiece> {
+  const piece = await readLog(live, at, length);
+  const marks = await readSegment(indexPathOf(live.path), indexFrom, LOG_INDEX_PIECE_LENGTH);
+  const index = Buffer.from(marks).toString('latin1');
+  return index.length < LOG_INDEX_PIECE_LENGTH
+    ? { ...piece, index }
+    : { offset: at, bytes: new Uint8Array(0), index };
 }
 
 /** Returns no bytes if the file does not exist. */

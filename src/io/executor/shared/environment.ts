@@ -30,6 +30,8 @@ export function baseEnvironment(
     kept[name === 'PATH' ? name : written] = value;
   }
   kept['CI'] = 'true';
+  // Python buffers output to a pipe, so a module that is killed would lose what it had printed.
+  kept['PYTHONUNBUFFERED'] ??= '1';
   return kept;
 }
 

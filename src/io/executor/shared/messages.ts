@@ -3,7 +3,8 @@
  * framing.
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, stop
- *     supervisor → node   ready, note, log, kept, taken, cached, progress, checkpoint, absent, end
+ *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
+ *                         absent, end
  */
 import type { FileMarks, ModuleAction, OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';

@@ -174,7 +174,7 @@ class Supervisor {
     else job.start(body);
   }
 
-  #onEnd(...[id, head, values, log, problem, taken]: Parameters<JobEnd>): void {
+  #onEnd(...[id, head, values, log, problem, taken, logIndex = '']: Parameters<JobEnd>): void {
     // Jobs that are killed because the supervisor is exiting report no outcome. The node fails
     // them.
     if (this.#ending || !this.#jobs.delete(id)) return;
@@ -185,6 +185,7 @@ class Supervisor {
         message: `could not write a module's log to disk, so only its last lines are kept: ${problem}`,
       });
     if (log !== undefined) this.#writer.send('kept', id, JSON.stringify(log));
+    if (logIndex !== '' && problem === '') this.#writer.send('index', id, JSON.stringify(logIndex));
     for (let at = 0; at < taken.length; at += FILES_PER_LINE)
       this.#writer.send(
         'taken',

@@ -4,13 +4,14 @@ import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import type { LogEvent, LogPosition, NodeApi } from '../../../runtime/api.ts';
+import type { LogEvent, LogOptions, LogPosition, NodeApi } from '../../../runtime/api.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { openEventStream, type EventStream } from '../streams/event-stream.ts';
 import { SSE_STREAMS_MAX } from '../limits.ts';
 import { findInLog } from './log-search.ts';
 import { route } from '../server/route.ts';
-import { prefixedLines, runLog } from '../streams/run-log.ts';
+import { LineStamper } from '../streams/line-stamper.ts';
+import { prefixedLines, runLog, type RunLogEvent } from '../streams/run-log.ts';
 import {
   logHitsQuerySchema,
   logPositionSchema,
@@ -54,6 +55,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       // received those lines.
       const tail = seen === undefined ? query.tail : undefined;
       const log = api.log(run, module, {
+        ...detailsOf(query),
         follow: follow === 'true',
         signal: abortOf(reply),
         ...(attempt === undefined ? {} : { attempt }),
@@ -102,14 +104,16 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       query: runLogQuerySchema,
       answer: 'bytes',
     },
-    async ({ params: { run }, query: { follow, tail }, request }, reply) => {
+    async ({ params: { run }, query, request }, reply) => {
+      const { follow, tail } = query;
       const { runId } = await api.summary(run);
       const log = runLog(api, runId, {
+        ...detailsOf(query),
         follow: follow === 'true',
         signal: abortOf(reply),
         ...(tail === undefined ? {} : { tail }),
       });
-      if (!wantsEvents(request)) return sendText(reply, prefixedLines(log));
+      if (!wantsEvents(request)) return sendText(reply, prefixedLines(stampedRun(log)));
       return stream(
         reply,
         streams,
@@ -125,6 +129,18 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
   );
 }
 
+function detailsOf({
+  timestamps,
+  steps,
+}: {
+  readonly [name in 'timestamps' | 'steps']?: string | undefined;
+}): Pick<LogOptions, 'timestamps' | 'steps'> {
+  return {
+    ...(timestamps === 'true' && { timestamps: true }),
+    ...(steps === 'true' && { steps: true }),
+  };
+}
+
 function wantsEvents({ headers }: FastifyRequest): boolean {
   return headers.accept?.includes('text/event-stream') === true;
 }
@@ -138,7 +154,35 @@ function positionOf(id = '0'): LogPosition | undefined {
 }
 
 async function* bytesOf(log: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Array, void, void> {
-  for await (const event of log) if (event.type === 'output') yield event.bytes;
+  const stamper = new LineStamper();
+  for await (const event of log) {
+    const shown = stamped(event, stamper);
+    if (shown.type === 'output') yield shown.bytes;
+  }
+}
+
+async function* stampedRun(
+  log: AsyncIterable<RunLogEvent>,
+): AsyncGenerator<RunLogEvent, void, void> {
+  const stampers = new Map<string, LineStamper>();
+  for await (const { module, event } of log) {
+    const stamper = stampers.get(module) ?? new LineStamper();
+    if (event.type === 'end') stampers.delete(module);
+    else stampers.set(module, stamper);
+    yield { module, event: stamped(event, stamper) };
+  }
+}
+
+/** Writes the times of an `output` event into its lines. */
+function stamped(event: LogEvent, stamper: LineStamper): LogEvent {
+  if (event.type === 'execution') stamper.reset();
+  if (event.type !== 'output' || event.times === undefined) return event;
+  const { bytes, offset, times } = event;
+  return { ...event, bytes: stamper.stamp(bytes, { offset, times: times.map(withTimeText) }) };
+}
+
+function withTimeText<T extends { readonly at: number }>(timed: T): Omit<T, 'at'> & { at: string } {
+  return { ...timed, at: new Date(timed.at).toISOString() };
 }
 
 /** A server-sent event. */
@@ -282,8 +326,10 @@ function idAfter(event: LogEvent): string | undefined {
 }
 
 function presentLogEvent(event: LogEvent): LogEventJson {
+  if (event.type === 'step') return withTimeText(event);
   if (event.type !== 'output') return event;
-  const { bytes, ...rest } = event;
+  const { bytes, times, ...plain } = event;
+  const rest = times === undefined ? plain : { ...plain, times: times.map(withTimeText) };
   return isUtf8(bytes)
     ? { ...rest, text: Buffer.from(bytes).toString('utf8') }
     : { ...rest, base64: Buffer.from(bytes).toString('base64') };

@@ -432,8 +432,21 @@ const attemptSchema = z.coerce
   .max(RETRY_ATTEMPTS_MAX)
   .optional()
   .meta({ description: 'Include only this attempt' });
+const logDetails = {
+  timestamps: z.enum(['true', 'false']).optional().meta({
+    description:
+      'Prefix each line with the time it was printed, or add `times` to `output` events. Logs from earlier versions have no timestamps',
+  }),
+  steps: z
+    .enum(['true', 'false'])
+    .optional()
+    .meta({
+      description: 'Send a `step` event where a step begins or ends. Ignored for plain text',
+    }),
+};
 export const logQuerySchema = z
   .strictObject({
+    ...logDetails,
     attempt: attemptSchema,
     follow: followSchema,
     tail: tailSchema,
@@ -449,6 +462,7 @@ export const logQuerySchema = z
     'before cannot be combined with follow',
   );
 export const runLogQuerySchema = z.strictObject({
+  ...logDetails,
   follow: followSchema,
   tail: tailSchema.meta({
     description: 'Start with only the last N lines of each module, at most 1 MiB',

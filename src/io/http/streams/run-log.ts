@@ -3,7 +3,7 @@
  * order, and running modules are interleaved.
  */
 import { StringDecoder } from 'node:string_decoder';
-import type { LogEvent, ModuleView, NodeApi, RunEvent } from '../../../runtime/api.ts';
+import type { LogEvent, LogOptions, ModuleView, NodeApi, RunEvent } from '../../../runtime/api.ts';
 import { isFinalPhase } from '../../../runtime/node-api.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
 
@@ -13,7 +13,7 @@ export interface RunLogEvent {
   readonly event: LogEvent;
 }
 
-export interface RunLogOptions {
+export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps'> {
   readonly follow: boolean;
   /** Start with only the last N lines of each module. */
   readonly tail?: number;

@@ -1,4 +1,5 @@
 /** Response schemas for the events, progress and logs of a run. */
+import { stepResults } from '../../../core/lib/log-index.ts';
 import * as z from 'zod';
 import type { ClusterEvent, RunEvent, RunProgress } from '../../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
@@ -92,8 +93,31 @@ export const logEventSchema = z
         next: count,
         text: z.string().optional(),
         base64: z.string().optional(),
+        times: z
+          .array(z.strictObject({ offset: count, at: z.string() }))
+          .optional()
+          .meta({
+            description:
+              'With `timestamps`: when the output from each offset on was printed. Absent if the log has no timestamps',
+          }),
       })
       .meta({ description: 'Has `text`, or `base64` if the output is not valid UTF-8' }),
+    z
+      .strictObject({
+        type: z.literal('step'),
+        fence: count,
+        attempt: count,
+        number: count.meta({
+          description: 'Counts the boundaries of an execution; a resumed stream may repeat some',
+        }),
+        offset: count,
+        at: z.string(),
+        name: z.string(),
+        result: z.enum(stepResults).optional(),
+        exitCode: z.int().nullable().optional(),
+        durationMs: z.number().optional(),
+      })
+      .meta({ description: 'With `steps`: a step begins, or ends if `result` is set' }),
     z.strictObject({
       type: z.literal('lost'),
       fence: count,

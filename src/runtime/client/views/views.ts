@@ -17,7 +17,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
-import type { ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
+import type { LogRef, ModulePhase, RunPhase } from '../../../core/cell/spec/types.ts';
 import { shownError, shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
 import { passthroughFieldsOf } from '../../../records/module.ts';
 import { priorityOf } from '../../../core/plan/explain/competition.ts';
@@ -222,7 +222,7 @@ export function moduleView(
     exitCode: outcome?.exitCode ?? null,
     error: shownError(outcome?.error),
     tail: outcome?.tail ?? '',
-    log: outcome?.log ?? null,
+    log: shownLog(outcome?.log),
     earlierExecutions: module.executions.length,
     files: outcome?.files ?? {},
     holders: module.holders.map((holder) => ({
@@ -241,6 +241,13 @@ export function moduleView(
     ...passthroughFieldsOf(spec),
     ...conditionFieldsOf(spec, isExcused(module)),
   };
+}
+
+/** Omits the log's index, which readers get through the log itself. */
+function shownLog(log: LogRef | undefined): LogRef | null {
+  if (log === undefined) return null;
+  const { index: _index, ...shown } = log;
+  return shown;
 }
 
 function hedgeView(state: CellState, { hedge }: ModuleRecord): ModuleView['copy'] {
