@@ -1,5 +1,5 @@
 /**
- * The state machine of one `run:` module in the supervisor.
+ * The state machine of one `run:` or `steps:` module in the supervisor.
  *
  *     new ─▶ preparing ─▶ running ─▶ lingering ─▶ settling ─▶ ended       exited by itself
  *                            │           ▲
@@ -41,6 +41,11 @@ export interface RunHead extends JobHead {
   readonly env: Readonly<Record<string, string>>;
 }
 
+/** Starts the process of a job, like `startCommand`. */
+type StartProcess = (
+  init: Parameters<typeof startCommand>[0] & { readonly log: OutputLog },
+) => CommandProcess | undefined;
+
 /**
  * The states of a command. `code` is the reason it is being stopped, or '' if it exited by itself.
  */
@@ -58,6 +63,7 @@ export class CommandJob implements Job {
   readonly id: number;
   readonly exclusive: boolean;
   readonly #tools: CommandTools;
+  readonly #startProcess: StartProcess;
   readonly #head: RunHead;
   readonly #log: OutputLog;
   readonly #files: JobFiles;
@@ -72,8 +78,9 @@ export class CommandJob implements Job {
   #timers: NodeJS.Timeout[] = [];
   #timeout: NodeJS.Timeout | undefined;
 
-  constructor(id: number, head: RunHead, tools: CommandTools) {
+  constructor(id: number, head: RunHead, tools: CommandTools, start: StartProcess = startCommand) {
     this.id = id;
+    this.#startProcess = start;
     this.exclusive = head.exclusive;
     this.#head = head;
     this.#tools = tools;
@@ -135,7 +142,7 @@ export class CommandJob implements Job {
    */
   #run(folder: ExecutionDirectory, places: Readonly<Record<string, string>>): void {
     const { scope, boot } = this.#tools.init;
-    const process = startCommand({
+    const process = this.#startProcess({
       command: this.#head.command,
       folder,
       env: { ...this.#head.env, ...places },
@@ -247,8 +254,11 @@ export class CommandJob implements Job {
     const state = this.#state;
     if (state.name !== 'lingering') return;
     const { error } = state.process.exit;
+    // A step that failed decides the result, even if a later step then ran into the timeout.
+    const failedFirst =
+      state.code === 'MODULE_TIMEOUT' && state.process.failedStep?.wasCancelled === false;
     if (state.code === '' && error !== undefined) this.#end(notStarted(error));
-    else if (state.code === '') void this.#settle(state.process);
+    else if (state.code === '' || failedFirst) void this.#settle(state.process);
     else if (state.code === 'MODULE_TIMEOUT') void this.#settleLate(state.process);
     else this.#end(this.#stopped(state.code));
   }
@@ -273,7 +283,8 @@ export class CommandJob implements Job {
       memory: process.memory,
       head: this.#head,
       files: this.#files,
-      printed: () => this.#log.tail.text(),
+      printed: () => this.#tailOf(process),
+      error: process.failedStep?.error,
       madeAt: this.#madeAt,
       startedAt: this.#startedAt,
       tools: this.#tools,
@@ -290,14 +301,20 @@ export class CommandJob implements Job {
     const head: EndHead = {
       code,
       message,
+      ...(code === '' || !process?.failedStep?.name ? {} : { step: process.failedStep.name }),
       exitCode: process?.exit.code ?? null,
       durationMs: performance.now() - this.#startedAt,
-      tail: tailAtEnd(this.#log.tail.text(), code, message, began),
+      tail: tailAtEnd(this.#tailOf(process), code, message, began),
       ...memoryOf(process?.memory),
     };
     endWithLog(this.id, this.#log, JSON.stringify(head), values, this.#tools.onEnd, taken);
     const isBrief = code === '' && head.durationMs < BRIEF_MS;
     this.#files.end(isBrief && process?.exit.isAlone === true && process.outputEnded);
+  }
+
+  /** Returns the last lines of the step that failed, or else of the whole log. */
+  #tailOf(process: CommandProcess | undefined): string {
+    return process?.failedStep?.tail ?? this.#log.tail.text();
   }
 
   #stopped(code: ErrorCode): Verdict {

@@ -4,6 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
+import type { ErrorCode } from '../../../../errors.ts';
 import type { Progress } from '../../../../ports/executor.ts';
 import { treeOf, type JobTools } from '../job.ts';
 import type { LaunchRequest } from './launcher-program.ts';
@@ -46,7 +47,7 @@ export interface CommandInit {
    * processes to kill.
    */
   readonly mark: string;
-  readonly log: OutputLog;
+  readonly log: Pick<OutputLog, 'append' | 'whenDrained'>;
   readonly tools: Pick<
     CommandTools,
     'init' | 'shell' | 'pipes' | 'launchers' | 'killer' | 'memory'
@@ -62,7 +63,7 @@ export interface CommandInit {
  * Starts the shell. Returns undefined if that fails, and calls `onStartFailed` with the reason.
  * Throws file-system errors and the errors of `spawn`.
  */
-export function startCommand(init: CommandInit): CommandProcess | undefined {
+export function startCommand(init: CommandInit): ShellProcess | undefined {
   const { log, tools } = init;
   const start = startOf(init);
   const pipe: OutputPipe = new OutputPipe(
@@ -80,7 +81,7 @@ export function startCommand(init: CommandInit): CommandProcess | undefined {
     init.onExit();
   };
   const pid = launched(start, pipe, tools.launchers, onEnd) ?? spawned(start, pipe, init, onEnd);
-  const process = pid === undefined ? undefined : new CommandProcess(pid, pipe, init);
+  const process = pid === undefined ? undefined : new ShellProcess(pid, pipe, init);
   return process;
 }
 
@@ -154,7 +155,32 @@ function spawned(
   return child.pid;
 }
 
-export class CommandProcess {
+/** The step that decides the result of a failed module. */
+export interface StepFailure {
+  /** The step's name, or '' if the error belongs to no step. */
+  readonly name: string;
+  /** The end of the step's output. */
+  readonly tail: string;
+  /** The error, unless it follows from the step's exit status. */
+  readonly error: { readonly code: ErrorCode; readonly message: string } | undefined;
+  /** Whether the module had been cancelled or had timed out before the step ended. */
+  readonly wasCancelled: boolean;
+}
+
+/** What a job runs: one shell, or a sequence of steps that behaves like one. */
+export interface CommandProcess extends Omit<
+  ShellProcess,
+  'pid' | 'memory' | 'ended' | 'killDescendants'
+> {
+  readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
+  /** The process group of a single shell. */
+  readonly pid?: number;
+  /** The process groups of the steps that may still have processes. */
+  readonly groups?: readonly number[];
+  readonly failedStep?: StepFailure | undefined;
+}
+
+export class ShellProcess {
   /** The ID of the shell's process and of its process group. */
   readonly pid: number;
   readonly #pipe: OutputPipe;
@@ -225,6 +251,11 @@ export class CommandProcess {
   /** Sends SIGKILL to the whole process tree, until no killable process is left. */
   async killTree(): Promise<void> {
     await this.#killer.kill(this.#tree);
+  }
+
+  /** Like `killTree`, but spares the module's processes that do not descend from this shell. */
+  async killDescendants(): Promise<void> {
+    await this.#killer.kill({ ...this.#tree, owns: () => false });
   }
 
   /** Returns the command's progress, or undefined if it has not changed since the last call. */

@@ -33,6 +33,8 @@ export interface Verdict {
 /** The facts about an exited command from which its result is determined. */
 export interface EndedCommand {
   readonly exit: CommandExit;
+  /** The error of a step that failed for a reason other than its exit status. */
+  readonly error?: { readonly code: ErrorCode; readonly message: string } | undefined;
   readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
   readonly head: JobHead;
   readonly files: JobFiles;
@@ -58,6 +60,9 @@ export async function verdictOn(command: EndedCommand): Promise<Verdict> {
 
 async function outcomeOf(command: EndedCommand): Promise<Verdict> {
   const { code, signal } = command.exit;
+  if (command.error?.code.startsWith('NODE_') === true) return command.error;
+  if (command.error !== undefined)
+    return failure(command, command.error.code, command.error.message);
   if (code === 0) return success(command);
   if (endedByStopSignal(signal, code) && !stoppedFromOutside(command))
     await setTimeout(SIGNAL_SPREAD_MS);

@@ -3,6 +3,7 @@ import { withServiceScript } from '../../../../core/lib/service-script.ts';
 import type { Execution } from '../../../../ports/executor.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import type { ActionOf, Driver } from '../driver.ts';
+import type { JobTools } from '../job.ts';
 import { CommandJob, type RunHead } from './command-job.ts';
 import type { CommandTools } from './command-process.ts';
 import { DaemonSweeper } from './daemon-sweeper.ts';
@@ -21,36 +22,47 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   }),
 
   createJobFactory(shared) {
-    const { init, signals } = shared;
-    const path = init.env['PATH'] ?? '';
-    const launchers = new Launchers({
-      perl: findPerl(path),
-      countMax: init.launchersMax,
-      mark: `${init.scope}/${init.boot}-launcher`,
-      signals,
-      // A launcher is the parent of its command. If it is killed, the command's exit is never
-      // reported, so treat that like the death of the supervisor.
-      onLost: () => shared.onFatal('the launcher process of a running command was killed'),
-    });
-    const sweeper = new DaemonSweeper(shared, launchers);
-    const tools: CommandTools = {
-      ...shared,
-      shell: findShell(path),
-      launchers,
-      onEnd: (...end) => {
-        shared.onEnd(...end);
-        sweeper.schedule();
-      },
-    };
+    const tools = commandToolsOf(shared);
     return { create: (id, head) => new CommandJob(id, head as RunHead, tools) };
   },
 };
+
+const toolsBySupervisor = new WeakMap<JobTools, CommandTools>();
+
+/** Returns the tools for running shells. All drivers of a supervisor share one pool of launchers. */
+export function commandToolsOf(shared: JobTools): CommandTools {
+  const known = toolsBySupervisor.get(shared);
+  if (known !== undefined) return known;
+  const { init, signals } = shared;
+  const path = init.env['PATH'] ?? '';
+  const launchers = new Launchers({
+    perl: findPerl(path),
+    countMax: init.launchersMax,
+    mark: `${init.scope}/${init.boot}-launcher`,
+    signals,
+    // A launcher is the parent of its command. If it is killed, the command's exit is never
+    // reported, so treat that like the death of the supervisor.
+    onLost: () => shared.onFatal('the launcher process of a running command was killed'),
+  });
+  const sweeper = new DaemonSweeper(shared, launchers);
+  const tools: CommandTools = {
+    ...shared,
+    shell: findShell(path),
+    launchers,
+    onEnd: (...end) => {
+      shared.onEnd(...end);
+      sweeper.schedule();
+    },
+  };
+  toolsBySupervisor.set(shared, tools);
+  return tools;
+}
 
 /**
  * Adds the SKEIN_* variables to `pipelineEnv`. They take precedence, so that a module's `env`
  * cannot override values such as SKEIN_RUN_ID.
  */
-function commandEnvironment(
+export function commandEnvironment(
   execution: Execution,
   pipelineEnv: Readonly<Record<string, string>>,
   nodeName: string,

@@ -32,6 +32,8 @@ export class Launchers {
    * a burst would start a new launcher.
    */
   #newest: Launcher | undefined;
+  /** The commands whose leftover processes must stay alive, by process ID. */
+  readonly #kept = new Set<number>();
   #askedAt = -Infinity;
   #failedAt = -Infinity;
 
@@ -56,6 +58,16 @@ export class Launchers {
     return bytes === undefined ? undefined : this.#ready.pop()?.launch(bytes, onEnd);
   }
 
+  /** Exempts the leftover processes of a command, such as a step, from `dismissHolding`. */
+  keep(pid: number): void {
+    this.#kept.add(pid);
+  }
+
+  /** Undoes `keep`. */
+  release(pid: number): void {
+    this.#kept.delete(pid);
+  }
+
   /**
    * Dismisses the launchers that hold leftover processes of finished modules.
    * @param isRunning Whether the module whose command has this process ID is still running.
@@ -63,7 +75,7 @@ export class Launchers {
    */
   dismissHolding(isRunning: (pid: number) => boolean): number[] {
     const holding = [...this.#all].filter(
-      ({ holdsFor }) => holdsFor !== undefined && !isRunning(holdsFor),
+      ({ holdsFor }) => holdsFor !== undefined && !isRunning(holdsFor) && !this.#kept.has(holdsFor),
     );
     for (const launcher of holding) launcher.dismiss();
     return holding.map(({ pid }) => pid);
