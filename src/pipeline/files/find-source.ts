@@ -1,5 +1,5 @@
 /** Finds the files that a pipeline's `source` selects, applying ignore files. */
-import { accessSync, constants, lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import { accessSync, constants, lstatSync, readlinkSync } from 'node:fs';
 import type { Dirent } from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -8,10 +8,14 @@ import { marksOf } from '../../core/cell/spec/files.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { normalizeRelativePath } from '../fields/module/source.ts';
-import { IgnoreRules, patternFrom, repositoryOf } from './ignore-rules.ts';
+import { isWithin, realOf } from '../git/run-git.ts';
+import { exclusionsFrom, patternFrom, splitClimb } from './ignore-rules.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
 import { largestDirectory } from './largest-directory.ts';
+import { SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
+import { SourceProblem } from './source-problem.ts';
+import { contentWarnings, isLfsPointer, listOfPaths } from './source-warnings.ts';
 
 /** A local source file and its metadata at the time it was found. */
 export interface LocalFile {
@@ -41,22 +45,14 @@ export interface FoundSource {
    * symlinks to files that are not included.
    */
   readonly leftOut: readonly string[];
+  /** Each warning continues a sentence that starts with "`source`". */
+  readonly warnings: readonly string[];
   /**
    * Explains why a path is not among the source files. Returns the name of the ignore file that
    * excludes it, '' if no ignore file does, or undefined if the path is included.
    * @param where The path relative to `root`.
    */
   readonly excludedBy: (where: string) => string | undefined;
-}
-
-/** An error whose message continues a sentence that starts with "`source`". */
-export class SourceProblem extends Error {
-  readonly hint: string;
-
-  constructor(message: string, hint = '') {
-    super(message);
-    this.hint = hint;
-  }
 }
 
 const isWindows = process.platform === 'win32';
@@ -68,37 +64,64 @@ const TURN_MS = 10;
  * name the largest directory.
  */
 const COUNTING_MS = 1500;
-/** The maximum number of files that a message lists. */
-const NAMED_MAX = 3;
 
 /**
  * @param patterns The validated patterns of `source`.
  * @param directory The directory of the pipeline file.
+ * @param out The directory for downloaded artifacts, which is left out.
  * @throws SourceProblem
  */
 export async function findSource(
   patterns: readonly string[],
   directory: string,
+  out?: string,
 ): Promise<FoundSource> {
   const wanted = patterns.filter((pattern) => !pattern.startsWith('!')).map(normalizeRelativePath);
   const excluded = patterns
     .filter((pattern) => pattern.startsWith('!'))
     .map((pattern) => normalizeRelativePath(pattern.slice(1)));
   // Patterns may start with `../`. The highest directory that they reach becomes the root.
-  const climbs = Math.max(0, ...wanted.map((pattern) => /^(?:\.\.\/?)*/.exec(pattern)![0].length));
-  const root = path.resolve(directory, '../'.repeat(Math.ceil(climbs / 3)));
-  const search = new Search(root, path.resolve(directory), excluded);
+  const climb = '../'.repeat(
+    Math.max(0, ...wanted.map((each) => splitClimb(each).climb.length / 3)),
+  );
+  const written = path.resolve(directory, climb);
+  const root = realOf(written) ?? written;
+  const base = path.join(root, path.relative(written, directory));
+  const filter = await SourceFilter.of(root, base, excluded);
+  const search = new Search(root, base, filter, out === undefined ? undefined : realOf(out));
   for (const pattern of wanted) await search.add(pattern);
-  return search.found();
+  const found = search.found();
+  const misplaced = root === base ? [] : misplacedExclusions(excluded, climb, found);
+  return { ...found, warnings: [...found.warnings, ...misplaced] };
+}
+
+/** Warns about `!` patterns that look as if they were meant to be relative to the root. */
+function misplacedExclusions(
+  excluded: readonly string[],
+  climb: string,
+  { root, files }: FoundSource,
+): string[] {
+  const sent = [...files.values()];
+  return excluded.flatMap((pattern) => {
+    if (splitClimb(pattern).climb !== '') return [];
+    const matches = exclusionsFrom([pattern], root);
+    const missed = sent.find(({ file }) => matches(file, false));
+    if (missed === undefined) return [];
+    return `includes ${quote(missed.path)}, because ${quote(`!${pattern}`)} is relative to the pipeline file; to exclude it, write ${quote(`!${climb}${pattern}`)}`;
+  });
 }
 
 class Search {
+  /** The real path of the directory that becomes the working directory. */
   readonly #root: string;
-  readonly #realRoot: string;
   readonly #directory: string;
-  /** The highest directory whose ignore files apply: the repository root, if there is one. */
-  readonly #top: string;
-  readonly #excluded: readonly string[];
+  readonly #filter: SourceFilter;
+  /** The real path of the directory for downloaded artifacts. */
+  readonly #out: string | undefined;
+  /** What excludes each entry that the search skipped, by its path relative to the root. */
+  readonly #skipped = new Map<string, string>();
+  readonly #pointers: string[] = [];
+  readonly #emptySubmodules = new Set<string>();
   readonly #files = new Map<string, LocalFile>();
   readonly #folders = new Map<string, FileMarks>();
   readonly #links = new Map<string, string>();
@@ -108,23 +131,20 @@ class Search {
   #turnEnds = performance.now() + TURN_MS;
   #countingEnds = 0;
 
-  constructor(root: string, directory: string, excluded: readonly string[]) {
+  constructor(root: string, directory: string, filter: SourceFilter, out: string | undefined) {
     this.#root = root;
-    this.#realRoot = realOf(root) ?? root;
     this.#directory = directory;
-    this.#top = repositoryOf(root);
-    this.#excluded = excluded;
+    this.#filter = filter;
+    this.#out = out;
   }
 
   async add(pattern: string): Promise<void> {
     const place = path.resolve(this.#directory, pattern);
     const there = lstatSync(place, { throwIfNoEntry: false });
-    const where = this.#below(place);
-    if (there?.isDirectory() === true) {
-      const rules = this.#rulesFor(where);
-      const isOut = where !== '' && rules.ignoredBy(where, true) !== undefined;
-      await this.#walk(where, isOut ? rules.below(where) : rules);
-    } else if (there !== undefined) this.#take(place, there.isSymbolicLink());
+    const where = this.#filter.below(place);
+    if (there?.isDirectory() === true)
+      await this.#walk(where, await this.#filter.above(where, true));
+    else if (there !== undefined) this.#take(place, there.isSymbolicLink());
     else if (/[*?[{]/.test(pattern)) await this.#match(pattern);
     else
       throw new SourceProblem(
@@ -143,12 +163,12 @@ class Search {
     const start = path.resolve(this.#directory, fixed);
     const before = this.#files.size + this.#links.size;
     if (lstatSync(start, { throwIfNoEntry: false })?.isDirectory() === true) {
-      const where = this.#below(start);
+      const where = this.#filter.below(start);
       const fits = patternFrom(
         parts.slice(fixed === '' ? 0 : fixed.split('/').length).join('/'),
         where,
       );
-      await this.#walk(where, this.#rulesFor(where), fits);
+      await this.#walk(where, await this.#filter.above(where, false), fits);
     }
     if (this.#files.size + this.#links.size === before)
       throw new SourceProblem(
@@ -156,70 +176,60 @@ class Search {
       );
   }
 
-  /**
-   * Converts an absolute path to one relative to `#top`, as ignore rules expect. Returns '' for
-   * `#top` itself.
-   */
-  #below(place: string): string {
-    return toSlashes(path.relative(this.#top, place));
-  }
-
-  /** Returns the ignore rules that apply in the parent directory of `where`. */
-  #rulesFor(where: string): IgnoreRules {
-    let rules = IgnoreRules.of(this.#top, this.#below(this.#directory), this.#excluded);
-    const parts = where === '' ? [] : where.split('/');
-    for (let depth = 0; depth < parts.length; depth++) {
-      const folder = parts.slice(0, depth).join('/');
-      rules = this.#readable(folder, () =>
-        rules.in(this.#top, folder, new Set(readdirSync(path.join(this.#top, folder)))),
-      );
-    }
-    return rules;
-  }
-
-  #readable<T>(where: string, read: () => T): T {
-    try {
-      return read();
-    } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      throw new SourceProblem(
-        `cannot read ${quote(where === '' ? '.' : where)}: ${code === 'EACCES' || code === 'EPERM' ? 'permission denied' : message}`,
-        'add it to .skeinignore if no module needs it',
-      );
-    }
-  }
-
   /** @param fits If given, only the files that it accepts are added. */
-  async #walk(where: string, above: IgnoreRules, fits?: (where: string) => boolean): Promise<void> {
-    const folder = path.join(this.#top, where);
-    const entries = this.#readable(where, () => readdirSync(folder, { withFileTypes: true }));
-    const rules = this.#readable(where, () =>
-      above.in(
-        this.#top,
-        where,
-        new Set(entries.filter((entry) => entry.isFile()).map(({ name }) => name)),
-      ),
-    );
+  async #walk(
+    where: string,
+    above: DirectoryRules,
+    fits?: (where: string) => boolean,
+  ): Promise<void> {
+    const folder = path.join(this.#filter.top, where);
+    const open = await this.#filter.open(where, above);
     if (fits === undefined) this.#keepFolder(folder);
-    for (const entry of entries) {
+    if (open.entries.length === 0 && this.#filter.git.isSubmodule(where))
+      this.#emptySubmodules.add(this.#inRoot(folder));
+    for (const entry of open.entries) {
       if (performance.now() > this.#turnEnds) await this.#turn();
       const inner = where === '' ? entry.name : `${where}/${entry.name}`;
+      const file = path.join(folder, entry.name);
       const isFolder = entry.isDirectory();
-      if (rules.ignoredBy(inner, isFolder) !== undefined) continue;
-      if (isFolder) await this.#walk(inner, rules, fits);
-      else if (fits?.(inner) !== false) this.#takeEntry(path.join(folder, entry.name), entry);
+      // git does not list sockets and pipes, but the user is told that they are skipped.
+      const isSpecial = !isFolder && !entry.isFile() && !entry.isSymbolicLink();
+      const by =
+        this.#filter.excludedBy(inner, isFolder, isSpecial ? { ...open, isListed: false } : open) ??
+        (this.#isOut(file, entry) ? '`--out`' : undefined);
+      if (by !== undefined) this.#skipped.set(this.#inRoot(file), by);
+      else if (isFolder) await this.#walk(inner, open, fits);
+      else if (fits?.(inner) === false) continue;
+      else if (isSpecial) this.#leftOut.push(this.#inRoot(file));
+      else this.#take(file, entry.isSymbolicLink());
     }
+  }
+
+  /** Whether an entry is the directory for downloaded artifacts, or a symlink to it. */
+  #isOut(file: string, entry: Dirent): boolean {
+    if (this.#out === undefined || isWithin(this.#directory, this.#out)) return false;
+    return (entry.isSymbolicLink() ? realOf(file) : file) === this.#out;
+  }
+
+  #outWarnings(): string[] {
+    const out = this.#out;
+    if (out === undefined) return [];
+    if ([...this.#files.values()].some(({ file }) => file.startsWith(path.join(out, path.sep))))
+      return [
+        'includes files in the `--out` directory, so later runs may send the downloaded artifacts too; choose a separate directory',
+      ];
+    const isSkipped = this.#skipped.get(this.#inRoot(out)) === '`--out`';
+    return isSkipped && this.#filter.git.isTracked(this.#filter.below(out))
+      ? [
+          `leaves out the tracked files in ${quote(this.#inRoot(out))}, which is the \`--out\` directory`,
+        ]
+      : [];
   }
 
   async #turn(): Promise<void> {
     this.#checkLimits();
     await setImmediate();
     this.#turnEnds = performance.now() + TURN_MS;
-  }
-
-  #takeEntry(file: string, entry: Dirent): void {
-    if (entry.isFile() || entry.isSymbolicLink()) this.#take(file, entry.isSymbolicLink());
-    else this.#leftOut.push(this.#inRoot(file));
   }
 
   #inRoot(file: string): string {
@@ -253,6 +263,7 @@ class Search {
     }
     const size = Number(there.size);
     this.#bytes += size;
+    if (isLfsPointer(file, size)) this.#pointers.push(where);
     this.#files.set(where, {
       file,
       path: where,
@@ -292,15 +303,19 @@ class Search {
       links,
       bytes: this.#bytes,
       leftOut: this.#leftOut,
+      warnings: [
+        ...this.#filter.warnings,
+        ...contentWarnings(this.#pointers, [...this.#emptySubmodules]),
+        ...this.#outWarnings(),
+      ],
       excludedBy: (where) => this.#awayBy(where),
     };
   }
 
   #refuse(names: readonly string[], why: string): void {
     if (names.length === 0) return;
-    const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
     throw new SourceProblem(
-      `includes ${names.slice(0, NAMED_MAX).map(quote).join(', ')}${more}, which ${why}`,
+      `includes ${listOfPaths(names)}, which ${why}`,
       'add files that no module needs to .skeinignore',
     );
   }
@@ -313,7 +328,7 @@ class Search {
     for (const [where, file] of this.#links) {
       const target = this.#inRoot(path.resolve(path.dirname(file), readlinkSync(file)));
       const real = realOf(file);
-      const place = real === undefined ? '' : toSlashes(path.relative(this.#realRoot, real));
+      const place = real === undefined ? '' : toSlashes(path.relative(this.#root, real));
       const to = [target, place].find(comesAlong);
       if (to !== undefined && real !== undefined) inside.set(where, to);
       else if (/^\.\.(?:\/|$)/.test(place) || path.isAbsolute(place)) outside.push(where);
@@ -325,25 +340,11 @@ class Search {
 
   #awayBy(where: string): string | undefined {
     if (this.#files.has(where) || this.#links.has(where)) return undefined;
-    const parts = this.#below(path.join(this.#root, where)).split('/');
+    const parts = where.split('/');
     for (let depth = 1; depth <= parts.length; depth++) {
-      const part = parts.slice(0, depth).join('/');
-      const by = this.#rulesFor(part).ignoredBy(part, depth < parts.length);
+      const by = this.#skipped.get(parts.slice(0, depth).join('/'));
       if (by !== undefined) return by;
     }
     return '';
   }
-}
-
-/** Resolves symlinks. Returns undefined for a broken link. */
-function realOf(file: string): string | undefined {
-  try {
-    return realpathSync(file);
-  } catch {
-    return undefined;
-  }
-}
-
-function toSlashes(place: string): string {
-  return path.sep === '/' ? place : place.split(path.sep).join('/');
 }

@@ -3,13 +3,13 @@
  * parent directories of the repository, and `.skeinignore` files override them. Paths are relative
  * to the top directory and separated by `/`.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 
 /**
- * Files that are ignored by default because they may contain secrets. They are uploaded only if
- * `source` names them explicitly.
+ * Files that are ignored by default because they may contain secrets. They are uploaded only if git
+ * tracks them or `source` names them explicitly.
  */
 const AWAY = ['.git', '.env'];
 /** Like Git, ignore case on systems whose file systems usually do. */
@@ -21,32 +21,62 @@ interface Rule {
   readonly mark: string;
 }
 
-export class IgnoreRules {
-  readonly #git: readonly Rule[];
-  readonly #own: readonly Rule[];
-  /** The `!` patterns of the pipeline's `source`. They override all other rules. */
-  readonly #excluded: readonly Rule[];
-  readonly #matcher: Ignore;
+/** What git reports about a path. Undefined if git was not asked, so that only the rules decide. */
+export type GitView = 'tracked' | 'untracked' | 'ignored' | undefined;
 
-  private constructor(git: readonly Rule[], own: readonly Rule[], excluded: readonly Rule[]) {
-    this.#git = git;
-    this.#own = own;
-    this.#excluded = excluded;
-    this.#matcher = ignore(options).add([...git, ...own, ...excluded]);
+/** A list of rules, of which the last that matches decides. */
+class RuleList {
+  readonly rules: readonly Rule[];
+  #matcher: Ignore | undefined;
+
+  constructor(...lists: readonly (readonly Rule[])[]) {
+    this.rules = lists.flat();
+  }
+
+  ignoredBy(where: string): string | undefined {
+    if (this.rules.length === 0) return undefined;
+    const { ignored, rule } = (this.#matcher ??= ignore(options).add([...this.rules])).test(where);
+    return ignored ? (rule?.mark ?? '') : undefined;
+  }
+}
+
+export class IgnoreRules {
+  readonly #git: RuleList;
+  readonly #away: readonly Rule[];
+  /** The rules of `.skeinignore` files. */
+  readonly #own: RuleList;
+  readonly #awayAndOwn: RuleList;
+  readonly #all: RuleList;
+
+  private constructor(git: readonly Rule[], away: readonly Rule[], own: readonly Rule[]) {
+    this.#git = new RuleList(git);
+    this.#away = away;
+    this.#own = new RuleList(own);
+    this.#awayAndOwn = new RuleList(this.#away, own);
+    this.#all = new RuleList(git, this.#away, own);
   }
 
   /**
-   * Returns the rules that apply to a whole repository, or to a directory outside any repository.
-   * @param folder The pipeline's directory.
-   * @param excluded The pipeline's `!` patterns, relative to `folder`.
+   * Returns rules that start afresh in a directory. Outer ignore files do not apply to an ignored
+   * directory that `source` names explicitly.
    */
-  static of(top: string, folder: string, excluded: readonly string[]): IgnoreRules {
-    const file = path.join(top, '.git', 'info', 'exclude');
-    return new IgnoreRules(
-      existsSync(file) ? rulesOf(file, '', '.git/info/exclude') : [],
-      AWAY.map((pattern) => ({ pattern, mark: '' })),
-      excluded.map((pattern) => ({ pattern: rebased(`/${pattern}`, folder), mark: '`source`' })),
-    );
+  static startingAt(folder: string): IgnoreRules {
+    const away = AWAY.map((pattern) => ({ pattern: rebased(pattern, folder), mark: '' }));
+    return new IgnoreRules([], away, []);
+  }
+
+  /**
+   * Returns the rules for the top of a project or a nested checkout, to which outer `.gitignore`
+   * files do not apply.
+   * @param global The path of the user's global ignore file.
+   */
+  forProject(top: string, folder: string, global: string): IgnoreRules {
+    const exclude = path.posix.join(folder, '.git/info/exclude');
+    const git = [
+      ...rulesIfPresent(global, folder, global),
+      ...rulesIfPresent(excludeFileOf(path.join(top, folder)), folder, exclude),
+    ];
+    return new IgnoreRules(git, this.#away, this.#own.rules);
   }
 
   /**
@@ -62,29 +92,41 @@ export class IgnoreRules {
     const own = read('.skeinignore');
     return git.length + own.length === 0
       ? this
-      : new IgnoreRules([...this.#git, ...git], [...this.#own, ...own], this.#excluded);
-  }
-
-  /**
-   * Returns the rules to apply inside a directory that is ignored but that `source` names
-   * explicitly. Rules from outer ignore files are dropped.
-   */
-  below(folder: string): IgnoreRules {
-    return new IgnoreRules(
-      [],
-      AWAY.map((pattern) => ({ pattern: rebased(pattern, folder), mark: '' })),
-      this.#excluded,
-    );
+      : new IgnoreRules([...this.#git.rules, ...git], this.#away, [...this.#own.rules, ...own]);
   }
 
   /**
    * Returns the file whose rule ignores the path, '' for a built-in rule, or undefined if the path
    * is not ignored.
    */
-  ignoredBy(where: string, isFolder: boolean): string | undefined {
-    const { ignored, rule } = this.#matcher.test(isFolder ? `${where}/` : where);
-    return ignored ? (rule?.mark ?? '') : undefined;
+  ignoredBy(where: string, isFolder: boolean, view?: GitView): string | undefined {
+    const tested = isFolder ? `${where}/` : where;
+    if (view === 'tracked') return this.#own.ignoredBy(tested);
+    if (view === 'untracked') return this.#awayAndOwn.ignoredBy(tested);
+    const by = this.#all.ignoredBy(tested);
+    // git lists no empty directories, so the rules decide about them.
+    if (by !== undefined || view === undefined || isFolder) return by;
+    // A file that git ignores is included only if `.skeinignore` overrides the rule.
+    return this.#git.ignoredBy(tested) === undefined ? 'git' : undefined;
   }
+}
+
+/** Returns the path of a checkout's `info/exclude`, which linked worktrees share. */
+function excludeFileOf(checkout: string): string {
+  const entry = path.join(checkout, '.git');
+  const link = isFile(entry) ? /^gitdir: (.+)/.exec(readFileSync(entry, 'utf8'))?.[1] : undefined;
+  const own = path.resolve(checkout, link ?? '.git');
+  const pointer = path.join(own, 'commondir');
+  const common = isFile(pointer) ? readFileSync(pointer, 'utf8').trim() : '';
+  return path.resolve(own, common, 'info', 'exclude');
+}
+
+function isFile(file: string): boolean {
+  return existsSync(file) && statSync(file).isFile();
+}
+
+function rulesIfPresent(file: string, folder: string, mark: string): Rule[] {
+  return isFile(file) ? rulesOf(file, folder, mark) : [];
 }
 
 function rulesOf(file: string, folder: string, mark: string): Rule[] {
@@ -113,14 +155,6 @@ function literal(where: string): string {
   return where.replaceAll(/[\\*?[\]!# ]/g, String.raw`\$&`);
 }
 
-/** Returns the root of the enclosing Git repository, or the directory itself if there is none. */
-export function repositoryOf(folder: string): string {
-  for (let at = folder; ; at = path.dirname(at)) {
-    if (existsSync(path.join(at, '.git'))) return at;
-    if (path.dirname(at) === at) return folder;
-  }
-}
-
 /**
  * Returns a matcher for a `source` pattern. The syntax is that of ignore files plus `{a,b}`,
  * anchored to `folder`.
@@ -130,6 +164,36 @@ export function patternFrom(pattern: string, folder: string): (where: string) =>
     withoutBraces(pattern).map((each) => rebased(`/${each}`, folder)),
   );
   return (where) => matcher.ignores(where);
+}
+
+/**
+ * Returns a matcher for the `!` patterns of `source`. It takes absolute paths, so that a pattern may
+ * start with any number of `../`.
+ * @param directory The directory that the patterns are relative to.
+ */
+export function exclusionsFrom(
+  patterns: readonly string[],
+  directory: string,
+): (file: string, isFolder: boolean) => boolean {
+  if (patterns.length === 0) return () => false;
+  const fromRoot = (file: string): string =>
+    file.slice(path.parse(file).root.length).replaceAll(path.sep, '/');
+  const matcher = ignore({ ...options, allowRelativePaths: true }).add(
+    patterns
+      .flatMap((pattern) => [pattern, ...withoutBraces(pattern)])
+      .map((pattern) => {
+        const { climb, rest } = splitClimb(pattern);
+        return rebased(`/${rest || '*'}`, fromRoot(path.resolve(directory, climb)));
+      }),
+  );
+  return (file, isFolder) => matcher.ignores(fromRoot(file) + (isFolder ? '/' : ''));
+}
+
+/** Splits a pattern into its leading `../` parts and the rest. */
+export function splitClimb(pattern: string): { readonly climb: string; readonly rest: string } {
+  const normal = path.posix.normalize(`${pattern || '.'}/`).replace(/^\.\//, '');
+  const [climb] = /^(?:\.\.\/)*/.exec(normal)!;
+  return { climb, rest: normal.slice(climb.length, -1) };
 }
 
 /** Expands braces: `*.{c,h}` becomes `*.c` and `*.h`. */

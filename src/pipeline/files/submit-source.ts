@@ -5,8 +5,10 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SOURCE_DIRECTORIES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { Problems, quote } from '../text/problems.ts';
-import { findSource, SourceProblem, type FoundSource, type LocalFile } from './find-source.ts';
+import { findSource, type FoundSource, type LocalFile } from './find-source.ts';
 import type { BlobPlace, NamedBlob } from './param-files.ts';
+import { SourceProblem } from './source-problem.ts';
+import { withRepository } from './source-repository.ts';
 import { isIn, sourceTree } from './source-tree.ts';
 import { putTree, type SourceProgress } from './submit-files.ts';
 
@@ -15,14 +17,18 @@ export type { SourceProgress };
 /**
  * Finds the local files that the pipeline's `source` selects. Returns undefined if no module uses
  * source files.
+ * @param out The directory for downloaded artifacts, which is left out.
  * @throws SkeinError PIPELINE_INVALID
  */
-export async function foundSource(pipeline: Pipeline): Promise<FoundSource | undefined> {
+export async function foundSource(
+  pipeline: Pipeline,
+  out?: string,
+): Promise<FoundSource | undefined> {
   const { source, origin, modules, generate } = pipeline;
   const isTaken = generate !== undefined || modules.some((module) => module.source !== null);
   if (source.length === 0 || !isTaken) return undefined;
   try {
-    return await findSource(source, origin.directory ?? '.');
+    return await findSource(source, origin.directory ?? '.', out);
   } catch (error) {
     if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
     throw error;
@@ -47,6 +53,30 @@ export async function putSource(
   found: FoundSource | undefined,
   place: BlobPlace | undefined,
   told: (progress: SourceProgress) => void = () => undefined,
+): Promise<Record<string, Json>> {
+  const { gitDepth, modules } = pipeline;
+  const put = (files: FoundSource | undefined): Promise<Record<string, Json>> =>
+    putFound(pipeline, files, place, told);
+  if (found === undefined || gitDepth === undefined) return put(found);
+  if (!modules.some(({ source }) => source === ''))
+    return refuse(
+      pipeline,
+      'has `git: true`, but no module would receive `.git`',
+      'only modules without `source: false` and `folder` receive it',
+    );
+  try {
+    return await withRepository(found, gitDepth, put);
+  } catch (error) {
+    if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
+    throw error;
+  }
+}
+
+async function putFound(
+  pipeline: Pipeline,
+  found: FoundSource | undefined,
+  place: BlobPlace | undefined,
+  told: (progress: SourceProgress) => void,
 ): Promise<Record<string, Json>> {
   const folders = new Set(
     pipeline.modules.map(({ source }) => source).filter((each) => each !== null),

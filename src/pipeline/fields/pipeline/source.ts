@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { SOURCE_PATTERNS_MAX } from '../../limits.ts';
-import type { Fields } from '../../text/map-reader.ts';
+import { Fields } from '../../text/map-reader.ts';
 import { quote, type Problems } from '../../text/problems.ts';
 import { pathFault } from '../module/source.ts';
 import * as types from '../value-types.ts';
@@ -13,29 +13,67 @@ const FORM = '. (the directory of the pipeline file), a path or a pattern in it,
 export interface SourcePatterns {
   /** The paths and patterns as written. The list is empty if the run has no source files. */
   readonly source: readonly string[];
+  /** The generations of history in the modules' `.git`, or 0 for all. Absent if they get none. */
+  readonly gitDepth?: number;
 }
+
+const DEPTH_MAX = 1_000_000;
+
+const pathsType = types.oneOrList(types.text({ maxLength: PATTERN_LENGTH_MAX + 1 }), {
+  maxItems: SOURCE_PATTERNS_MAX,
+});
+const optionsType = types.map({
+  paths: {
+    type: pathsType,
+    description: 'The paths and patterns.',
+    default: '`.`',
+  },
+  git: {
+    type: types.boolean,
+    description:
+      'Adds a `.git` directory with the current branch, its history and its tags, so that git commands work.',
+    default: '`false`',
+  },
+  depth: {
+    type: types.integer(0, DEPTH_MAX),
+    description: 'Limits the history in `.git`, like `git clone --depth`. 0 means no limit.',
+    default: '`0`',
+  },
+});
 
 export const pipelineSourceField = definePipelineField({
   keys: {
     source: {
-      type: types.oneOrList(types.text({ maxLength: PATTERN_LENGTH_MAX + 1 }), {
-        maxItems: SOURCE_PATTERNS_MAX,
-      }),
+      type: types.anyOf(pathsType, optionsType),
       description:
         "The files that are copied into each module's working directory, as paths and patterns relative to the pipeline file. `.` selects its whole directory, and `!PATTERN` excludes files.",
     },
   },
   read(fields, problems, { file: { directory, common } }): SourcePatterns {
-    const own = checkSource(fields, problems);
-    return {
-      source: common === undefined ? own : commonSource(fields, own, directory, common, problems),
-    };
+    const own = readSource(fields, problems);
+    if (common === undefined) return own;
+    return { ...own, source: commonSource(fields, own.source, directory, common, problems) };
   },
-  toJson: ({ source }) => (source.length === 0 ? {} : { source }),
+  toJson({ source, gitDepth }) {
+    if (gitDepth !== undefined) return { source: { paths: source, git: true, depth: gitDepth } };
+    return source.length === 0 ? {} : { source };
+  },
 });
 
-function checkSource(fields: Fields, problems: Problems): readonly string[] {
-  const patterns = fields.texts('source', SOURCE_PATTERNS_MAX) ?? [];
+function readSource(fields: Fields, problems: Problems): SourcePatterns {
+  const node = fields.get('source');
+  if (node?.kind !== 'map') return { source: checkPatterns(fields, 'source', problems) };
+  const map = new Fields(node, '`source`', { known: types.keyNames(optionsType) }, problems);
+  const source = map.get('paths') === undefined ? ['.'] : checkPatterns(map, 'paths', problems);
+  const depth = map.integer('depth', { min: 0, max: DEPTH_MAX });
+  if (map.flag('git') === true) return { source, gitDepth: depth ?? 0 };
+  if (depth !== undefined)
+    problems.add(map.keySpan('depth'), '`source`: `depth` needs `git: true`');
+  return { source };
+}
+
+function checkPatterns(fields: Fields, key: string, problems: Problems): readonly string[] {
+  const patterns = fields.texts(key, SOURCE_PATTERNS_MAX) ?? [];
   for (const { text, span } of patterns) {
     const fault = pathFault(text.replace(/^!/, ''), fields);
     if (fault !== undefined)

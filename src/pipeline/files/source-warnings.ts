@@ -1,0 +1,42 @@
+/** Detects source files that are probably not what the user expects. */
+import { readFileSync } from 'node:fs';
+import { quote } from '../text/problems.ts';
+
+/** The maximum number of files that a message lists. */
+const NAMED_MAX = 3;
+
+/** A Git LFS pointer has a version, a hash and a size, so only files of this size are read. */
+const POINTER_BYTES_MIN = 120;
+const POINTER_BYTES_MAX = 200;
+const POINTER = /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\noid sha256:/;
+
+export function listOfPaths(names: readonly string[]): string {
+  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  return names.slice(0, NAMED_MAX).map(quote).join(', ') + more;
+}
+
+export function isLfsPointer(file: string, size: number): boolean {
+  if (size < POINTER_BYTES_MIN || size > POINTER_BYTES_MAX) return false;
+  try {
+    return POINTER.test(readFileSync(file, 'latin1'));
+  } catch {
+    // The search reports unreadable files, and skips deleted ones.
+    return false;
+  }
+}
+
+export function contentWarnings(
+  pointers: readonly string[],
+  emptySubmodules: readonly string[],
+): string[] {
+  const warnings: string[] = [];
+  if (pointers.length > 0)
+    warnings.push(
+      `includes Git LFS pointers instead of their content: ${listOfPaths(pointers)}; run \`git lfs pull\``,
+    );
+  if (emptySubmodules.length > 0)
+    warnings.push(
+      `includes empty submodules: ${listOfPaths(emptySubmodules)}; run \`git submodule update --init --recursive\``,
+    );
+  return warnings;
+}

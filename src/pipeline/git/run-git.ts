@@ -1,0 +1,103 @@
+/** Finds git checkouts and runs the user's git in them, without changing them. */
+import { execFile } from 'node:child_process';
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { repositoryVariables } from '../../core/lib/git-variables.ts';
+
+/** git is stopped if it prints more than this, or runs for longer. */
+const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
+const GIT_MS_MAX = 10 * 60_000;
+/** An error message quotes at most this many characters of git's own. */
+const MESSAGE_LENGTH_MAX = 400;
+
+export class GitFailure extends Error {
+  /** Whether git is not installed. */
+  readonly isMissing: boolean;
+
+  constructor(message: string, isMissing = false) {
+    super(message);
+    this.isMissing = isMissing;
+  }
+}
+
+export interface GitOptions {
+  readonly input?: string;
+  readonly env?: Readonly<Record<string, string>>;
+  /**
+   * The encoding of input and output. `latin1` preserves the bytes of any name.
+   * @default 'utf8'
+   */
+  readonly encoding?: 'utf8' | 'latin1';
+}
+
+/**
+ * Runs git in a directory and returns its output.
+ * @throws GitFailure
+ */
+export function runGit(
+  directory: string,
+  args: readonly string[],
+  { input = '', env = {}, encoding = 'utf8' }: GitOptions = {},
+): Promise<string> {
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !repositoryVariables.has(name) && !/^GIT_\w+_PATHSPECS$/.test(name),
+  );
+  const options = {
+    env: { ...Object.fromEntries(inherited), GIT_OPTIONAL_LOCKS: '0', ...env },
+    encoding,
+    maxBuffer: OUTPUT_BYTES_MAX,
+    timeout: GIT_MS_MAX,
+    windowsHide: true,
+  };
+  return new Promise((resolve, reject) => {
+    const child = execFile('git', ['-C', directory, ...args], options, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout);
+      if (error.code === 'ENOENT') return reject(new GitFailure('git is not installed', true));
+      const said = (stderr.trim() || error.message).replaceAll(/\s+/g, ' ');
+      reject(new GitFailure(`git failed in ${directory}: ${said.slice(0, MESSAGE_LENGTH_MAX)}`));
+    });
+    // git may exit without reading its input. The exit code reports any failure.
+    child.stdin?.on('error', () => undefined).end(input, encoding);
+  });
+}
+
+/** Splits git's output into its records, each of which ends with `end`. */
+export function recordsOf(output: string, end: '\0' | '\n'): string[] {
+  return output.split(end).slice(0, -1);
+}
+
+/** Whether a directory is the top of a checkout, a linked worktree or a submodule. */
+export function isCheckout(directory: string): boolean {
+  const entry = path.join(directory, '.git');
+  return existsSync(path.join(entry, 'HEAD')) || (existsSync(entry) && statSync(entry).isFile());
+}
+
+/**
+ * Returns the top of the checkout that contains a directory. Like git, it does not look at or above
+ * GIT_CEILING_DIRECTORIES.
+ */
+export function checkoutOf(directory: string): string | undefined {
+  const ceilings = (process.env['GIT_CEILING_DIRECTORIES'] ?? '')
+    .split(path.delimiter)
+    .filter((each) => path.isAbsolute(each))
+    .map(realOf);
+  for (let at = realOf(directory) ?? directory; ; at = path.dirname(at)) {
+    if (isCheckout(at)) return at;
+    if (path.dirname(at) === at || ceilings.includes(path.dirname(at))) return undefined;
+  }
+}
+
+/** Resolves symlinks. Returns undefined for a missing file or a broken link. */
+export function realOf(file: string): string | undefined {
+  try {
+    return realpathSync(file);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether `place` is `directory` or lies below it. Both are absolute paths. */
+export function isWithin(place: string, directory: string): boolean {
+  const relative = path.relative(directory, place);
+  return relative.split(path.sep)[0] !== '..' && !path.isAbsolute(relative);
+}
