@@ -24,6 +24,7 @@ export type {
 export { compileRun } from './pipeline/compile/compile.ts';
 export type { BlobPlace } from './pipeline/files/param-files.ts';
 export type { FileOptions } from './pipeline/files/submit-files.ts';
+export type { GitFacts } from './core/cell/spec/types.ts';
 export { expandPipeline, loadPipeline, type PipelineText } from './pipeline/load.ts';
 export type { ParamSpec, Pipeline, PipelineModule } from './pipeline/model.ts';
 export { resolveParams } from './pipeline/params/resolve.ts';

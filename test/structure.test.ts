@@ -11,9 +11,8 @@ const FILES_PER_DIRECTORY_MAX = 30;
 const layers = {
   'src/core/cell': ['spec', 'tables', 'state', 'rules', 'snapshot', 'merge'],
   'src/io/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
-  'src/pipeline': 'text expressions params fields files reusable check print compile import'.split(
-    ' ',
-  ),
+  'src/pipeline':
+    'text expressions params fields git files reusable check print compile import'.split(' '),
 };
 
 function list(pattern: string): string[] {

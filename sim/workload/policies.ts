@@ -61,7 +61,9 @@ export function withGroup(random: Prng, { groupRate }: PolicyMix, spec: RunSpec)
     queue: 'single' as const,
     ...random.pick([{}, { cancelInProgress: true }, { queue: 'max' as const }]),
   };
-  return { ...spec, concurrency };
+  // One group also records a checkout, which older nodes drop.
+  const git = { branch: 'main', tag: '', commit: 'c0ffee', dirty: false };
+  return { ...spec, concurrency, ...(concurrency.group === 'test' && { git }) };
 }
 
 export function withPolicies(random: Prng, mix: PolicyMix, spec: RunSpec): RunSpec {

@@ -452,10 +452,18 @@ export interface PipelineDefinition<
   readonly outputs?: Readonly<Record<string, string>>;
   /**
    * The files that are copied into each module's working directory, as paths and patterns relative
-   * to the pipeline file. `.` selects its whole directory.
+   * to the pipeline file. `.` selects its whole directory. `git: true` adds a `.git` directory, with
+   * `depth` commits of history or all of it.
    * @default none
    */
-  readonly source?: string | readonly string[];
+  readonly source?:
+    | string
+    | readonly string[]
+    | {
+        readonly paths?: string | readonly string[];
+        readonly git?: boolean;
+        readonly depth?: number;
+      };
   /**
    * The priority of the run, from 1 to 10. Higher priorities start first.
    * @default 5

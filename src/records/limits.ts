@@ -80,3 +80,6 @@ export const DESCRIPTION_LENGTH_MAX = 1_000;
  * @limit cluster
  */
 export const OFFLINE_NODES_MAX = 256;
+
+/** The maximum length of a recorded git branch or tag, which is that of a path. */
+export const GIT_NAME_LENGTH_MAX = 4096;

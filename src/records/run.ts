@@ -60,6 +60,17 @@ const concurrency = struct({
   queue: choice('single', 'max'),
 });
 
+const gitFacts = struct({
+  /** The branch that was checked out, or '' if HEAD was detached. */
+  branch: text(limits.GIT_NAME_LENGTH_MAX),
+  /** A tag of the commit, or ''. */
+  tag: text(limits.GIT_NAME_LENGTH_MAX),
+  /** The full ID of the commit, or '' if there was none. */
+  commit: text(64),
+  /** Whether the checkout had uncommitted changes or untracked files. */
+  dirty: flag,
+});
+
 export const runRest = struct({
   /**
    * Priority, parallelism and barrier.
@@ -73,10 +84,13 @@ export const runRest = struct({
    * other runs.
    */
   concurrency: added(3, concurrency),
+  /** The git checkout that the run was submitted from. It does not affect how the run executes. */
+  git: added(5, gitFacts),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;
 export type Concurrency = Infer<typeof concurrency>;
+export type GitFacts = Infer<typeof gitFacts>;
 export type RunRest = Infer<typeof runRest>;
 
 /** Returns only the `runRest` fields from an object that may have others. */

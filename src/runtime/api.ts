@@ -3,6 +3,7 @@
  * programs. Any node can serve any call: from its own state if it stores the log, otherwise by
  * forwarding the call to a node that does.
  */
+import type { GitFacts } from '../records/run.ts';
 import type { ConditionFields } from '../core/cell/state/conditions.ts';
 import type { PassthroughFields } from '../records/module.ts';
 import type { CellId, Fence, NodeId, RunId } from '../core/lib/ids.ts';
@@ -78,6 +79,8 @@ export interface RunSummary {
    * this run may proceed.
    */
   readonly concurrency?: { readonly group: string; readonly waitsFor: RunId | '' };
+  /** The git checkout that the run was submitted from, if any. */
+  readonly git?: GitFacts;
 }
 
 /** Filters and pagination for a list of runs. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
+import { git, skip, write as writeAll } from '../pipeline/git/checkout.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
 import { scenario } from './support/scenario.ts';
@@ -92,5 +93,43 @@ scenario('source', { size: 2, slots: 1, shared: true }, async (cluster, step) =>
     writeFileSync(join(folder, 'many/9'), 'nine');
     const third = await run(cluster, cluster.alive[1]!, folder);
     assert.deepEqual(seen(third), { ...expected, cached: ['succeeded', ''] });
+  });
+  if (skip !== false) return;
+  await step('a run has its checkout, and a rerun keeps it', async () => {
+    const top = join(cluster.root, 'checkout');
+    const check = `set -e
+      test -z "$(git status --porcelain)"
+      test "$(git describe --tags)" = "\${{ git.tag }}"
+      test "$(git rev-parse HEAD)" = "\${{ git.commit }}"`;
+    const pipeline = {
+      source: { git: true },
+      // Test nodes have only a few programs on their PATH.
+      env: { PATH: process.env['PATH'] },
+      params: { n: { default: '1' } },
+      modules: { check: { if: "git.branch == 'main'", run: check } },
+    };
+    writeAll(top, { 'ci/pipeline.json': JSON.stringify(pipeline) });
+    const user = ['-c', 'user.name=Test', '-c', 'user.email=test@example.org'];
+    git(top, 'init', '-qb', 'main');
+    git(top, 'add', '.');
+    git(top, ...user, 'commit', '-qm', 'First', '--no-gpg-sign');
+    git(top, 'tag', '--no-sign', 'v1');
+    const facts = {
+      branch: 'main',
+      tag: 'v1',
+      commit: git(top, 'rev-parse', 'HEAD'),
+      dirty: false,
+    };
+    const node = cluster.alive[0]!;
+    const cli = async (...args: string[]): Promise<string> =>
+      (await runCli(cluster, ['runs', ...args, '--data-dir', node.dataDir])).stdout;
+    const first = await run(cluster, node, join(top, 'ci'));
+    assert.match(await cli('view', first.runId), /branch main, tag v1, commit [\da-f]{12}, clean/);
+    git(top, 'checkout', '-qb', 'other');
+    const runs = [first];
+    for (const more of [[], ['-p', 'n=2']])
+      runs.push(await cluster.final((await cli('rerun', first.runId, '-d', ...more)).trim(), node));
+    for (const each of runs)
+      assert.deepEqual([each.git, seen(each)], [facts, { check: ['succeeded', ''] }]);
   });
 });

@@ -177,10 +177,10 @@ async function submit(
     const meter = new UploadMeter(io);
     const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
     const onSource = meter.source.bind(meter);
+    const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
+    const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };
     const spec = withOverrides(
-      await compileSource(io, source, given, { place, onSource, only: flags.only ?? [] }).finally(
-        () => meter.end(),
-      ),
+      await compileSource(io, source, given, options).finally(() => meter.end()),
       flags,
     );
     try {

@@ -18,6 +18,7 @@ import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
 import { age, clock, localTime, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
+import { gitLine } from '../output/git-line.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from './module.ts';
 import { outputOption, printData, printList, printOne, type Format } from '../output/output.ts';
@@ -419,6 +420,7 @@ function describeRun(
     `run ${run.shortId} ${oneLine(run.name)} (${run.runId})`,
     ...(policy === '' ? [] : [policy]),
     ...startLines(run, wide),
+    ...(run.git === undefined ? [] : [gitLine(run.git)]),
   ].join('\n');
   const blocks = [
     head,

@@ -128,6 +128,11 @@ export function checkPipeline(
           hint: 'set `concurrency` in this pipeline too; it covers the pipelines that it includes',
         },
       );
+  for (const [name, { pipeline: part, file, span }] of parts)
+    if (part.gitDepth !== undefined && pipeline.gitDepth === undefined)
+      problems.add(span, `module ${quote(name)}: ${quote(file)} needs \`.git\``, {
+        hint: 'set `git: true` in the `source` of this pipeline; all modules of a run share the same source files',
+      });
   const whole = expandReusable(pipeline, new Map(parts), problems);
   problems.throwIfAny();
   return whole;

@@ -22,6 +22,7 @@ import {
   type ParamFiles,
 } from '../files/submit-files.ts';
 import { foundSource, putSource } from '../files/submit-source.ts';
+import { resolveGit, type GitContextOptions } from './git-context.ts';
 import { BUNDLES_MAX } from '../limits.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
@@ -37,7 +38,7 @@ import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
 
-export interface CompileOptions extends FileOptions {
+export interface CompileOptions extends FileOptions, GitContextOptions {
   /**
    * Whether the run is only previewed and not submitted. Required parameters may then be missing.
    * @default false
@@ -85,14 +86,18 @@ export async function compileRun(
   const resolved = resolveParams(pipeline, { ...given, ...standIns });
   const wanted = await findParamFiles(pipeline, resolved, given, files);
   // Report every error that can be found locally before uploading any files.
-  const source = beside === undefined ? await foundSource(pipeline) : undefined;
+  const source = beside === undefined ? await foundSource(pipeline, files.out) : undefined;
+  for (const warning of source?.warnings ?? []) onDoubt?.(`\`source\` ${warning}`);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
   const early =
     pipeline.generate === undefined && beside === undefined
       ? await bundleFiles(pipeline)
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
-  const expanded = onlyModules(await expandPipeline(pipeline, params), only);
+  const { pipeline: expanded, git } = await resolveGit(
+    onlyModules(await expandPipeline(pipeline, params), only),
+    { recordsGit: source !== undefined && !isOnlySeen, ...files, earlier: beside, warn: onDoubt },
+  );
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
   const { bundles, sources } =
@@ -129,6 +134,7 @@ export async function compileRun(
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
     ),
+    ...(git && { git }),
   };
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   return spec;

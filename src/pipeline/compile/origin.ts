@@ -21,6 +21,8 @@ export interface AttachedFiles {
   readonly bundles: Readonly<Record<string, AttachedBundle>>;
   /** The source files, by parameter name. See `core/cell/spec/source.ts`. */
   readonly sources: Readonly<Record<string, Json>>;
+  /** The checkout that the files came from. */
+  readonly git?: RunSpec['git'];
 }
 
 export async function withOrigin(
@@ -71,12 +73,16 @@ export function paramsForRerun({ params, origin }: RunSpec): Readonly<Record<str
   return { ...declaredParams(params), ...origin?.written };
 }
 
-export function attachedFilesOf({ modules, bundles, params }: RunSpec): AttachedFiles {
+export function attachedFilesOf({ modules, bundles, params, git }: RunSpec): AttachedFiles {
   const used = modules.flatMap(({ action }) =>
     action.type === 'bundle' && bundles[action.bundle] !== undefined
       ? [[action.sourceName, { name: action.bundle, carried: bundles[action.bundle]! }] as const]
       : [],
   );
   const sources = Object.entries(params).filter(([param]) => isSourceParam(param));
-  return { bundles: Object.fromEntries(used), sources: Object.fromEntries(sources) };
+  return {
+    bundles: Object.fromEntries(used),
+    sources: Object.fromEntries(sources),
+    ...(git && { git }),
+  };
 }

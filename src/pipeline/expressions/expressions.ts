@@ -146,6 +146,8 @@ class NameTable extends data.Dictionary {
   readonly byName = new Map<string, Value>();
 
   override get(name: string): Value | undefined {
+    // `git.*` is replaced at submission. A reference that remains must not silently read as null.
+    if (name === 'git') throw new Error('`git` is not available here');
     return this.byName.get(name);
   }
 }

@@ -189,6 +189,8 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
       return known('variable', path[0], scope.env, offset);
     case 'run':
       return known('run property', path[0], new Set(['id', 'name']), offset);
+    case 'git':
+      return known('git property', path[0], new Set(['branch', 'tag', 'commit', 'dirty']), offset);
     case 'item':
       return checkItem(path, offset, scope);
     case 'matrix':

@@ -139,8 +139,11 @@ async function writeIndex(
       target,
       [
         ...settings.flatMap((name) => ['-c', `${name}=false`]),
-        ...['-c', `core.hooksPath=${path.join(target, 'hooks')}`],
-        ...['update-index', '-z', ...args],
+        '-c',
+        `core.hooksPath=${path.join(target, 'hooks')}`,
+        'update-index',
+        '-z',
+        ...args,
       ],
       {
         input: linesOf(lines, '\0'),

@@ -39,8 +39,28 @@ const names = [
   'e ',
 ];
 const rules = [
-  ...['*.o', '!x.o', 'build', 'build/', '/a', '!a', 'a/**', '!*/', '*', '!*.c', '**/b', 'a/*/y.c'],
-  ...['*.log', '\\#h', '\\!n', '[[:upper:]]*', '?', '\\[x]', 'e\\ ', '[!a-y]*', '\\*', 'a/**/*.c'],
+  '*.o',
+  '!x.o',
+  'build',
+  'build/',
+  '/a',
+  '!a',
+  'a/**',
+  '!*/',
+  '*',
+  '!*.c',
+  '**/b',
+  'a/*/y.c',
+  '*.log',
+  '\\#h',
+  '\\!n',
+  '[[:upper:]]*',
+  '?',
+  '\\[x]',
+  'e\\ ',
+  '[!a-y]*',
+  '\\*',
+  'a/**/*.c',
 ];
 
 test('random checkouts give the files that `git ls-files` lists [both]', { skip }, async (t) => {

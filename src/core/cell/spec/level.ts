@@ -28,6 +28,7 @@
  *    - A merge keeps every success, orders concurrency groups and carries runs of any size.
  *    - Idempotency keys are derived from the request.
  *    - Tokens are a replicated table, runs record who started them, and the log may contain `audit`.
+ *    - Runs record the git checkout that they were submitted from.
  */
 export const LEVEL = 5;
 

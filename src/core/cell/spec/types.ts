@@ -19,7 +19,7 @@ export type {
   Requires,
   RetrySpec,
 } from '../../../records/module.ts';
-export type { Concurrency, RunPolicy } from '../../../records/run.ts';
+export type { Concurrency, GitFacts, RunPolicy } from '../../../records/run.ts';
 export type {
   ClaimItem,
   Command,

@@ -13,6 +13,7 @@ import { LINE_LENGTH_MAX } from '../shared/limits.ts';
 import { LineReader, LineWriter } from '../shared/lines.ts';
 import type { Line } from '../shared/lines.ts';
 import type { InitHead, NoteHead } from '../shared/messages.ts';
+import { confineGit } from './git-boundary.ts';
 import { baseEnvironment, supervisorEnvironment } from '../shared/environment.ts';
 import { clearTaken } from './files.ts';
 import { openFilesAtStart } from '../process/open-files.ts';
@@ -168,6 +169,7 @@ export class SupervisorLink {
   #start(): void {
     mkdirSync(this.#init.workDir, { recursive: true, mode: 0o700 });
     const workDir = realpathSync(this.#init.workDir);
+    const gitEnv = confineGit(workDir, process.env['GIT_CEILING_DIRECTORIES']);
     this.#workDir = workDir;
     this.#scope = scopeOf(workDir);
     this.#boot = randomBytes(4).toString('hex');
@@ -209,7 +211,7 @@ export class SupervisorLink {
       scope: this.#scope,
       boot: this.#boot,
       workDir,
-      env: baseEnvironment(process.env),
+      env: { ...baseEnvironment(process.env), ...gitEnv },
       pooledMax: this.#init.pooledMax,
       launchersMax: this.#init.launchersMax,
       graceMs: this.#init.graceMs,

@@ -3,6 +3,7 @@
  * pipeline's `env`, and the variables that Skein sets. Later layers take precedence.
  */
 import type { Json } from '../../../core/cell/spec/types.ts';
+import { repositoryVariables } from '../../../core/lib/git-variables.ts';
 import { MARKER_VARIABLE } from './messages.ts';
 
 /**
@@ -21,6 +22,7 @@ export function baseEnvironment(
       value === undefined ||
       name.startsWith('SKEIN_') ||
       name.startsWith('NODE_CHANNEL_') ||
+      repositoryVariables.has(name) ||
       // With this socket, a module could change the state of the node's systemd service.
       name === 'NOTIFY_SOCKET' ||
       name === 'NODE_TEST_CONTEXT' ||

@@ -70,6 +70,15 @@ export const runSummaryShape = {
     })
     .exactOptional()
     .meta({ description: 'Present only for runs with `concurrency`' }),
+  git: z
+    .strictObject({
+      branch: z.string().meta({ description: 'Empty if HEAD was detached' }),
+      tag: z.string().meta({ description: 'A tag of the commit, or empty' }),
+      commit: z.string(),
+      dirty: z.boolean().meta({ description: 'Whether there were uncommitted changes' }),
+    })
+    .exactOptional()
+    .meta({ description: 'The git checkout that the run was submitted from, if any' }),
 };
 
 const filesRef = z
@@ -332,6 +341,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     rerunOf,
     startedBy,
     concurrency,
+    git,
   } = run;
   return {
     runId,
@@ -350,6 +360,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     ...(startedBy !== undefined && { startedBy }),
     ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
     ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
+    ...(git && { git: { ...git } }),
   };
 }
 

@@ -128,7 +128,7 @@ function checkOpenWords(
       word === 'continue-on-error' &&
       scope.item === 'value' &&
       module.foreach?.source.type !== 'need';
-    const known = isByItem ? ['params', 'item', 'matrix'] : ['params'];
+    const known = isByItem ? ['params', 'git', 'item', 'matrix'] : ['params', 'git'];
     const other = namesIn(text).find(({ context }) => !known.includes(context));
     if (other !== undefined)
       problems.add(span, `${label} cannot refer to ${quote(other.context)}`, {

@@ -51,7 +51,7 @@ const groupType = types.nonEmptyText();
 const concurrencyType = types.map({
   group: {
     type: groupType,
-    description: 'The name of the group. Expressions may use `params` and `run`.',
+    description: 'The name of the group. Expressions may use `params`, `git` and `run`.',
     required: true,
     expressions: true,
   },
@@ -183,7 +183,7 @@ class Reader {
     return word ?? 'single';
   }
 
-  /** The expressions are evaluated at submission, so they may use only `params` and `run`. */
+  /** The expressions are evaluated at submission, so they may use only `params`, `git` and `run`. */
   #checkExpressions(template: string, span: Span): void {
     const unknown = unknownYet(template);
     if (unknown === undefined)
@@ -205,7 +205,7 @@ function unknownYet(template: string): string | undefined {
       .flatMap((part) =>
         part.kind === 'literal' ? [] : referencesOf(parseExpression(part.text), part.text),
       )
-      .filter(({ context }) => context !== 'run' && context !== 'params')
+      .filter(({ context }) => !['run', 'params', 'git'].includes(context))
       .map(({ context, path }) => [context, ...path.slice(0, 1)].join('.'))[0];
   } catch (error) {
     // `checkTemplate` reports syntax errors with a better message.

@@ -103,7 +103,13 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     ...(run.startedBy !== '' && { startedBy: run.startedBy }),
     ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
     ...concurrencyOf(state, run),
+    ...gitOf(run),
   };
+}
+
+/** A run that reads `git.*` outside a checkout records empty values, which are not shown. */
+function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
+  return git === undefined || git.commit + git.branch === '' ? {} : { git };
 }
 
 function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'concurrency'> {

@@ -262,7 +262,7 @@ export function expressionSource(
   }
   if (references.some(({ context }) => context === 'needs'))
     return refuse('must refer directly to a single output of a dependency');
-  const other = references.find(({ context }) => context !== 'params');
+  const other = references.find(({ context }) => context !== 'params' && context !== 'git');
   if (other !== undefined) return refuse(`cannot refer to ${quote(other.context)}`);
   return { type: 'expression', text: text.trim() };
 }
@@ -328,9 +328,9 @@ export function checkForeachSources(
         problems.add(foreach.span, `${label} ${message}`, { hint }),
       );
     if (source.type !== 'expression') continue;
-    for (const { path } of referencesOf(parseExpression(source.text), source.text)) {
+    for (const { context, path } of referencesOf(parseExpression(source.text), source.text)) {
       const [name] = path;
-      if (name === undefined) continue;
+      if (name === undefined || context !== 'params') continue;
       const add = (message: string, hint: string | undefined): void =>
         problems.add(foreach.span, `${label}: ${message}`, { hint });
       if (!Object.hasOwn(params, name))
