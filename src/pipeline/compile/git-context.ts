@@ -63,6 +63,9 @@ export async function resolveGit(
   if (read.size === 0) return { pipeline, git };
   if (git === undefined && earlier !== undefined)
     throw refusal('the earlier run did not record them; submit it again with `skein run FILE`');
+  // Text that arrives over HTTP has no checkout, and its sender would not see a warning.
+  if (git === undefined && directory === null)
+    throw refusal('it was submitted as text; submit it from its checkout with `skein run FILE`');
   git ??= NO_CHECKOUT;
   if (git.commit === '')
     warn(

@@ -40,5 +40,8 @@ test('no variable that points git at a repository is inherited', { skip }, () =>
   const names = git('.', 'rev-parse', '--local-env-vars').split('\n');
   const kept = Object.keys(baseEnvironment(Object.fromEntries(names.map((name) => [name, 'x']))));
   // These two carry settings, such as `safe.directory`.
-  assert.deepEqual(kept.sort(), ['CI', 'GIT_CONFIG_COUNT', 'GIT_CONFIG_PARAMETERS']);
+  assert.deepEqual(kept.filter((name) => names.includes(name)).sort(), [
+    'GIT_CONFIG_COUNT',
+    'GIT_CONFIG_PARAMETERS',
+  ]);
 });

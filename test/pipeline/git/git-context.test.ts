@@ -110,10 +110,14 @@ test('a new commit changes only the modules that read it', async () => {
   assert.notDeepEqual(request(c!), request(d!));
 });
 
-test('unknown facts are reported, and a rerun keeps the recorded ones', async () => {
+test('unknown facts are reported, and a rerun keeps the recorded ones', async (t) => {
   const text = 'modules: { a: { if: "!git.dirty", run: a } }';
   const warnings: string[] = [];
-  const outside = await compiled(text, { onDoubt: (each) => warnings.push(each) });
+  assert.match(
+    (await failure(compiled(text, {}), 'PIPELINE_INVALID')).message,
+    /submitted as text/,
+  );
+  const outside = await compiled(text, { onDoubt: (each) => warnings.push(each) }, await home(t));
   assert.equal(outside.modules[0]!.condition!.under, 0);
   assert.match(warnings.join(), /not in a git checkout/);
   const inside = await compiled(text, { git: facts });

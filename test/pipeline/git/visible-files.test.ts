@@ -133,6 +133,7 @@ test('a failing git is an error, and a missing one is a warning', { skip }, asyn
   assert.deepEqual(await sent(path.join(parent, 'plain')), ['b']);
   process.env['GIT_INDEX_FILE'] = path.join(parent, 'other');
   assert.deepEqual(await sent(top), ['.gitignore', 'a.log'], 'variables of a hook are ignored');
+  delete process.env['GIT_INDEX_FILE'];
   write(top, { '.git/index': 'damaged' });
   await assert.rejects(sent(top), /cannot be listed, because git failed in .*index/);
   const { PATH } = process.env;
