@@ -409,12 +409,24 @@ export class ClaimChecker implements Checker {
 
   #failed({ cell, node }: Applied, event: ModuleEvent): void {
     const module = node.replica?.state.runs.get(event.run)?.modules[event.module];
+    if (module !== undefined) this.#failedWith(cell, module);
     if (module === undefined || module.item === -1) return;
     const spec = this.#specs.get(`${cell} ${event.run}`)?.modules[module.template];
     // An item that is allowed to fail does not stop the other items.
     const mayFail = spec?.continueOnError === true || spec?.excusedItems?.includes(module.item);
     if (spec?.foreach?.failFast === true && mayFail !== true)
       this.#failedLists.add(`${cell} ${event.run}/${module.template}`);
+  }
+
+  /** S19: a failed module has the values of its last attempt, which are that attempt's fence. */
+  #failedWith(cell: CellId, module: ModuleRecord): void {
+    const values = module.outcome?.values ?? {};
+    this.#modules.get(`${cell} ${module.run.number}/${module.index}`)!.values = values;
+    if (
+      module.outcome?.error?.code === 'MODULE_EXIT' &&
+      (values['sum'] ?? module.acceptedFence) !== module.acceptedFence
+    )
+      this.#report('S19', `${moduleName(module)} failed with the values of another attempt`);
   }
 
   /** S19: a recorded result was computed from the recorded results of the module's dependencies. */
@@ -491,9 +503,14 @@ export class ClaimChecker implements Checker {
   /**
    * Returns the indexes of the modules that supply a dependency's outputs: its items if it has
    * `foreach`, otherwise the dependency itself. In a run with `if` conditions, only those that
-   * succeeded are returned.
+   * succeeded are returned, and for values also those that set one before they failed.
    */
-  #givers(cell: CellId, run: RunRecord, module: number): number[] {
+  #givers(
+    cell: CellId,
+    run: RunRecord,
+    module: number,
+    of: 'values' | 'files' = 'values',
+  ): number[] {
     const expansion = run.expansions.get(module);
     const all =
       expansion === undefined
@@ -502,8 +519,10 @@ export class ClaimChecker implements Checker {
     const { modules } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
     // A module that is being rebuilt succeeded earlier, so dependents that are running already have
     // its values.
-    const hasGiven = ({ phase, generation }: ModuleRecord): boolean =>
-      phase === 'succeeded' || (generation > 1 && !isFinal(phase));
+    const hasGiven = ({ phase, generation, index }: ModuleRecord): boolean =>
+      phase === 'succeeded' ||
+      (generation > 1 && !isFinal(phase)) ||
+      (of === 'values' && phase === 'failed' && 'sum' in this.#values(cell, run, index));
     return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
   }
 
@@ -536,7 +555,12 @@ export class ClaimChecker implements Checker {
     if (source === undefined || source.type === 'param') return null;
     if (source.type === 'list') return source.values[item] ?? null;
     const expansion = run.expansions.get(source.module);
-    const producers = this.#givers(cell, run, source.module);
+    const producers = this.#givers(
+      cell,
+      run,
+      source.module,
+      source.type === 'files' ? 'files' : 'values',
+    );
     if (source.type === 'files')
       return (
         producers.flatMap((producer) =>

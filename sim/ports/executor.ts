@@ -425,7 +425,8 @@ export class SimExecutor implements Executor {
     const error = ok ? null : { code: 'MODULE_EXIT', message: 'exit code 1' };
     this.#tell(running, {
       ok,
-      values: ok ? values : {},
+      // Some failures set no values, and the others set values that differ between attempts.
+      values: ok ? values : failedValues(running.execution.fence),
       error,
       exitCode: ok ? 0 : 1,
       ...(Object.keys(files).length > 0 ? { files } : {}),
@@ -511,4 +512,8 @@ function sumOf({ spec, needs, item, generation }: Execution): number {
 
 function commandKind(execution: Execution): string {
   return behaviourOf(behaviourText(execution.spec)).kind;
+}
+
+function failedValues(fence: number): Outcome['values'] {
+  return fence % 3 === 0 ? {} : { sum: fence };
 }

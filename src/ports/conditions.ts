@@ -8,7 +8,14 @@ export interface ConditionContext {
   readonly params: Readonly<Record<string, Json>>;
   /** The result and outputs of each dependency, by module name. */
   readonly needs: Readonly<
-    Record<string, NeedEnd & { readonly outputs: Readonly<Record<string, Json>> }>
+    Record<
+      string,
+      NeedEnd & {
+        readonly outputs: Readonly<Record<string, Json>>;
+        /** Set if the dependency was cancelled before it started. Reusable pipelines read it. */
+        readonly neverStarted?: boolean;
+      }
+    >
   >;
   readonly run: { readonly id: string; readonly name: string };
 }

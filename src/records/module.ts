@@ -210,6 +210,8 @@ const foreachSource = union({
     noted: added(1, flag),
     /** Whether the value is a matrix, in which case its combinations are the items. */
     matrix: added(3, flag),
+    /** Whether the matrix's `include` and `exclude` match part of a map (`matrix-filter.ts`). */
+    loose: added(5, flag),
   }),
   /**
    * One item per file submitted with the run. `param` names a parameter whose value is a FilesRef.

@@ -20,11 +20,11 @@ scenario('clean-up', { size: 3 }, async (cluster, step) => {
   await step('the leader is killed between a failure and its clean-up', async () => {
     const leader = await cluster.leader();
     const modules = {
-      build: { run: `${working(0.05)}; exit 3` },
+      build: { run: `${working(0.05)}; echo machine=vm-7 >> "$SKEIN_OUTPUT"; exit 3` },
       deploy: { run: working(0.05), needs: ['build'] },
       // No machine has the label yet: that is the time between the two.
       tidy: {
-        run: working(0.05),
+        run: `${working(0.05)}; test "\${{ needs.build.outputs.machine }}" = vm-7`,
         needs: ['build', 'deploy'],
         if: "always() && needs.build.result == 'failure'",
         requires: { labels: ['broom'] },

@@ -102,7 +102,7 @@ modules: { ship: { uses: ./ship.yaml, foreach: "\${{ fromJSON(params.zones) }}",
     'all/ship (a b)/push',
     'all/ship (x)/push',
     'all/ship (a b #2)/push',
-    'all/ship ({"c":[1]})/push',
+    'all/ship (1)/push',
   ]);
   const wrong = compiled(t, modules, {
     files,

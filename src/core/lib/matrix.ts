@@ -1,5 +1,6 @@
 /** Expands a matrix into its combinations, following the rules of GitHub Actions. */
 import { jsonText } from './json-text.ts';
+import { DimensionFilter } from './matrix-filter.ts';
 import { spelledMap, type SpelledValue } from './spelled-numbers.ts';
 import type { Json } from '../../records/json.ts';
 
@@ -11,10 +12,16 @@ export interface Matrix {
   readonly dimensions: readonly (readonly [string, MatrixList])[];
   readonly include: MatrixList;
   readonly exclude: MatrixList;
+  /**
+   * Whether `include` and `exclude` match only equal values. Runs that were submitted below level 5
+   * are expanded in this way.
+   */
+  readonly isExact?: boolean;
 }
 
 export class MatrixProblem extends Error {}
 
+type Field = readonly [name: string, value: SpelledValue];
 type Fields = ReadonlyMap<string, SpelledValue>;
 
 /**
@@ -30,12 +37,11 @@ type OnWork = (fields: number, comparisons: number) => void;
  * store that message in its state, so it must not be reworded.
  */
 export function combinationsOf(
-  { dimensions, include, exclude }: Matrix,
+  { dimensions, include, exclude, isExact = false }: Matrix,
   evaluate: (text: string) => SpelledValue,
   combinationsMax: number,
   onWork?: OnWork,
 ): SpelledValue[] {
-  const names = new Set(dimensions.map(([name]) => name));
   const lists = dimensions.map(([name, list]) => [name, listOf(list, name, evaluate)] as const);
   const count = lists.reduce(
     (product, [, { length }]) => product * length,
@@ -44,33 +50,49 @@ export function combinationsOf(
   if (count > combinationsMax)
     throw new MatrixProblem(`has ${count} combinations, at most ${combinationsMax} are allowed`);
   const left = listOf(exclude, 'exclude', evaluate).map((each) => [...fieldsOf(each, 'exclude')]);
-  const isSame = sameValueTest();
+  const filters = new Map(lists.map(([name, values]) => [name, new DimensionFilter(values)]));
+  const testOf = (entry: readonly Field[]): ((fields: Fields) => boolean) => {
+    const selections = entry.map(([name, { value }]) => {
+      const filter = filters.get(name);
+      // Equal values take precedence, so that an entry can tell `O` from `o`, or `0` from `false`.
+      const selected =
+        filter?.equalTo(value) ??
+        (isExact ? undefined : filter?.similarTo(value, (count) => onWork?.(0, count)));
+      return { name, selected };
+    });
+    return (fields) => selections.every(({ name, selected }) => selected?.has(fields.get(name)!));
+  };
   // `count` is NaN if the product of the list lengths overflowed to Infinity and was then
   // multiplied by an empty list's length.
   const size = count || 0;
   onWork?.(size * lists.length, size * left.reduce((sum, away) => sum + away.length, 0));
-  const made = product(lists, size).filter(
-    (fields) =>
-      !left.some((away) => away.every(([name, value]) => isSame(fields.get(name), value))),
-  );
+  const excluded = left.map(testOf);
+  const made = product(lists, size).filter((fields) => !excluded.some((test) => test(fields)));
   const more: Fields[] = [];
+  const extended = new Map<Fields, Map<string, SpelledValue>>();
   for (const each of listOf(include, 'include', evaluate)) {
     const added = [...fieldsOf(each, 'include')];
     onWork?.(0, made.length * (1 + added.length));
     // An `include` entry extends every combination whose original values it does not change. If
     // there is no such combination, the entry becomes a new one.
-    const joined = made.filter((fields) =>
-      added.every(([name, value]) => !names.has(name) || isSame(fields.get(name), value)),
+    const joined = made.filter(testOf(added.filter(([name]) => filters.has(name))));
+    // An equal value replaces the original one, because it may spell a number differently.
+    const kept = added.filter(
+      ([name, { value }]) => !filters.has(name) || filters.get(name)!.equalTo(value) !== undefined,
     );
     onWork?.(joined.length * added.length, 0);
-    for (const fields of joined) for (const [name, value] of added) fields.set(name, value);
+    for (const fields of joined) {
+      const own = extended.get(fields) ?? new Map(fields);
+      for (const [name, value] of kept) own.set(name, value);
+      extended.set(fields, own);
+    }
     if (joined.length === 0) more.push(new Map(added));
   }
   if (made.length + more.length > combinationsMax)
     throw new MatrixProblem(
       `has ${made.length + more.length} combinations, at most ${combinationsMax} are allowed`,
     );
-  return [...made, ...more].map((fields) => spelledMap([...fields]));
+  return [...made, ...more].map((fields) => spelledMap([...(extended.get(fields) ?? fields)]));
 }
 
 /**
@@ -82,6 +104,7 @@ export function combinationsOfValue(
   given: SpelledValue,
   combinationsMax: number,
   onWork?: OnWork,
+  isExact = false,
 ): SpelledValue[] {
   const { value } = given;
   if (typeof value !== 'object' || value === null)
@@ -92,6 +115,7 @@ export function combinationsOfValue(
     dimensions: [...written].filter(([name]) => name !== 'include' && name !== 'exclude'),
     include: written.get('include') ?? [],
     exclude: written.get('exclude') ?? [],
+    isExact,
   };
   return combinationsOf(matrix, () => ({ value: null }), combinationsMax, onWork);
 }
@@ -110,25 +134,6 @@ function product(
     }
     return fields;
   });
-}
-
-/**
- * Returns a function that compares two values for equality. It serialises each value only once,
- * because each is compared with many others.
- */
-function sameValueTest(): (one: SpelledValue | undefined, other: SpelledValue) => boolean {
-  const byText = new Map<string, number>();
-  const byValue = new Map<SpelledValue, number>();
-  const idOf = (noted: SpelledValue): number => {
-    let id = byValue.get(noted);
-    if (id !== undefined) return id;
-    const text = jsonText(noted.value);
-    id = byText.get(text) ?? byText.size;
-    byText.set(text, id);
-    byValue.set(noted, id);
-    return id;
-  };
-  return (one, other) => one !== undefined && idOf(one) === idOf(other);
 }
 
 function listOf(

@@ -42,14 +42,18 @@ export function describeUnsetOutputs(
       if (part.kind === 'expression')
         for (const [module, name] of valuesIn(parseExpression(part.text), part.text)) {
           const need = Object.hasOwn(needs, module) ? needs[module]! : undefined;
-          if (need === undefined || (need.result ?? 'success') !== 'success') continue;
-          if (!Object.hasOwn(need.outputs, name)) remarks.add(remarkOn(module, name, need));
+          if (need === undefined || need.result === 'skipped') continue;
+          const lower = name.toLowerCase();
+          if (!Object.keys(need.outputs).some((key) => key.toLowerCase() === lower))
+            remarks.add(remarkOn(module, name, need));
         }
   }
   return [...remarks].slice(0, REMARKS_MAX).join('; ');
 }
 
-function remarkOn(module: string, name: string, { outputs }: Need): string {
+function remarkOn(module: string, name: string, { outputs, result }: Need): string {
+  if (result === 'cancelled')
+    return `needs.${module}.outputs.${name} was empty: ${module} was cancelled`;
   const given = Object.keys(outputs);
   const shown = given.slice(0, NAMES_SHOWN_MAX).join(', ');
   const what =

@@ -6,7 +6,8 @@ import { seesItsPlace } from '../../core/cell/rules/cache.ts';
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
-import { distinct, valueName } from '../../core/cell/state/item-names.ts';
+import { distinct } from '../../core/cell/state/item-names.ts';
+import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
 import { SkeinError } from '../../errors.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 import { withKeys } from '../fields/module/cache.ts';
@@ -65,10 +66,17 @@ export function withOnlyItems(
 
 /** Returns the indexes of the named items, in list order and without duplicates. */
 function placesOf(module: string, list: List, names: readonly string[]): number[] {
-  const titles = titlesOf(module, list);
+  const { values, written = values, fields } = list;
+  const titles = titlesOf(module, valueNames(written, ITEM_NAME_LENGTH_MAX, fields));
+  const legacyTitles = titlesOf(
+    module,
+    written.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, fields)),
+  );
+  const placeOf = (name: string): number =>
+    (titles.includes(name) ? titles : legacyTitles).indexOf(name);
   const places = names.map((name) => {
     const number = /^\[(\d+)\]$/.exec(name.slice(module.length))?.[1];
-    const place = number === undefined ? titles.indexOf(name) : Number(number);
+    const place = number === undefined ? placeOf(name) : Number(number);
     if (titles[place] !== undefined) return place;
     throw new SkeinError('OPTION_INVALID', `--only: ${quote(module)} has no item ${quote(name)}`, {
       hint: titles.length === 0 ? 'its list is empty' : availableNamesHint('items', titles),
@@ -81,8 +89,7 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
  * Returns the display name of every item in the unfiltered list, such as `test (linux, 22)` or
  * `test[1]`.
  */
-function titlesOf(module: string, { values, written = values, fields }: List): string[] {
-  const names = written.map((value) => valueName(value, ITEM_NAME_LENGTH_MAX, fields));
+function titlesOf(module: string, names: readonly string[]): string[] {
   return distinct(names).map((name, at) =>
     name === '' ? `${module}[${at}]` : `${module} (${name})`,
   );

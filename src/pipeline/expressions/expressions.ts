@@ -274,7 +274,13 @@ function itemData(meter: Meter, item: ExpressionContext['item']): Value {
     meter.charge(own.length * STEPS_PER_NODE);
     return { value: whole, index, ...Object.fromEntries(own), [WHOLE_ITEM]: whole };
   };
-  return dataOf(meter, fields(value), item.written === undefined ? undefined : fields(written));
+  const map = dataOf(
+    meter,
+    fields(value),
+    item.written === undefined ? undefined : fields(written),
+  );
+  // The cache key includes the index only if it finds that spelling (`seesItsPlace`).
+  return (map as LazyMap).requireExact('index');
 }
 
 function hashFilesFunction(meter: Meter, { hashFiles }: ExpressionContext): Functions {

@@ -10,7 +10,7 @@ import {
   rawNumber,
   type SpelledValue,
 } from '../../core/lib/spelled-numbers.ts';
-import type { Meter } from './meter.ts';
+import { CHARACTERS_PER_STEP, type Meter } from './meter.ts';
 
 export type Value = data.ExpressionData;
 type JsonMap = Readonly<Record<string, Json>>;
@@ -19,8 +19,9 @@ type JsonMap = Readonly<Record<string, Json>>;
 const STEPS_PER_VALUE = 4;
 
 /**
- * A map whose values are converted on first access. Keys are matched exactly, whereas the library's
- * `Dictionary` ignores case and mishandles keys such as `constructor`.
+ * A map whose values are converted on first access. As in GitHub Actions, keys match in any case,
+ * but an exact match takes precedence. The library's `Dictionary` cannot hold keys that differ only
+ * in case, and mishandles keys such as `constructor`.
  */
 export class LazyMap extends data.Dictionary {
   readonly #meter: Meter;
@@ -31,6 +32,9 @@ export class LazyMap extends data.Dictionary {
    * return the same object.
    */
   readonly #known = new Map<string, Value>();
+  /** The keys by their lower-case form. It is built when a key has no exact match. */
+  #spellings: ReadonlyMap<string, string> | undefined;
+  #exactKey: string | undefined;
 
   constructor(
     meter: Meter,
@@ -45,6 +49,30 @@ export class LazyMap extends data.Dictionary {
 
   override get(name: string): Value | undefined {
     this.#meter.charge(STEPS_PER_VALUE);
+    return this.#exact(name) ?? this.#inAnyCase(name);
+  }
+
+  /** Makes a key match only in its exact spelling. Call this before the first lookup. */
+  requireExact(key: string): this {
+    this.#exactKey = key;
+    return this;
+  }
+
+  #inAnyCase(name: string): Value | undefined {
+    // Sorting makes the choice between keys such as `Id` and `ID` independent of their order.
+    this.#spellings ??= new Map(
+      this.#names()
+        .toSorted()
+        .map((key) => {
+          this.#meter.charge(1 + key.length / CHARACTERS_PER_STEP);
+          return [key.toLowerCase(), key];
+        }),
+    );
+    const key = this.#spellings.get(name.toLowerCase());
+    return key === undefined || key === this.#exactKey ? undefined : this.#exact(key);
+  }
+
+  #exact(name: string): Value | undefined {
     const value = this.#known.get(name) ?? this.#read(name);
     if (value !== undefined) this.#known.set(name, value);
     return value;

@@ -267,6 +267,8 @@ function checkNeeds(path: readonly (string | undefined)[], offset: number, scope
   }
   const outputs = name === undefined ? undefined : scope.parts.get(name);
   if (outputs !== undefined) checkPartNeed(name!, [section, path[2]], outputs, offset);
+  // Expansion generates `neverStarted` in the conditions of a reusable pipeline's modules.
+  if (section === 'neverStarted' && name?.includes('/') === true) return;
   if (section !== undefined && endNames.includes(section)) return;
   if (section !== undefined && section !== 'outputs') {
     throw new ExpressionProblem(

@@ -1,8 +1,8 @@
 /**
  * Rewrites the `if` conditions of the modules in a reusable pipeline. Status functions such as
  * `success()` normally consider all upstream modules. Inside a reusable pipeline they consider only
- * that pipeline's modules, as in GitHub Actions. If the including module is skipped, the whole
- * reusable pipeline is skipped.
+ * that pipeline's modules, as in GitHub Actions. If the including module is skipped, or is
+ * cancelled before it starts, none of the reusable pipeline's modules run.
  */
 import { literal, withCalls } from '../expressions/renaming.ts';
 
@@ -48,7 +48,7 @@ function ofLater(condition: ReusableCondition): string | null {
   const isOrdinary = outer === null || calledIn(outer).every((name) => name === 'success');
   // The including module's condition need not be repeated here. If it skips the reusable pipeline,
   // this module's dependencies are skipped, and so is this module.
-  if (isOrdinary && (!isAsked || (outer === null && !mayBeLeftOut))) return inner;
+  if (isOrdinary && !isAsked) return inner;
   if (!isAsked)
     return [
       'always()',
@@ -56,7 +56,14 @@ function ofLater(condition: ReusableCondition): string | null {
       succeeded(innerNeeds),
       ...(inner === null ? [] : [`(${inner})`]),
     ].join(' && ');
-  const isCalled = innerFirst.map((first) => `${resultOf(first)} != 'skipped'`).join(' || ');
+  // After a cancel, a module is `cancelled` whether or not it had started.
+  const mayBeSkipped = outer !== null || mayBeLeftOut;
+  const isCalled = innerFirst
+    .map((first) => {
+      const started = `!needs[${literal(first)}].neverStarted`;
+      return mayBeSkipped ? `${resultOf(first)} != 'skipped' && ${started}` : started;
+    })
+    .join(' || ');
   const own = isOrdinary ? inner : withStanding(inner, innerNeeds, innerBefore);
   return `always() && (${isCalled}) && (${own})`;
 }

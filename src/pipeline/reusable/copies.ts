@@ -3,7 +3,7 @@
  * (eu)/push`. The list must be known when the run is submitted.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
-import { valueName } from '../../core/cell/state/item-names.ts';
+import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { rawNumber, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { isSkeinError } from '../../errors.ts';
@@ -200,8 +200,14 @@ function namesOfCopies(
   const room = NAME_LENGTH_MAX - `${module} ()/`.length - inner;
   const lengthMax = Math.min(ITEM_NAME_MAX, Math.max(ITEM_NAME_MIN, room));
   const used = new Set<string>();
-  return items.map(({ value, written = value }, index) => {
-    const plain = valueName(written, ITEM_NAME_MAX).replaceAll(/[`()]/g, '');
+  const values = items.map(({ value, written = value }) => written);
+  // The names of a module's dependencies are part of its cache key. If results are cached, a copy's
+  // name must therefore depend neither on the other copies nor on the version.
+  const names = modules.some(({ cache, needs }) => cache === true && needs.length > 0)
+    ? values.map((value) => legacyValueName(value, ITEM_NAME_MAX))
+    : valueNames(values, ITEM_NAME_MAX);
+  return names.map((whole, index) => {
+    const plain = whole.replaceAll(/[`()]/g, '');
     const called = clip(plain.trim(), lengthMax).trim() || `#${index}`;
     let name = called;
     for (let at = index; used.has(name); at++) {
@@ -233,7 +239,10 @@ function itemAsValue({ value, written = value }: SpelledValue, index: number): R
   return (context, [field, ...rest]) => {
     if (context !== 'item') return undefined;
     if (field === undefined) return { text: valueText({ value, written }, false), parts: 0 };
-    const found = fields.get(field) ?? { value: null };
+    const key = fields.has(field)
+      ? field
+      : own.find((each) => each.toLowerCase() === field.toLowerCase());
+    const found = fields.get(key ?? field) ?? { value: null };
     return { text: valueText(found, rest.length > 0), parts: 1 };
   };
 }

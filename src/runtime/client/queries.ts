@@ -8,7 +8,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../core/cell/state/state.ts';
-import { moduleTitle } from '../../core/cell/state/item-names.ts';
+import { itemByLegacyTitle, moduleTitle } from '../../core/cell/state/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
@@ -312,7 +312,8 @@ function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
   const { modules } = run;
   const exact =
     modules.find((module) => moduleName(module) === name) ??
-    modules.find((module) => module.item !== -1 && moduleTitle(module) === name);
+    modules.find((module) => module.item !== -1 && moduleTitle(module) === name) ??
+    (typeof name === 'string' ? itemByLegacyTitle(run, name) : undefined);
   if (exact !== undefined) return exact;
   const begun =
     typeof name === 'string' && name !== ''

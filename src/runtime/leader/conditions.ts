@@ -8,7 +8,7 @@ import { itemsAhead, valuesOfNeed } from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
 import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
-import { needEnd } from '../../core/cell/state/dependency-results.ts';
+import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
@@ -163,7 +163,8 @@ export class Conditions {
     const needs: [string, ConditionContext['needs'][string]][] = [];
     for (const need of specOf(module).needs) {
       const { name } = run.spec.modules[need]!;
-      needs.push([name, { outputs: valuesOfNeed(run, need), ...needEnd(run, need) }]);
+      const start = neverStarted(run, need) ? { neverStarted: true } : {};
+      needs.push([name, { outputs: valuesOfNeed(run, need), ...needEnd(run, need), ...start }]);
       if (this.#slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0)))
         yield undefined;
     }

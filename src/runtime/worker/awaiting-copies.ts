@@ -189,10 +189,10 @@ export class AwaitingCopies {
           code: 'OUTPUT_LOST',
           message: 'its artifacts were lost on this node before they could be copied to another',
         };
-        const { startedAt, durationMs, tail } = item.outcome;
+        const { startedAt, durationMs, tail, values } = item.outcome;
         this.#hooks.send({
           ...item,
-          outcome: { ok: false, values: {}, error, exitCode: null, tail, startedAt, durationMs },
+          outcome: { ok: false, values, error, exitCode: null, tail, startedAt, durationMs },
         });
       },
     });

@@ -3,8 +3,8 @@
  * or value failed.
  */
 import { clip } from '../../core/cell/state/mutate.ts';
-import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
-import { valueName } from '../../core/cell/state/item-names.ts';
+import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/foreach-spec.ts';
+import { valueNames } from '../../core/cell/state/value-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 
@@ -28,15 +28,24 @@ export function namingItem(
 ): Outcome {
   const { error } = outcome;
   if (item === undefined || error === null || ofNodes.has(error.code)) return outcome;
-  const name = itemText(item, fieldsOfItems(spec.foreach));
+  const name = itemText(item, spec.foreach);
   return { ...outcome, error: { ...error, message: `${name}: ${error.message}` } };
 }
 
+/** Memoises the names of the items of each literal list. */
+const namesOfLists = new WeakMap<ForeachSpec, readonly string[]>();
+
 function itemText(
-  { value, written = value, file }: ExecutionItem,
-  order: readonly string[],
+  { index, value, written = value, file }: ExecutionItem,
+  foreach: ForeachSpec | undefined,
 ): string {
-  return file === null
-    ? valueName(written, ITEM_LENGTH_MAX, order)
-    : clip(file.path, ITEM_LENGTH_MAX);
+  if (file !== null) return clip(file.path, ITEM_LENGTH_MAX);
+  // A worker does not know the other items of a list that a module produced.
+  if (foreach?.source.type !== 'list') return valueNames([written], ITEM_LENGTH_MAX)[0]!;
+  const { source } = foreach;
+  const names =
+    namesOfLists.get(foreach) ??
+    valueNames(source.written ?? source.values, ITEM_LENGTH_MAX, fieldsOfItems(foreach));
+  namesOfLists.set(foreach, names);
+  return names[index] ?? '';
 }

@@ -23,7 +23,7 @@ import {
   setOutcome,
   setPhase,
 } from '../state/mutate.ts';
-import { ownFailure, logOfOutcome } from './outcome.ts';
+import { ownFailure, logOfOutcome, withFailedValues } from './outcome.ts';
 import { memoryForNext, raiseMemory } from '../state/raised-memory.ts';
 import { restPhase } from '../state/waves.ts';
 import { isWorthRetry, retryWaitMs } from './retry.ts';
@@ -176,6 +176,7 @@ export function undoLoss(state: CellState, module: ModuleRecord): void {
 /**
  * Counts a failed attempt, and either schedules a retry or fails the module.
  * @param last Forbids a retry.
+ * @param reported The output values of the attempt. They are kept only if no retry follows.
  */
 export function failAttempt(
   state: CellState,
@@ -185,6 +186,7 @@ export function failAttempt(
   jitter: number,
   last: boolean,
   events: CellEvent[],
+  reported: Outcome['values'] = {},
 ): void {
   const { retry } = specOf(module);
   const code = outcome.error?.code ?? '';
@@ -194,6 +196,8 @@ export function failAttempt(
   writable.countedFence = fence;
   const isOver = last || module.failures >= retry.attempts;
   if (isOver || !isWorthRetry(retry, outcome)) {
+    const kept = withFailedValues(state, module, outcome, reported);
+    setOutcome(state, module, kept.outcome, kept.valuesBytes);
     writable.acceptedFence = fence;
     // The files of a failed module are only for inspection, so no second copy is required.
     if (outcome.files !== undefined) writable.holders = [module.nodeId as NodeId];

@@ -30,7 +30,7 @@ import {
 } from '../spec/limits.ts';
 import { moduleError } from '../spec/module-error.ts';
 import { clip } from '../state/mutate.ts';
-import type { ModuleRecord, RunRecord } from '../state/state.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
@@ -189,6 +189,27 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
     },
     valuesBytes: typeof size === 'number' ? size + listedBytes({ digests, names }) : 0,
   };
+}
+
+/** From this level on, a failed module keeps the output values of its last attempt. */
+const FAILED_VALUES_LEVEL = 5;
+
+/**
+ * Returns the outcome of a module's last failed attempt with the values that it reported, for the
+ * dependants that run anyway. Values that exceed a limit are dropped, and the error says so.
+ */
+export function withFailedValues(
+  { level }: CellState,
+  { run }: ModuleRecord,
+  outcome: Outcome,
+  values: Outcome['values'],
+): KeptOutcome {
+  const size = level < FAILED_VALUES_LEVEL ? 0 : sizeOfValues(run, values);
+  if (size === 0) return { outcome, valuesBytes: 0 };
+  if (typeof size === 'number') return { outcome: { ...outcome, values }, valuesBytes: size };
+  const { error } = outcome;
+  const noted = error && keptError({ ...error, message: `${error.message}; ${size}` });
+  return { outcome: { ...outcome, error: noted }, valuesBytes: 0 };
 }
 
 /** Returns the log tail and log reference to keep for an execution whose result does not count. */

@@ -208,7 +208,9 @@ function failed(
   const lost = code === 'OUTPUT_LOST' && !specOf(module).effectful;
   if (code === 'INPUT_MISSING' || lost)
     return missedInput(state, module, item.fence, kept.outcome, events);
-  failAttempt(state, module, item.fence, kept.outcome, jitter, false, events);
+  // The values of a success that was rejected are invalid or outdated.
+  const values = item.outcome.ok ? {} : item.outcome.values;
+  failAttempt(state, module, item.fence, kept.outcome, jitter, false, events, values);
 }
 
 /**

@@ -57,6 +57,14 @@ function failureText(module: ModuleRecord): string {
   return isNamed ? error.message : `${moduleName(module)}: ${error.message}`;
 }
 
+/** Whether a dependency was cancelled before it or any of its items was assigned to a node. */
+export function neverStarted(run: RunRecord, position: number): boolean {
+  return (
+    run.modules[position]!.phase === 'cancelled' &&
+    producersOf(run, position).every(({ fence, outcome }) => fence === 0 && outcome === null)
+  );
+}
+
 /** Whether a module may start even though one of its dependencies did not succeed. */
 export function mayLackNeeds(module: ModuleRecord): boolean {
   return (

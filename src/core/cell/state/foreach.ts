@@ -61,7 +61,7 @@ export function itemsOf(
 const contributorsByOutcome = new WeakMap<Outcome, readonly ModuleRecord[]>();
 
 /**
- * Returns the modules that contribute a dependency's outputs: the module itself, or its items.
+ * Returns the modules that contribute a dependency's artifacts: the module itself, or its items.
  * Failed, skipped and cancelled modules are omitted.
  */
 function contributorsOf(run: RunRecord, position: number): readonly ModuleRecord[] {
@@ -88,6 +88,33 @@ function mayContribute({ phase }: ModuleRecord): boolean {
   return phase === 'succeeded' || !isFinal(phase);
 }
 
+function hasValues({ outcome }: ModuleRecord): boolean {
+  return Object.keys(outcome?.values ?? {}).length > 0;
+}
+
+/** Memoises `settersOf` by the outcome of the `foreach` module, and by output. */
+const settersByOutcome = new WeakMap<Outcome, Map<string, readonly ModuleRecord[]>>();
+
+/**
+ * Returns the items of a `foreach` dependency that supply a list of values: those that succeeded,
+ * and those that set the output before they failed.
+ */
+function settersOf(run: RunRecord, { module, output }: ValueSource): readonly ModuleRecord[] {
+  const { outcome } = run.modules[module]!;
+  const known = outcome === null ? undefined : settersByOutcome.get(outcome);
+  const setters =
+    known?.get(output) ??
+    producersOf(run, module).filter(
+      (item) => mayContribute(item) || own(item.outcome?.values, output) !== undefined,
+    );
+  if (outcome !== null)
+    settersByOutcome.set(
+      outcome,
+      (known ?? new Map<string, readonly ModuleRecord[]>()).set(output, setters),
+    );
+  return setters;
+}
+
 /**
  * Returns the files of a dependency's output, with one entry for each module or item that produced
  * it.
@@ -104,7 +131,8 @@ const gathered = new WeakMap<Outcome | ModuleRecord, Outcome['values']>();
 
 /**
  * Returns the output values of a dependency. For a `foreach` module each value is a list with one
- * entry per item, which is null if the item did not set that output.
+ * entry per item, which is null if the item did not set that output. An item that did not succeed
+ * has an entry only if it set some output, and then in every list, so that the lists stay aligned.
  */
 export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'] {
   const module = run.modules[position]!;
@@ -112,7 +140,9 @@ export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'
   if (!isFinal(phase) || !run.expansions.has(position)) return outcome?.values ?? {};
   const known = gathered.get(outcome ?? module);
   if (known !== undefined) return known;
-  const items = contributorsOf(run, position);
+  const items = producersOf(run, position).filter(
+    (item) => run.flow === null || mayContribute(item) || hasValues(item),
+  );
   const names = new Set(items.flatMap((item) => Object.keys(item.outcome?.values ?? {})));
   const values = Object.fromEntries(
     Array.from(names)
@@ -132,6 +162,7 @@ export function forgetGathered(template: ModuleRecord): void {
   gathered.delete(outcome ?? template);
   if (outcome === null) return;
   contributorsByOutcome.delete(outcome);
+  settersByOutcome.delete(outcome);
   startsByOutcome.delete(outcome);
 }
 
@@ -245,7 +276,7 @@ function countValues(
   if (source.type === 'list') return source.values.length;
   const expansion = run.expansions.get(source.module);
   if (expansion !== undefined)
-    return run.flow === null ? expansion.count : contributorsOf(run, source.module).length;
+    return run.flow === null ? expansion.count : settersOf(run, source).length;
   const list = listOf(run, source);
   return isProblem(list) ? list : list.values.length;
 }
@@ -260,7 +291,7 @@ const parsedLists = new WeakMap<Outcome, Map<string, NotedList | ListProblem>>()
 
 function listOf(
   run: RunRecord,
-  { module: position, output, noted = false, matrix = false }: ValueSource,
+  { module: position, output, noted = false, matrix = false, loose = false }: ValueSource,
 ): NotedList | ListProblem {
   const { outcome } = run.modules[position]!;
   const value = own(outcome?.values, output);
@@ -268,11 +299,11 @@ function listOf(
   const what = { output, module: run.spec.modules[position]!.name };
   if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
   if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
-  const key = `${output} ${matrix ? 'matrix' : noted ? 'noted' : ''}`;
+  const key = `${output} ${matrix ? `matrix ${loose}` : noted ? 'noted' : ''}`;
   const known = parsedLists.get(outcome)?.get(key);
   if (known !== undefined) return known;
   const text = typeof value === 'string' ? value : jsonText(value);
-  const list = matrix ? parsedMatrix(text, what) : parsedList(text, what, noted);
+  const list = matrix ? parsedMatrix(text, what, !loose) : parsedList(text, what, noted);
   const lists = parsedLists.get(outcome) ?? new Map<string, NotedList | ListProblem>();
   parsedLists.set(outcome, lists.set(key, list));
   return list;
@@ -307,12 +338,12 @@ function parsedList(text: string, what: OutputName, noted: boolean): NotedList |
   return written === undefined ? { values } : { values, written: written as readonly Json[] };
 }
 
-function parsedMatrix(text: string, what: OutputName): NotedList | ListProblem {
+function parsedMatrix(text: string, what: OutputName, isExact: boolean): NotedList | ListProblem {
   try {
     const given = parseSpelled(text);
     const problem = jsonProblem(given.value);
     return problem === undefined
-      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX))
+      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX, undefined, isExact))
       : { problem: sentence('listInvalid', { ...what, problem }) };
   } catch (error) {
     if (error instanceof MatrixProblem)
@@ -338,7 +369,8 @@ function valueItem(
 ): ItemSource {
   if (source.type === 'list') return valueAt(source, at);
   if (run.expansions.has(source.module)) {
-    const giver = contributorAt(run, source.module, at);
+    const giver =
+      run.flow === null ? contributorAt(run, source.module, at) : settersOf(run, source)[at];
     return { type: 'value', value: own(giver?.outcome?.values, source.output) ?? null };
   }
   const list = listOf(run, source);

@@ -36,14 +36,14 @@ function isWithoutResult({ run, phase }: ModuleRecord): boolean {
 }
 
 /**
- * Returns the digest of a dependency that did not succeed. Its phase and error code can affect the
- * dependants that still run.
+ * Returns the digest of a dependency that did not succeed. Its phase, error code and output values
+ * can affect the dependants that still run.
  */
 function withoutResult({ phase, outcome }: ModuleRecord): readonly number[] {
-  return new Hasher()
-    .text(phase)
-    .text(outcome?.error?.code ?? '')
-    .digest();
+  const hasher = new Hasher().text(phase).text(outcome?.error?.code ?? '');
+  const values = outcome?.values ?? {};
+  if (Object.keys(values).length > 0) hasher.text(jsonText(values));
+  return hasher.digest();
 }
 
 function outcomeDigest(outcome: Outcome | null): readonly number[] {

@@ -2,7 +2,6 @@
  * Display names for the items of a `foreach`. For example, `test[1]` is shown as `test (linux,
  * 3.10)`.
  */
-import { jsonText } from '../../lib/json-text.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
 import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
@@ -14,33 +13,11 @@ import {
 import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
-import type { Json, ModuleSpec } from '../spec/types.ts';
+import type { ModuleSpec } from '../spec/types.ts';
+import { legacyValueName, valueNames } from './value-names.ts';
 
-/**
- * Returns the display name of an item's value. A map, as from a matrix, is shown as its
- * comma-separated values.
- * @param written The value, with numbers spelled as the user wrote them.
- * @param order The order of a map's fields. Defaults to the map's own order.
- */
-export function valueName(
-  written: Json,
-  lengthMax = ITEM_NAME_LENGTH_MAX,
-  order: readonly string[] = [],
-): string {
-  const fields =
-    typeof written === 'object' && written !== null && !Array.isArray(written)
-      ? Object.entries(written)
-          .toSorted(([a], [b]) => order.indexOf(a) - order.indexOf(b))
-          .map(([, field]) => field)
-      : [written];
-  const isPlain = fields.every((field) => typeof field !== 'object' || field === null);
-  const text = isPlain ? fields.map(plainText).join(', ') : jsonText(written);
-  return clip(text.replaceAll(/[\p{Cc}\s]+/gu, ' ').trim(), lengthMax);
-}
-
-function plainText(value: Json): string {
-  return typeof value === 'string' ? value : jsonText(value);
-}
+/** From this level on, the state stores the names of `valueNames`. */
+const SHORT_NAMES_LEVEL = 5;
 
 /** Memoises the names of the items of each expansion. */
 const namesOfItems = new WeakMap<Expansion, readonly string[]>();
@@ -57,7 +34,8 @@ export function itemName(module: ModuleRecord): string {
   const { run, template } = module;
   const expansion = run.expansions.get(template)!;
   let names = namesOfItems.get(expansion);
-  if (names === undefined) namesOfItems.set(expansion, (names = distinct(namesOf(run, foreach))));
+  if (names === undefined)
+    namesOfItems.set(expansion, (names = distinct(namesOf(run, foreach, SHORT_NAMES_LEVEL))));
   return names[module.item] ?? '';
 }
 
@@ -96,15 +74,33 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
   const { run, template, item } = module;
   const { foreach } = run.spec.modules[template]!;
   if (item === -1 || foreach === undefined || level < 3) return moduleName(module);
-  return titleOf(module, distinct(namesOf(run, foreach))[item] ?? '');
+  return titleOf(module, distinct(namesOf(run, foreach, level))[item] ?? '');
 }
 
-function namesOf(run: RunRecord, foreach: ForeachSpec): readonly string[] {
+function namesOf(run: RunRecord, foreach: ForeachSpec, level: number): readonly string[] {
   if (isFiles(foreach.source)) return namesOfFiles(run, foreach.source);
   const order = fieldsOfItems(foreach);
-  return itemsAhead(run, foreach).map((item) =>
-    item.type === 'value' ? valueName(item.written ?? item.value, ITEM_NAME_LENGTH_MAX, order) : '',
+  const values = itemsAhead(run, foreach).map((item) =>
+    item.type === 'value' ? (item.written ?? item.value) : '',
   );
+  return level < SHORT_NAMES_LEVEL
+    ? values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order))
+    : valueNames(values, ITEM_NAME_LENGTH_MAX, order);
+}
+
+/**
+ * Finds an item by the title that versions below level 5 showed. A finished run has dropped its
+ * lists, so its items are found only by the names that it kept.
+ */
+export function itemByLegacyTitle(run: RunRecord, title: string): ModuleRecord | undefined {
+  for (const { template, first } of run.expansions.values()) {
+    const { name, foreach } = run.spec.modules[template]!;
+    if (foreach === undefined || run.summary || !title.startsWith(`${name} (`)) continue;
+    const names = distinct(namesOf(run, foreach, SHORT_NAMES_LEVEL - 1));
+    const item = names.findIndex((each) => `${name} (${each})` === title);
+    if (item !== -1) return run.modules[first + item];
+  }
+  return undefined;
 }
 
 /**
@@ -134,7 +130,7 @@ export function keptItemNames(
   for (const { template } of run.expansions.values()) {
     const { foreach } = run.spec.modules[template]!;
     if (foreach === undefined || (isFiles(foreach.source) && level < 3)) continue;
-    const names = level < 3 ? namesOf(run, foreach) : distinct(namesOf(run, foreach));
+    const names = level < 3 ? namesOf(run, foreach, level) : distinct(namesOf(run, foreach, level));
     const length = names.reduce((sum, name) => sum + name.length, 0);
     if (length <= left) {
       left -= length;

@@ -185,7 +185,6 @@ export async function recordAll(
   return {
     ...whole,
     ok: false,
-    values: {},
     error: { code, message },
     tail: tailAtEnd(whole.tail, code, message, true),
   };

@@ -34,18 +34,19 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   const tail = typeof head.tail === 'string' ? clipText(head.tail, TAIL_BYTES_MAX) : '';
   const exitCode = Number.isSafeInteger(head.exitCode) ? (head.exitCode as number) : null;
   const own = { ...executionTimes(head.durationMs, times), ...memoryOf(head.memory) };
+  const checked = checkValues(record(body));
   if (head.code !== '') {
     const code =
       typeof head.code === 'string' && Object.hasOwn(errorCodes, head.code)
         ? head.code
         : 'MODULE_THREW';
     const message = typeof head.message === 'string' ? head.message : '';
-    const outcome = failed(code, message, exitCode, tail, own);
+    const values = checked.ok ? checked.values : {};
+    const outcome = { ...failed(code, message, exitCode, tail, own), values };
     return typeof head.step === 'string' && head.step !== ''
       ? { ...outcome, error: { ...outcome.error!, step: clipText(head.step, STEP_NAME_BYTES_MAX) } }
       : outcome;
   }
-  const checked = checkValues(record(body));
   if (!checked.ok) return failed('MODULE_OUTPUT', checked.message, exitCode, tail, own);
   return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
 }

@@ -16,8 +16,9 @@ import type { ValuesResult } from '../shared/values.ts';
 /**
  * Parses at most OUTPUT_FILE_BYTES_MAX bytes. Never throws; a syntax error is returned with its
  * line number.
+ * @param values Receives the entries as they are read, so it keeps those before an error.
  */
-export function parseOutput(bytes: Uint8Array): ValuesResult {
+export function parseOutput(bytes: Uint8Array, values = new Map<string, string>()): ValuesResult {
   let text: string;
   try {
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
@@ -25,7 +26,6 @@ export function parseOutput(bytes: Uint8Array): ValuesResult {
     return { ok: false, message: 'SKEIN_OUTPUT is not UTF-8 text' };
   }
   const lines = text.split('\n').map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
-  const values = new Map<string, string>();
   let at = 0;
   while (at < lines.length) {
     const line = lines[at] ?? '';
@@ -64,7 +64,7 @@ export function parseOutput(bytes: Uint8Array): ValuesResult {
  * replaced the file with anything, so this neither blocks on a pipe nor follows a symlink, and
  * accepts only a regular file.
  */
-export function readOutput(path: string): ValuesResult {
+export function readOutput(path: string, values?: Map<string, string>): ValuesResult {
   let fd: number;
   try {
     fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
@@ -82,12 +82,25 @@ export function readOutput(path: string): ValuesResult {
         message: `SKEIN_OUTPUT holds ${info.size} bytes; the limit is ${OUTPUT_FILE_BYTES_MAX}`,
       };
     const bytes = Buffer.alloc(info.size);
-    return parseOutput(bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)));
+    return parseOutput(bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)), values);
   } catch (error) {
     return { ok: false, message: `SKEIN_OUTPUT cannot be read: ${(error as Error).message}` };
   } finally {
     closeSync(fd);
   }
+}
+
+/**
+ * Returns the values of a command that failed, as JSON text. The command may have ended in the
+ * middle of an entry, so this keeps the valid entries before the first syntax error.
+ */
+export function valuesAfterFailure(path: string): string {
+  const entries = new Map<string, string>();
+  const read = readOutput(path, entries);
+  if (read.ok) return JSON.stringify(read.values);
+  const valid = [...entries].filter(([name, value]) => checkValues({ [name]: value }).ok);
+  const checked = checkValues(Object.fromEntries(valid));
+  return JSON.stringify(checked.ok ? checked.values : {});
 }
 
 function refuse(line: number, message: string): ValuesResult {

@@ -24,6 +24,7 @@ import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
 import type { CancelMode, EndHead, JobHead } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { OutputLog } from '../../process/output-log.ts';
+import { valuesAfterFailure } from '../../workdir/output-file.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
 /** After SIGTERM, the process group is polled at this interval, which doubles up to the maximum. */
@@ -292,7 +293,7 @@ export class CommandJob implements Job {
     this.#end(verdict);
   }
 
-  #end({ code, message, values = '{}', taken }: Verdict): void {
+  #end({ code, message, values, taken }: Verdict): void {
     const process = this.#process;
     this.#become({ name: 'ended' }, 'new', 'preparing', 'killed', 'lingering', 'settling');
     clearTimeout(this.#timeout);
@@ -307,7 +308,9 @@ export class CommandJob implements Job {
       tail: tailAtEnd(this.#tailOf(process), code, message, began),
       ...memoryOf(process?.memory),
     };
-    endWithLog(this.id, this.#log, JSON.stringify(head), values, this.#tools.onEnd, taken);
+    // Dependents that run after a failure get the values that the command had set by then.
+    const body = values ?? (began ? valuesAfterFailure(this.#files.output) : '{}');
+    endWithLog(this.id, this.#log, JSON.stringify(head), body, this.#tools.onEnd, taken);
     const isBrief = code === '' && head.durationMs < BRIEF_MS;
     this.#files.end(isBrief && process?.exit.isAlone === true && process.outputEnded);
   }

@@ -107,7 +107,13 @@ function foreachSource(
       const module = context.positions.get(source.module)!;
       return context.isArtifact(module, output)
         ? { type: 'files', module, output }
-        : { type: 'value', module, output, noted: true, ...(isMatrix ? { matrix: true } : {}) };
+        : {
+            type: 'value',
+            module,
+            output,
+            noted: true,
+            ...(isMatrix ? { matrix: true, loose: true } : {}),
+          };
     }
     default:
       return unreachable(source);

@@ -1,0 +1,93 @@
+/** Goal: the output values of a failed module reach the dependants that run anyway. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { ALL_STATUSES_MASK, VALUE_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
+import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
+import { itemSource, valuesOfNeed } from '../../../src/core/cell/state/foreach.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { failed, module, succeeded, TestCell } from './cells.ts';
+import { over } from './foreach-cells.ts';
+import { copyOf } from './halves.ts';
+
+const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
+const once = { retry: { attempts: 1 } };
+const failedWith = (values: Outcome['values']): Outcome => ({ ...failed(), values });
+
+function started(modules: readonly ModuleSpec[], level = LEVEL) {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level });
+  const session = cell.open('a', { capabilities: { slots: 8 } });
+  const run = cell.submit(modules);
+  const end = (index: number, outcome: Outcome): void => {
+    cell.now += 3_600_000;
+    assert.equal(cell.result(run, index, cell.claim(run, index, session), outcome), 'accepted');
+  };
+  const values = (from = cell): Outcome['values'] => valuesOfNeed(from.state.runs.get(run)!, 0);
+  return { cell, run, end, values };
+}
+
+const rentAndTidy = [module('rent', [], { ...once, cache: true }), module('tidy', [0], always)];
+
+test('the values of a failure survive a snapshot, and are not cached', () => {
+  const { cell, run, end, values } = started(rentAndTidy);
+  end(0, failedWith({ machine: 'vm-7' }));
+  const copy = copyOf(cell);
+  assert.deepEqual([values(), values(copy)], [{ machine: 'vm-7' }, { machine: 'vm-7' }]);
+  assert.equal(copy.state.runs.get(run)!.valuesBytes, cell.state.runs.get(run)!.valuesBytes);
+  assert.equal(cell.state.cache.size, 0);
+});
+
+test('a clean-up for other values has other inputs', () => {
+  const hashes = [{}, { machine: 'vm-7' }, { machine: 'vm-8' }].map((values) => {
+    const { cell, run, end } = started(rentAndTidy);
+    end(0, failedWith(values));
+    return inputsHashOf(cell.state, run, 1);
+  });
+  assert.equal(new Set(hashes).size, 3);
+});
+
+test('a log below level 5 keeps no values of a failure', () => {
+  const { end, values } = started(rentAndTidy, 4);
+  end(0, failedWith({ machine: 'vm-7' }));
+  assert.deepEqual(values(), {});
+});
+
+test('only the last attempt has values', () => {
+  for (const last of [failedWith({ b: 2 }), succeeded({ b: 2 }), undefined]) {
+    const { cell, run, end, values } = started([
+      module('rent', [], { retry: { attempts: 2 } }),
+      module('tidy', [0], always),
+    ]);
+    end(0, failedWith({ a: 1 }));
+    if (last === undefined) cell.apply({ type: 'cancel', run, reason: '' });
+    else end(0, last);
+    assert.deepEqual(values(), last?.values ?? {});
+  }
+});
+
+test('values over the limit are dropped, and the error says so', () => {
+  const { cell, run, end, values } = started(rentAndTidy);
+  end(0, failedWith({ big: 'x'.repeat(VALUE_BYTES_MAX) }));
+  assert.deepEqual(values(), {});
+  assert.match(cell.module(run, 0).outcome!.error!.message, /^it failed; .*big/);
+});
+
+test('failed items that set values are in aligned lists, and become items only with a value', () => {
+  const { cell, run, end, values } = started([
+    module('rent', [], {
+      ...once,
+      ...over({ type: 'list', values: [0, 1, 2, 3] }, { failFast: false }),
+    }),
+    module('tidy', [0], { ...always, ...over({ type: 'value', module: 0, output: 'machine' }) }),
+  ]);
+  end(2, failedWith({ machine: 'a' }));
+  end(3, failed());
+  end(4, failedWith({ score: 1 }));
+  end(5, succeeded({ machine: 'd', score: 2 }));
+  assert.deepEqual(values(), { machine: ['a', null, 'd'], score: [null, 1, 2] });
+  assert.deepEqual(cell.state.runs.get(run)!.modules.slice(6).map(itemSource), [
+    { type: 'value', value: 'a' },
+    { type: 'value', value: 'd' },
+  ]);
+});
