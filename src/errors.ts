@@ -76,6 +76,7 @@ export const errorCodes = {
     'All copies of an artifact that the run needs are lost, and the module that produced it will not run again.',
   RESULT_SUPERSEDED:
     'The execution succeeded during a partition, but the run uses the result of another execution.',
+  MODULE_SERVICE: 'A service of the module failed before it was ready, or was not ready in time.',
   MODULE_SPAWN: 'The module could not be started.',
   MODULE_FENCED:
     'An effectful module was killed, because its node lost contact with the cluster for too long.',

@@ -84,7 +84,9 @@ function* retainedIn({ runs }: CellState): Generator<Retained> {
       for (const { cid, kind } of Object.values(outcome?.files ?? {})) yield { cid, kind, owner };
       if (checkpoint !== null) yield { ...checkpoint.files, owner };
       for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
-        for (const blob of [log, log?.index]) if (blob) yield { cid: blob.cid, kind: 'log', owner };
+        for (const each of [log, ...(log?.services ?? []).map((service) => service.log)])
+          for (const blob of [each, each?.index])
+            if (blob) yield { cid: blob.cid, kind: 'log', owner };
     }
   }
 }

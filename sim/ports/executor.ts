@@ -6,7 +6,7 @@ import { LOG_INDEX_INLINE_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts'
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
-import type { FilesRef, Json, Outcome } from '../../src/core/cell/spec/types.ts';
+import type { FilesRef, Json, LogRef, Outcome } from '../../src/core/cell/spec/types.ts';
 import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import type { Execution, Executor, LogPiece } from '../../src/ports/executor.ts';
@@ -16,6 +16,7 @@ import {
   listOutput,
   MEMORY_VARIABLE,
   outputOf,
+  SERVICE_VARIABLE,
   VARIES_VARIABLE,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
@@ -440,13 +441,30 @@ export class SimExecutor implements Executor {
     if (bytes.byteLength < LOG_BYTES_MIN) return {};
     const blob = simBlobOf(bytes);
     if (!storeSimBlob(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
-    const log = { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 };
+    const log = {
+      cid: blob.cid,
+      size: bytes.byteLength,
+      cut: 0,
+      cutAt: 0,
+      ...this.#leaveServiceLog(running),
+    };
     const logIndex = this.#indexOf(running);
     if (logIndex === '') return { log };
     if (logIndex.length <= LOG_INDEX_INLINE_LENGTH_MAX) return { log, logIndex };
     const index = simBlobOf(new TextEncoder().encode(logIndex));
     if (!storeSimBlob(this.#shelf, index, this.#process.wall(), this.#added)) return { log };
     return { log: { ...log, index: { cid: index.cid, size: logIndex.length } } };
+  }
+
+  #leaveServiceLog({ execution }: Running): Pick<LogRef, 'services'> {
+    const name = execution.spec.env[SERVICE_VARIABLE];
+    if (name === undefined) return {};
+    const bytes = new TextEncoder().encode(`${name} served ${execution.fence}\n`);
+    const blob = simBlobOf(bytes);
+    if (!storeSimBlob(this.#shelf, blob, this.#process.wall(), this.#added)) return {};
+    return {
+      services: [{ name, log: { cid: blob.cid, size: bytes.byteLength, cut: 0, cutAt: 0 } }],
+    };
   }
 
   #stopped(running: Running): void {

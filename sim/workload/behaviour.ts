@@ -106,6 +106,9 @@ export function itemsOfList(output: Json | undefined): readonly Json[] {
  */
 export const MEMORY_VARIABLE = 'MEMORY';
 
+/** The environment variable that names a service whose log a module leaves beside its own. */
+export const SERVICE_VARIABLE = 'SERVICE';
+
 /** Returns a simulated module's behaviour string, for any kind of action. */
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;

@@ -42,8 +42,6 @@ export const PARAM_PATHS_MAX = 256;
 export const ENV_MAX = 256;
 /** Distinct expressions in one `run` command. @limit pipeline */
 export const EXPRESSIONS_MAX = 64;
-/** Services in one module. @limit pipeline */
-export const SERVICES_MAX = 8;
 /** Environment variables in one `env`. @limit pipeline */
 export const ENV_WRITTEN_MAX = ENV_MAX - EXPRESSIONS_MAX;
 /**

@@ -138,6 +138,8 @@ export interface Progress {
   /** The completed fraction from 0 to 1, or null if the module does not report one. */
   readonly fraction: number | null;
   readonly message: string;
+  /** The name of the service that the execution is waiting for, if any. */
+  readonly awaitedService?: string;
 }
 
 /** A range of an execution's log output. */
@@ -201,6 +203,7 @@ export interface Executor {
    * Reads the output of a running execution. Never calls back synchronously.
    * @param done Receives undefined if the execution is not on this node or has finished.
    * @param indexFrom Also reads the log's index (`core/lib/log-index.ts`), from this character on.
+   * @param service Selects the log of one of the execution's services instead.
    */
   readLog(
     fence: Fence,
@@ -208,6 +211,7 @@ export interface Executor {
     length: number,
     done: (piece: LogPiece | undefined) => void,
     indexFrom?: number,
+    service?: string,
   ): void;
   /** Kills all remaining executions and stops the supervisor. */
   stop(done: () => void): void;

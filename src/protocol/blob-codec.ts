@@ -3,6 +3,7 @@
  * them.
  */
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
+import { SERVICE_LOGS_LEVEL } from '../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { LOG_INDEX_PIECE_LENGTH } from '../core/lib/log-index.ts';
 import { readEntireList } from '../records/positional.ts';
@@ -18,6 +19,7 @@ import {
   whole,
   type Infer,
 } from '../records/shape.ts';
+import { SERVICE_NAME_LENGTH_MAX } from '../records/limits.ts';
 import { readCid } from './cid.ts';
 import {
   CACHE_DESCRIPTION_LENGTH_MAX,
@@ -143,6 +145,8 @@ const listed = union({
     wait: flag,
     /** Also requests the log's index, from this character on. */
     indexFrom: added(LOG_INDEX_LEVEL, count),
+    /** Selects the log of this service instead of the module's. */
+    service: added(SERVICE_LOGS_LEVEL, text(SERVICE_NAME_LENGTH_MAX)),
   }),
   /**
    * The reply to `readLog`. `over` means that the execution is not running on the replying node. If

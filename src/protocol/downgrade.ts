@@ -27,8 +27,20 @@ function withoutWriteId(command: Command): Command {
 /** Removes what level 5 added to results: the log index, the failed step and the kept directory. */
 export function withoutLogDetails<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
-  const items = changed(message.items, resultWithoutLogDetails);
+  const items = changed(changed(message.items, resultWithoutServices), resultWithoutLogDetails);
   return items === message.items ? message : { ...message, items };
+}
+
+/** Removes the logs of services, and reports a service's failure as earlier levels do. */
+function resultWithoutServices(item: ResultItem): ResultItem {
+  let { outcome } = item;
+  if (outcome.log?.services !== undefined) {
+    const { services: _services, ...log } = outcome.log;
+    outcome = { ...outcome, log };
+  }
+  if (outcome.error?.code === 'MODULE_SERVICE')
+    outcome = { ...outcome, exitCode: 1, error: { ...outcome.error, code: 'MODULE_EXIT' } };
+  return outcome === item.outcome ? item : { ...item, outcome };
 }
 
 function resultWithoutLogDetails(item: ResultItem): ResultItem {

@@ -103,6 +103,8 @@ const progressItem = struct({
     },
   ),
   message: name,
+  /** The service that the execution is waiting for, if any. */
+  awaitedService: added(5, name),
 });
 
 /** Identifies a write, so that a resent copy is applied only once (`core/cell/state/writes.ts`). */

@@ -3,12 +3,14 @@
  * template, and each distinct template is stored once. A run of 10,000 similar modules therefore
  * does not repeat those fields.
  */
+import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from '../records/limits.ts';
 import { errorFields, moduleError } from '../core/cell/spec/module-error.ts';
 import type {
   Beginning,
   FilesRef,
   Json,
   LogRef,
+  ServiceLogRef,
   ModuleError,
   ModuleSpec,
   Outcome,
@@ -264,16 +266,25 @@ function readFilesRefs(reader: Reader): Record<string, FilesRef> {
   return Object.fromEntries(entries);
 }
 
-function readLogRef(reader: Reader): LogRef {
-  const log: LogRef = {
-    cid: readName(reader),
-    size: reader.int(),
-    cut: reader.int(),
-    cutAt: reader.int(),
-    ...(reader.remaining === 0 ? {} : { index: { cid: readName(reader), size: reader.int() } }),
-  };
+/** @param servicesMax The number of service logs that may follow. They have none themselves. */
+function readLogRef(reader: Reader, servicesMax = SERVICES_MAX): LogRef {
+  const log = { cid: readName(reader), size: reader.int(), cut: reader.int(), cutAt: reader.int() };
+  if (reader.remaining === 0) return log;
+  const index = reader.maybe(readLogIndex);
+  const list = reader.sub();
   reader.end();
-  return log;
+  const services: ServiceLogRef[] = [];
+  while (list.remaining > 0) {
+    if (services.length === servicesMax) throw invalid('a result has too many service logs');
+    services.push({ name: list.string(SERVICE_NAME_LENGTH_MAX), log: readLogRef(list.sub(), 0) });
+  }
+  return { ...log, ...(index && { index }), ...(services.length === 0 ? {} : { services }) };
+}
+
+function readLogIndex(reader: Reader): NonNullable<LogRef['index']> {
+  const index = { cid: readName(reader), size: reader.int() };
+  reader.end();
+  return index;
 }
 
 const filesKinds = ['file', 'program', 'tree'] as const;

@@ -25,6 +25,10 @@ export const GRACE_MS = 5_000;
  * this long, and a leaving node waits for it.
  */
 export const GRACE_MS_MAX = 10 * 60_000;
+/** Services in one module. @limit pipeline */
+export const SERVICES_MAX = 8;
+/** A longer service name is truncated in logs and errors. */
+export const SERVICE_NAME_LENGTH_MAX = 200;
 export const CPU_PER_MODULE_MAX = 10_000;
 /** Names in the `mutex` and `limit` keys of one module. @limit pipeline */
 export const LIMITS_PER_MODULE_MAX = 8;

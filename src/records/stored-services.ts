@@ -1,13 +1,34 @@
 /**
- * The shell prelude that marks a stored command as having services. It is followed by one
- * `skein_service` call per service, with the user's settings as arguments.
+ * The stored form of a module's services: shell text in front of the command, and two environment
+ * variables for each service. It must never change, because cache keys and request keys are derived
+ * from it.
  *
- * This is a stored format and must never change: cache keys and request keys are derived from the
- * stored command. Before running the command, the executor replaces this prelude with the script in
- * `core/lib/service-script.ts`, so make changes there. Only nodes at protocol level 4 or below run
- * this prelude as is.
+ * The executor decodes the text and runs the services itself. Only nodes at protocol level 4 or
+ * below run the text as it is.
  */
-export const STORED_SERVICE_PRELUDE = [
+import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from './limits.ts';
+
+export interface ServiceSpec {
+  readonly name: string;
+  /** The shell command that runs the service. */
+  readonly run: string;
+  /** The environment variable that receives a free port, or '' for none. */
+  readonly port: string;
+  /**
+   * A command that succeeds once the service is ready. If this is '' and `port` is set, the service
+   * is ready when the port accepts connections.
+   */
+  readonly ready: string;
+  readonly readyMs: number;
+}
+
+/** Shell text, with the environment variables that it refers to. */
+export interface StoredCommand {
+  readonly command: string;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+const PRELUDE = [
   'skein_open() { if [ -n "${BASH_VERSION:-}" ]; then (exec 3<>"/dev/tcp/127.0.0.1/$1") 2> /dev/null; else grep -qs ":$(printf %04X "$1") 0*:0000 0A" /proc/net/tcp /proc/net/tcp6; fi; }',
   'skein_port() { skein_port=0; while [ "$skein_port" = 0 ] || skein_open "$skein_port"; do skein_port=$(($(od -An -N2 -tu2 /dev/urandom) % 20000 + 20000)); done; echo "$skein_port"; }',
   'skein_run() { if command -v bash > /dev/null; then exec bash -eo pipefail -c "$1"; else exec sh -ec "$1"; fi; }',
@@ -19,3 +40,61 @@ export const STORED_SERVICE_PRELUDE = [
   'if [ $(($(date +%s) - skein_began)) -ge "$2" ]; then echo "service $1 was not ready within $2 s" >&2; exit 1; fi',
   'sleep 0.1; done; skein_say "service $1 is ready"; }',
 ].join('; ');
+
+/** Matches the `cd` of a `working-directory`, which precedes the prelude. */
+const ENTER = /^cd -- "(?:[^"\\]|\\.)*"; /s;
+/** Matches the call that starts one service. The groups are its port, name, timeout and number. */
+const CALL =
+  /(?:export (\w+)=\$\(skein_port\); )?skein_service ([\w.-]+) (\d+) "\$SKEIN_SERVICE_(\d+)" "\$SKEIN_READY_\4" "(?:\$\1)?"; /gy;
+
+/** Returns the text to put in front of the command, on the same line, and its variables. */
+export function encodeServices(services: readonly ServiceSpec[]): StoredCommand {
+  if (services.length === 0) return { command: '', env: {} };
+  const env: Record<string, string> = {};
+  const parts = services.flatMap(({ name, run, port, ready, readyMs }, at) => {
+    env[`SKEIN_SERVICE_${at + 1}`] = run;
+    env[`SKEIN_READY_${at + 1}`] = ready;
+    const seconds = Math.ceil(readyMs / 1000);
+    return [
+      ...(port === '' ? [] : [`export ${port}=$(skein_port)`]),
+      `skein_service ${name} ${seconds} "$SKEIN_SERVICE_${at + 1}" "$SKEIN_READY_${at + 1}" "${port === '' ? '' : `$${port}`}"`,
+    ];
+  });
+  return { command: `${[PRELUDE, ...parts].join('; ')}; `, env };
+}
+
+/**
+ * Separates a stored command from its services. If the command changes its directory first, so do
+ * the commands of the services. Any other text is returned unchanged, with no services. That
+ * includes the different preludes of levels 3 and below, which start their services themselves.
+ */
+export function decodeServices(
+  stored: StoredCommand,
+): StoredCommand & { readonly services: readonly ServiceSpec[] } {
+  const enter = ENTER.exec(stored.command)?.[0] ?? '';
+  if (!stored.command.startsWith(PRELUDE, enter.length)) return { ...stored, services: [] };
+  const rest = stored.command.slice(enter.length + PRELUDE.length + '; '.length);
+  const env = { ...stored.env };
+  const take = (variable: string): string => {
+    const text = env[variable] ?? '';
+    delete env[variable];
+    return text === '' ? '' : enter + text;
+  };
+  const services: ServiceSpec[] = [];
+  let length = 0;
+  for (const [call, port = '', name = '', seconds, number] of rest.matchAll(CALL)) {
+    // No pipeline compiles to more, so this text came from elsewhere.
+    if (services.length === SERVICES_MAX) return { ...stored, services: [] };
+    const run = take(`SKEIN_SERVICE_${number}`);
+    const ready = take(`SKEIN_READY_${number}`);
+    services.push({
+      name: name.slice(0, SERVICE_NAME_LENGTH_MAX),
+      run,
+      port,
+      ready,
+      readyMs: 1000 * Number(seconds),
+    });
+    length += call.length;
+  }
+  return { command: enter + rest.slice(length), env, services };
+}

@@ -1021,6 +1021,8 @@ export type LogEvent =
       readonly from?: number;
       /** The error code, if the execution is known to have failed. */
       readonly code?: string;
+      /** The services that have their own logs; see `LogOptions.service`. */
+      readonly services?: readonly string[];
     }
   /** A piece of output. `next` is the offset of the next piece. Pieces never split a character. */
   | {
@@ -1079,6 +1081,11 @@ export interface LogOptions {
    * @default false
    */
   readonly steps?: boolean;
+  /**
+   * Reads the log of this service of the module.
+   * @default the module's own log
+   */
+  readonly service?: string;
   /**
    * Whether to keep streaming output until the module finishes.
    * @default false

@@ -707,6 +707,7 @@ export const blobMessages: BlobMessage[] = [
   { type: 'keep', cid, tree: false, check: true, urgent: false, holders: [] },
   { type: 'kept', cid, tree: true, check: false, state: 'coming', bytesHere: 5_000_000_000 },
   { type: 'readLog', id: 9, fence: 2 ** 40, offset: 2 ** 33, wait: true },
+  { type: 'readLog', id: 9, fence: 7, offset: 0, wait: false, service: 'db' },
   { type: 'logPiece', id: 9, over: false, offset: 2 ** 33, bytes: new Uint8Array([27, 91, 0]) },
   { type: 'logPiece', id: 9, over: true, offset: 0, bytes: new Uint8Array(0) },
 ];

@@ -15,7 +15,7 @@ import type { LogEvent, LogOptions } from '../../src/runtime/api.ts';
 import { LogFollower } from '../../src/runtime/logs/follower.ts';
 import type { ExecutionLog } from '../../src/runtime/logs/view.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from '../../src/runtime/logs/stored.ts';
-import type { Behaviour } from '../../sim/workload/behaviour.ts';
+import { SERVICE_VARIABLE, type Behaviour } from '../../sim/workload/behaviour.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 import { FakeContext } from './fake-context.ts';
@@ -214,8 +214,8 @@ class Lab extends Stage {
    * Submits a run, and returns a non-leader node that is running a module. `module` is set to that
    * module.
    */
-  begin(behaviour: Behaviour): SimNode {
-    this.submit(modulesOf(4 * this.cluster.nodes.length, behaviour));
+  begin(behaviour: Behaviour, env: Readonly<Record<string, string>> = {}): SimNode {
+    this.submit(modulesOf(4 * this.cluster.nodes.length, behaviour, { env }));
     const { leader } = this;
     const claimed = (): ModuleRecord | undefined =>
       [...this.replica(leader).state.runs.values()][0]?.modules.find(
@@ -254,6 +254,21 @@ test('another node shows what is printed while it is printed, soon, and the end 
   assert.equal(reader.error, undefined);
   assert.deepEqual(reader.events.at(-1), { type: 'end', phase: 'succeeded', final: true });
   expectedLines(reader.texts()[0]!);
+});
+
+test("a service's log is copied with the module's, and outlives the node that wrote it", () => {
+  const lab = new Lab('service', 3);
+  const worker = lab.begin({ kind: 'ok', durationMs: 5_000 }, { [SERVICE_VARIABLE]: 'db' });
+  const watcher = lab.others(worker)[0]!;
+  const own = new Reader(lab, watcher, lab.module, { follow: true });
+  lab.until('the end', () => own.ended, 30_000, 5);
+  lab.run(30_000);
+  lab.crash(worker, 'power');
+  lab.run(5_000);
+  const reader = new Reader(lab, watcher, lab.module, { service: 'db' });
+  lab.until("the service's log", () => reader.ended, 60_000, 5);
+  assert.equal(reader.error, undefined);
+  assert.match(reader.texts().join(''), /^db served \d+\n$/);
 });
 
 test('after a cut between reader and worker the reader goes on at its place', () => {

@@ -154,6 +154,7 @@ class Follower {
         new LogReader(client, view.runId, {
           follow: true,
           steps: format !== 'jsonl',
+          withServices: format !== 'jsonl',
           signal: this.#over.signal,
         }),
         format === 'jsonl' ? jsonLines(io) : namedLines(io, view, { titles: this.#tracker }),

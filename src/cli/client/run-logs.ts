@@ -9,8 +9,8 @@ import { LOG_STREAMS_MAX } from '../limits.ts';
 import { logColours, LogLines, type LogLinesInit } from '../output/log-lines.ts';
 import { printData } from '../output/output.ts';
 
-/** Prints one log event of a module. */
-export type Print = (module: string, event: LogEventJson) => void;
+/** Prints one log event of a module, or of one of its services. */
+export type Print = (module: string, event: LogEventJson, service?: string) => void;
 
 type LogEnd = Extract<LogEventJson, { type: 'end' }>;
 
@@ -23,6 +23,10 @@ export interface LogReading {
   readonly timestamps?: boolean | undefined;
   /** Whether to request step boundaries. */
   readonly steps?: boolean | undefined;
+  /** Reads the log of this service instead of the module's. */
+  readonly service?: string | undefined;
+  /** Whether to print the output of a module's services along with its own. */
+  readonly withServices?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -34,6 +38,10 @@ export class LogReader {
   /** The query parameters that nodes of earlier versions refuse; '' once one has. */
   #details: string;
   readonly #signal: AbortSignal;
+  readonly #service: string | undefined;
+  readonly #withServices: boolean;
+  /** The number of open streams of services that accompany a module's. */
+  #serviceStreams = 0;
 
   constructor(client: Client, runId: string, reading: LogReading) {
     const { follow, attempt, timestamps = false, steps = false, signal } = reading;
@@ -42,6 +50,8 @@ export class LogReader {
     this.#path = `/api/v1/runs/${encodeURIComponent(runId)}`;
     this.#query = `?follow=${follow}${attempt === undefined ? '' : `&attempt=${attempt}`}`;
     this.#signal = signal;
+    this.#service = reading.service;
+    this.#withServices = reading.withServices === true;
   }
 
   /**
@@ -49,7 +59,37 @@ export class LogReader {
    * @returns The `end` event, which has the module's phase, or undefined if reading was aborted.
    */
   async read(module: string, print: Print): Promise<LogEnd | undefined> {
+    if (!this.#withServices) return await this.#readOne(module, print, this.#service);
+    const services = new Map<string, Promise<void> | undefined>();
+    const end = await this.#readOne(module, (name, event) => {
+      print(name, event);
+      for (const service of event.type === 'execution' ? (event.services ?? []) : [])
+        if (!services.has(service)) {
+          const isFull = this.#serviceStreams >= LOG_STREAMS_MAX;
+          const reading = isFull ? undefined : this.#readService(module, print, service);
+          // The error is thrown below, after the module's own log.
+          reading?.catch(() => undefined);
+          services.set(service, reading);
+        }
+    });
+    for (const [service, reading] of services)
+      await (reading ?? this.#readService(module, print, service));
+    return end;
+  }
+
+  /** Prints a service's output without the notes about attempts, which the module's log has. */
+  async #readService(module: string, print: Print, service: string): Promise<void> {
+    const printOutput: Print = (name, event) => {
+      if (event.type === 'output' || event.type === 'end') print(name, event, service);
+    };
+    this.#serviceStreams++;
+    await this.#readOne(module, printOutput, service).finally(() => this.#serviceStreams--);
+  }
+
+  async #readOne(module: string, print: Print, service?: string): Promise<LogEnd | undefined> {
     const details = this.#details;
+    if (service !== undefined)
+      return await this.#read(module, print, `${details}&service=${encodeURIComponent(service)}`);
     try {
       return await this.#read(module, print, details);
     } catch (error) {
@@ -106,14 +146,16 @@ export function namedLines(
   const width = [...known.values()].reduce((most, { length }) => Math.max(most, length), 0);
   const positions = new Map(view.moduleList.map(({ name }, position) => [name, position]));
   const all = new Map<string, LogLines>();
-  return (name, event) => {
-    let lines = all.get(name);
+  return (name, event, service) => {
+    const key = service === undefined ? name : `${name}\0${service}`;
+    let lines = all.get(key);
     if (lines === undefined)
       all.set(
-        name,
+        key,
         (lines = new LogLines({
           io,
           name: titles?.titleOf(name) ?? known.get(name) ?? name,
+          service,
           width,
           colour: logColours[(positions.get(name) ?? 0) % logColours.length]!,
           tail,
@@ -121,7 +163,7 @@ export function namedLines(
         })),
       );
     lines.take(event);
-    if (event.type === 'end') all.delete(name);
+    if (event.type === 'end') all.delete(key);
   };
 }
 

@@ -1,6 +1,7 @@
 /** `skein logs` and `skein module logs`: print or follow the output of modules. */
 import { Option, type Command } from 'commander';
 import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
+import { SkeinError } from '../../errors.ts';
 import type { RunEventJson } from '../../io/http/views/events.ts';
 import { LOG_TAIL_LINES_MAX } from '../../io/http/limits.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
@@ -34,6 +35,7 @@ interface LogsFlags extends EndpointFlags {
   readonly tail?: number;
   readonly attempt?: number;
   readonly timestamps?: boolean;
+  readonly service?: string;
   readonly output: 'text' | 'jsonl';
 }
 
@@ -50,6 +52,7 @@ export const addLogs: AddCommand = (program, context) => {
         ['Follow all modules of the most recent run', 'skein logs latest -f'],
         ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
         ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
+        ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
       ],
     }),
     context,
@@ -70,6 +73,7 @@ export function defineLogsCommand(command: Command, context: CommandContext): vo
       'Show only the output of this attempt',
       wholeNumber(1, RETRY_ATTEMPTS_MAX),
     )
+    .option('--service <name>', "Show the log of one of the module's services")
     .addOption(
       new Option('-o, --output <format>', 'Set the output format')
         .choices(['text', 'jsonl'])
@@ -88,6 +92,10 @@ async function logs(
   module: string | undefined,
   flags: LogsFlags,
 ): Promise<ExitCode> {
+  if (flags.service !== undefined && module === undefined)
+    throw new SkeinError('OPTION_INVALID', '--service requires a module', {
+      hint: `Run: skein logs ${run} MODULE --service ${flags.service}`,
+    });
   const client = clientFor(io, flags);
   const over = new AbortController();
   const off = io.onSignal('SIGINT', () => over.abort());
@@ -100,6 +108,7 @@ async function logs(
       timestamps: flags.timestamps,
       // Programs that read `-o jsonl` get the newer kinds of event only on request.
       steps: flags.output === 'text' || flags.timestamps,
+      service: flags.service,
       signal,
     });
     const loop = module === undefined ? undefined : loopCalled(view, module);

@@ -14,6 +14,8 @@ export interface LogLinesInit {
   readonly io: CliIo;
   /** The name that precedes each line. If it is '', bytes are written as they arrive. */
   readonly name: string;
+  /** The service whose log this is. Its name follows the module's. */
+  readonly service?: string | undefined;
   /** The width to which the name is padded. */
   readonly width: number;
   readonly colour: Colour;
@@ -83,12 +85,12 @@ export class LogLines {
 
   constructor(init: LogLinesInit) {
     this.#init = init;
-    const { io, name, width, colour, tail } = init;
+    const { io, name, width, colour, tail, service } = init;
     const coloured = hasColour(io, io.stdout);
     this.#label =
       name === ''
         ? ''
-        : `${painter(coloured)(colour, oneLine(name).padEnd(Math.min(width, LOG_NAME_WIDTH_MAX)))} | `;
+        : `${painter(coloured)(colour, oneLine(name).padEnd(Math.min(width, LOG_NAME_WIDTH_MAX)))} | ${service === undefined ? '' : `[${oneLine(service)}] `}`;
     this.#prefix = Buffer.from(render(this.#label));
     // Allow redrawing only if lines have no name prefix, because a carriage return would overwrite
     // the prefix.

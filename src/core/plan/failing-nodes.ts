@@ -92,6 +92,7 @@ const blamedCodes: ReadonlySet<string> = new Set([
   'MODULE_MEMORY',
   'MODULE_THREW',
   'MODULE_SPAWN',
+  'MODULE_SERVICE',
 ]);
 /**
  * When a tally reaches this many outcomes, its counts are halved so that recent outcomes weigh

@@ -19,12 +19,13 @@ import { LogAnnotations } from './annotations.ts';
 import type { LogResponse, LogRequests } from './requests.ts';
 import { lastLines, type ReadLogBlob } from './last-lines.ts';
 import { LOG_RETRY_MAX_MS, LOG_RETRY_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
+import { servicesOf } from './service-view.ts';
 import { partOfTail, placeInBlob, retainedRangeOf, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
 
 export interface FollowerInit {
   readonly context: NodeContext;
-  readonly asks: LogRequests;
+  readonly asks: Pick<LogRequests, 'ask'>;
   readonly look: (done: (error: Error | undefined, logs?: ModuleLogs) => void) => void;
   readonly readBlob: ReadLogBlob;
   /** Whether to continue until the module finishes, instead of stopping at the current end. */
@@ -158,7 +159,7 @@ export class LogFollower {
     const followed = this.#current;
     if (followed !== undefined) return this.#goesOn(followed, logs);
     const found = logs.executions.find((execution) => this.#wants(execution));
-    if (found !== undefined) return this.#begin(found);
+    if (found !== undefined) return this.#begin(found, servicesOf(found, logs));
     if (logs.final || !this.#init.follow) {
       this.#ended = true;
       return this.#give({ type: 'end', phase: logs.phase, final: logs.final });
@@ -197,7 +198,7 @@ export class LogFollower {
     );
   }
 
-  #begin(execution: ExecutionLog): void {
+  #begin(execution: ExecutionLog, services: readonly string[]): void {
     if (execution.state === 'lost') return this.#lost(execution, 'node');
     const { fence, attempt, node, nodeId, state, code } = execution;
     const after = this.#after;
@@ -222,6 +223,7 @@ export class LogFollower {
       running: state === 'running',
       ...(this.#offset === 0 ? {} : { from: this.#offset }),
       ...(code === '' ? {} : { code }),
+      ...(services.length === 0 ? {} : { services }),
     });
   }
 

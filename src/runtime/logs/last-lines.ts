@@ -21,7 +21,7 @@ export type ReadLogBlob = (
 ) => void;
 
 export interface LastLinesInit {
-  readonly asks: LogRequests;
+  readonly asks: Pick<LogRequests, 'ask'>;
   readonly readBlob: ReadLogBlob;
   readonly executions: readonly ExecutionLog[];
   readonly lines: number;

@@ -12,6 +12,7 @@ import type { NodeContext } from '../context.ts';
 import { LogRequests } from './requests.ts';
 import { LogFollower, type FollowerInit } from './follower.ts';
 import { LogServer } from './server.ts';
+import { serviceLogs } from './service-view.ts';
 import type { ModuleLogs } from './view.ts';
 
 export interface LogsHooks {
@@ -58,12 +59,22 @@ export class Logs {
       tail,
       timestamps = false,
       steps = false,
+      service,
     }: LogOptions = {},
   ): LogFollower {
     return new LogFollower({
       context: this.#context,
-      asks: this.#asks,
-      look: (done) => this.#look(run, module, done),
+      asks: {
+        ask: (node, fence, offset, wait, done, indexFrom) =>
+          this.#asks.ask(node, fence, offset, wait, done, indexFrom, service),
+      },
+      look: (done) =>
+        this.#look(run, module, (error, logs) => {
+          const found =
+            logs === undefined || service === undefined ? logs : serviceLogs(logs, service);
+          if (found instanceof Error) done(found);
+          else done(error, found);
+        }),
       readBlob: (log, from, length, done) => this.#readBlob(log, from, length, done),
       follow,
       attempt,

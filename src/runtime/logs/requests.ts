@@ -46,6 +46,7 @@ export class LogRequests {
     wait: boolean,
     done: (answer: LogResponse | undefined) => void,
     indexFrom?: number,
+    service?: string,
   ): () => void {
     const id = this.#nextId++;
     this.#asked.set(id, {
@@ -54,7 +55,18 @@ export class LogRequests {
       timeout: this.#context.after(LOG_RESPONSE_MS, () => this.#end(id, undefined)),
     });
     const index = indexFrom !== undefined && this.#hasIndexes(node) ? { indexFrom } : {};
-    if (!this.#context.sendBlob(node, { type: 'readLog', id, fence, offset, wait, ...index }))
+    const which = service === undefined ? {} : { service };
+    if (
+      !this.#context.sendBlob(node, {
+        type: 'readLog',
+        id,
+        fence,
+        offset,
+        wait,
+        ...index,
+        ...which,
+      })
+    )
       this.#context.defer(() => this.#end(id, undefined));
     return () => this.#forget(id);
   }

@@ -15,6 +15,8 @@ interface Question {
   readonly fence: Fence;
   readonly offset: number;
   readonly indexFrom: number | undefined;
+  /** The service whose log is requested, or undefined for the module's own. */
+  readonly service: string | undefined;
   readonly until: number;
   timer: Timer | undefined;
 }
@@ -29,7 +31,7 @@ export class LogServer {
 
   asked(
     from: NodeId,
-    { id, fence, offset, wait, indexFrom }: Extract<BlobMessage, { type: 'readLog' }>,
+    { id, fence, offset, wait, indexFrom, service }: Extract<BlobMessage, { type: 'readLog' }>,
   ): void {
     const question: Question = {
       from,
@@ -37,6 +39,7 @@ export class LogServer {
       fence,
       offset,
       indexFrom,
+      service,
       until: wait ? this.#context.now() + LOG_WAIT_MS : -Infinity,
       timer: undefined,
     };
@@ -51,7 +54,7 @@ export class LogServer {
   }
 
   #look(question: Question): void {
-    const { fence, offset, indexFrom, until } = question;
+    const { fence, offset, indexFrom, service, until } = question;
     const read = (piece: LogPiece | undefined): void => {
       if (!this.#questions.has(question) || this.#context.stopped) return;
       const isEmpty = piece?.bytes.byteLength === 0 && (piece.index ?? '') === '';
@@ -59,7 +62,7 @@ export class LogServer {
         question.timer = this.#context.after(LOG_POLL_MS, () => this.#look(question));
       else this.#answer(question, piece);
     };
-    this.#context.ports.executor.readLog(fence, offset, LOG_PIECE_BYTES, read, indexFrom);
+    this.#context.ports.executor.readLog(fence, offset, LOG_PIECE_BYTES, read, indexFrom, service);
   }
 
   #answer(question: Question, piece: LogPiece | undefined): void {

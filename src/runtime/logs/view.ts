@@ -1,11 +1,13 @@
 /**
  * Lists where the output of each execution of a module is stored, according to the cell's state.
  */
+import { SERVICE_LOGS_LEVEL } from '../../core/cell/spec/level.ts';
 import { logOf } from '../../core/cell/state/execution-log.ts';
-import { moduleName } from '../../core/cell/state/accessors.ts';
+import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
+import { decodeServices } from '../../records/stored-services.ts';
 import type { ModulePhaseShown } from '../api.ts';
 import { nodeName, shownPhase } from '../client/views/views.ts';
 
@@ -15,6 +17,8 @@ export interface ModuleLogs {
   readonly phase: ModulePhaseShown;
   /** Whether the module has finished and will not run again. */
   readonly final: boolean;
+  /** The services that have their own logs. Absent in responses from older nodes. */
+  readonly services?: readonly string[];
   /** The executions, ordered by fence. */
   readonly executions: readonly ExecutionLog[];
 }
@@ -46,8 +50,16 @@ export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
     module: moduleName(module),
     phase: shownPhase(module.phase, module),
     final: isFinal(module.phase),
+    services: declaredServices(state, module),
     executions: [...byFence.values()].sort((a, b) => a.fence - b.fence),
   };
+}
+
+/** Returns the names of a module's services, or none while the cell cannot keep their logs. */
+function declaredServices(state: CellState, module: ModuleRecord): readonly string[] {
+  const { action } = specOf(module);
+  if (state.level < SERVICE_LOGS_LEVEL || !('command' in action)) return [];
+  return decodeServices({ command: action.command, env: {} }).services.map(({ name }) => name);
 }
 
 function endedLog(

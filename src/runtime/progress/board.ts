@@ -25,12 +25,16 @@ export class ProgressBoard {
     const record = state.sessions.get(session);
     if (record?.nodeId !== from) return;
     if (this.#known.size + items.length > PROGRESS_KEPT_MAX) this.#forgetEnded(state);
-    for (const { fence, fraction, message } of items) {
+    for (const { fence, fraction, message, awaitedService } of items) {
       if (
         record.claims.has(fence) &&
         (this.#known.has(fence) || this.#known.size < PROGRESS_KEPT_MAX)
       )
-        this.#known.set(fence, { fraction, message });
+        this.#known.set(fence, {
+          fraction,
+          message,
+          ...(awaitedService === undefined ? {} : { awaitedService }),
+        });
     }
   }
 

@@ -59,7 +59,7 @@ export class ProgressReporter {
         : new Map<Fence, Progress>();
     this.#toldTo = to;
     this.#told = new Map();
-    const items: { fence: Fence; fraction: number | null; message: string }[] = [];
+    const items: (Progress & { readonly fence: Fence })[] = [];
     for (const fence of running) {
       const now = executor.progress(fence);
       if (now === undefined) continue;

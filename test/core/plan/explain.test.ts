@@ -154,29 +154,23 @@ test('a retry, a failed, a skipped and a cancelled module', () => {
 });
 
 test('a service that is waited for, and one that failed', () => {
-  const at = new Case([module('a', [], { retry: { attempts: 2, backoffMs: 1_000 } })]);
+  const at = new Case([module('a', [], { retry: { attempts: 2, backoffMs: 1_000, only: ['1'] } })]);
   const session = at.cell.open('x');
   const fence = at.cell.claim(at.run, 0, session);
-  const saying = (message: string): string => at.why(0, { progress: () => ({ message }) });
   assert.equal(
-    saying('waiting up to 60 s for service db to be ready'),
-    'running on node-x for 0 s (attempt 1 of 2); its command has not started: waiting up to 60 s for service db to be ready',
+    at.why(0, { progress: () => ({ awaitedService: 'db' }) }),
+    'running on node-x for 0 s (attempt 1 of 2); its command has not started: waiting for service db to be ready',
   );
-  assert.equal(saying('service db is ready'), 'running on node-x for 0 s (attempt 1 of 2)');
-  at.cell.result(at.run, 0, fence, {
-    ...failed(),
-    tail: 'no\nservice db ended before it was ready\n',
-  });
-  assert.match(
-    at.why(0),
-    /^next attempt .*: service db ended before it was ready, so the command did not start\)$/,
-  );
+  assert.equal(at.why(0, { progress: () => ({}) }), 'running on node-x for 0 s (attempt 1 of 2)');
+  const error = { code: 'MODULE_SERVICE', message: 'service db was not ready within 60 s' };
+  const late = { ...failed(), exitCode: null, error };
+  at.cell.result(at.run, 0, fence, late);
+  assert.match(at.why(0), /^next attempt .*: service db .* 60 s, so the command did not start\)$/);
   at.cell.now += 1_000;
-  const late = { ...failed(), tail: 'service db was not ready within 60 s\nbye\n' };
   at.cell.result(at.run, 0, at.cell.claim(at.run, 0, session), late);
   assert.equal(
     at.why(0),
-    'MODULE_EXIT; service db was not ready within 60 s, so the command did not start',
+    'MODULE_SERVICE; service db was not ready within 60 s, so the command did not start',
   );
 });
 

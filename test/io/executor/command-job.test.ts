@@ -77,6 +77,7 @@ function lab(
     onProgress: () => {},
     onCheckpoint: () => {},
     onCached: () => undefined,
+    onService: () => undefined,
     onAbsent: () => {},
   });
   return { job, ends, ended };

@@ -1,11 +1,219 @@
+/** Goal: the supervisor starts, checks, watches and stops a module's services, and leaves nothing. */
 import assert from 'node:assert/strict';
-import test from 'node:test';
-import { serviceMessages } from '../../../src/core/lib/service-script.ts';
-import { STORED_SERVICE_PRELUDE } from '../../../src/records/stored-services.ts';
-import { bench, command } from './harness.ts';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { reservePort } from '../../../src/io/executor/drivers/command/services/ports.ts';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { loadPipeline } from '../../../src/pipeline/load.ts';
+import type { Execution } from '../../../src/ports/executor.ts';
+import { decodeServices } from '../../../src/records/stored-services.ts';
+import { bench, execution, hasLaunchers, lives, temporaryFolder, until } from './harness.ts';
 
-test('a stored command with services runs with the current service script', async (t) => {
-  const stored = `${STORED_SERVICE_PRELUDE}; skein_service db 9 true true ""; cat "$SKEIN_PROGRESS"`;
-  const { tail } = await bench(t).run(command(stored));
-  assert.equal(tail, `${serviceMessages.waiting('db', '9')}\nservice db is ready\n`);
+const noRedis = spawnSync('redis-server', ['--version']).status !== 0 && 'needs redis-server';
+const noIpv6 =
+  !Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === '::1')) &&
+  'needs IPv6';
+
+/** Compiles a module as a user writes it. Its commands find the test's directory in `$D`. */
+async function compiled(module: object, directory = ''): Promise<Execution> {
+  const text = JSON.stringify({ modules: { a: module } });
+  const [spec] = (await compileRun(await loadPipeline({ text, file: 'p.json' }))).modules;
+  return execution(spec!.action, { spec: spec!, env: { D: directory, NODE: process.execPath } });
+}
+
+async function lab(t: TestContext, module: object) {
+  const directory = temporaryFolder(t);
+  const { executor, run } = bench(t);
+  const started = await compiled(module, directory);
+  const read = (name: string): string =>
+    existsSync(join(directory, name)) ? readFileSync(join(directory, name), 'utf8') : '';
+  const written = async (name: string): Promise<string> => {
+    assert.ok(await until(() => read(name).endsWith('\n'), 60_000), `${name} was not written`);
+    return read(name);
+  };
+  return { executor, fence: started.fence, ended: run(started), read, written };
+}
+
+/** A service that records its process ID, and runs `onTerm` when it receives SIGTERM. */
+function waiting(name: string, onTerm = 'exit'): object {
+  return {
+    run: `trap '${onTerm}' TERM; echo $$ > "$D/${name}"; while :; do sleep 600 & wait || :; done`,
+    ready: `test -s "$D/${name}"`,
+  };
+}
+
+test('the stored text decodes to the services that were written', async () => {
+  const { spec } = await compiled({
+    'working-directory': 'a "b"; $c',
+    services: { db: { run: 'serve', port: 'P', timeout: '9s' }, 'x.y': { run: 'x', ready: 'y' } },
+    run: 'make; skein_service no 1',
+  });
+  assert.ok(spec.action.type === 'run');
+  const enter = String.raw`cd -- "a \"b\"; \$c"; `;
+  assert.deepEqual(decodeServices({ command: spec.action.command, env: spec.env }), {
+    command: `${enter}make; skein_service no 1`,
+    env: {},
+    services: [
+      { name: 'db', run: `${enter}serve`, port: 'P', ready: '', readyMs: 9_000 },
+      { name: 'x.y', run: `${enter}x`, port: '', ready: `${enter}y`, readyMs: 60_000 },
+    ],
+  });
+  const older = { command: 'skein_service() { :; }; skein_service db 9 "" ""; make', env: {} };
+  assert.deepEqual(decodeServices(older), { ...older, services: [] });
 });
+
+test('services are not jobs of the shell, print to their own log, and stop in reverse order', async (t) => {
+  const { ended, read } = await lab(t, {
+    services: {
+      first: waiting('first', 'echo bye; echo first >> "$D/order"; exit'),
+      second: {
+        ...waiting('second', 'sleep 0.1; echo second >> "$D/order"; exit'),
+        // Only the last command of a check decides.
+        ready: 'false; yes | grep -q y && test -s "$D/second"',
+      },
+    },
+    run: 'echo client & wait; jobs -p; echo command > "$D/order"',
+  });
+  const { error, tail, remark } = await ended;
+  assert.deepEqual([error, tail, remark], [null, 'client\n', undefined]);
+  assert.equal(read('order'), 'command\nsecond\nfirst\n');
+});
+
+test('a service that exits before it is ready fails the module with its last lines', async (t) => {
+  const { ended, read } = await lab(t, {
+    services: { up: waiting('up'), db: { run: 'seq 30; exit 3', ready: 'sleep 600' } },
+    run: 'echo never',
+  });
+  const { error, tail, exitCode } = await ended;
+  const message = 'service db exited with code 3 before it was ready';
+  assert.deepEqual([error, exitCode], [{ code: 'MODULE_SERVICE', message }, null]);
+  assert.match(tail, /^\[db\] 21\n(?:.*\n){8}\[db\] 30\n$/);
+  assert.ok(!lives(Number(read('up'))));
+});
+
+test('a readiness check that hangs is killed at the timeout [full]', async (t) => {
+  const ready = 'echo $$ > "$D/check"; sleep 600';
+  const { ended, read, executor, fence } = await lab(t, {
+    services: { db: { run: 'sleep 600', ready, timeout: '2s' } },
+    run: 'echo never',
+  });
+  assert.ok(await until(() => executor.progress(fence)?.awaitedService === 'db'));
+  assert.equal((await ended).error?.message, 'service db was not ready within 2 s');
+  assert.ok(read('check') === '' || !lives(Number(read('check'))));
+});
+
+for (const exitCode of [0, 1])
+  test(`a service that dies is reported, and the command decides with exit code ${exitCode}`, async (t) => {
+    const { ended, executor, fence, written } = await lab(t, {
+      services: { db: waiting('db', 'echo corrupt page; exit 7') },
+      run: `trap 'exit ${exitCode}' USR1; echo $$ > "$D/command"; kill "$(cat "$D/db")"; sleep 600 & wait`,
+    });
+    const message = 'service db exited with code 7 while it was in use';
+    let log = '';
+    const poll = (): boolean => {
+      executor.readLog(
+        fence,
+        0,
+        1000,
+        (piece) => (log = Buffer.from(piece?.bytes ?? []).toString()),
+      );
+      return log.includes(message);
+    };
+    assert.ok(await until(poll, 60_000));
+    process.kill(Number(await written('command')), 'SIGUSR1');
+    const { error, remark, tail } = await ended;
+    assert.equal(tail, `[db] corrupt page\n${message}\n`);
+    assert.equal(error?.message ?? remark, exitCode === 0 ? message : `exit code 1 (${message})`);
+  });
+
+test('services outlast the grace period of the command, and are killed after their own [full]', async (t) => {
+  const { ended, executor, fence, read, written } = await lab(t, {
+    grace: '3s',
+    services: { db: waiting('db', 'echo db >> "$D/order"') },
+    run: `trap 'sleep 0.2; echo command >> "$D/order"; exit' TERM; echo > "$D/up"; sleep 600 & wait`,
+  });
+  await written('up');
+  executor.cancel(fence, 'grace', 'MODULE_CANCELLED');
+  assert.equal((await ended).error?.code, 'MODULE_CANCELLED');
+  assert.equal(read('order'), 'command\ndb\n');
+  assert.ok(!lives(Number(read('db'))));
+});
+
+for (const [when, file, run, ready] of [
+  ['starting', 'db', 'true', 'false'],
+  ['in use', 'up', 'echo > "$D/up"; sleep 600', 'test -s "$D/db"'],
+  ['stopping', 'term', 'true', 'test -s "$D/db"'],
+] as const)
+  test(`the fence deadline kills a service that is ${when}`, async (t) => {
+    const { ended, executor, read, written } = await lab(t, {
+      effectful: true,
+      grace: '10m',
+      services: { db: { ...waiting('db', 'echo > "$D/term"'), ready } },
+      run,
+    });
+    await written(file);
+    executor.setFenceDeadline(performance.now());
+    assert.equal((await ended).error?.code, when === 'stopping' ? undefined : 'MODULE_FENCED');
+    assert.ok(!lives(Number(read('db'))));
+  });
+
+test('a service that listens only on ::1 becomes ready', { skip: noIpv6 }, async (t) => {
+  const run = `"$NODE" -e 'require("net").createServer().listen(process.env.PORT, "::1")'`;
+  const { ended } = await lab(t, { services: { web: { run, port: 'PORT' } }, run: 'true' });
+  assert.equal((await ended).error, null);
+});
+
+test('a port is not given out while it is reserved or in use', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await new Promise((resolve) => server.once('listening', resolve));
+  const { port } = server.address() as AddressInfo;
+  const range = { from: port, to: port + 1 };
+  await assert.rejects(reservePort(range), /no free port/);
+  await new Promise((resolve) => server.close(resolve));
+  const first = await reservePort(range);
+  await assert.rejects(reservePort(range), /no free port/);
+  first.release();
+  const second = await reservePort(range);
+  t.after(() => second.release());
+  assert.equal(second.number, port);
+});
+
+const redis = (options: string): object => ({
+  run: `redis-server --bind 127.0.0.1 --port "$PORT" --pidfile "$D/pid" --dir "$D" --save '600 1' ${options}`,
+  port: 'PORT',
+});
+const SET =
+  'exec 3<>/dev/tcp/127.0.0.1/$PORT; echo set a 1 >&3; head -c 3 <&3; cp "$D/pid" "$D/up"';
+
+for (const daemonize of ['no', 'yes']) {
+  const skip = noRedis || (daemonize === 'yes' && !hasLaunchers && 'needs Perl on Linux');
+  const services = { redis: redis(`--daemonize ${daemonize}`) };
+
+  test(
+    `Redis with daemonize ${daemonize} saves its data when it is stopped`,
+    { skip },
+    async (t) => {
+      const { ended, read } = await lab(t, { services, grace: '1m', run: SET });
+      const { error, tail, remark } = await ended;
+      assert.deepEqual([error, tail, remark], [null, '+OK', undefined]);
+      assert.match(read('dump.rdb'), /^REDIS/);
+      assert.ok(!lives(Number(read('up'))));
+    },
+  );
+
+  test(
+    `Redis with daemonize ${daemonize} does not outlive the supervisor [full]`,
+    { skip },
+    async (t) => {
+      const { ended, executor, written } = await lab(t, { services, run: `${SET}; sleep 600` });
+      const pid = Number(await written('up'));
+      process.kill(executor.supervisorPid!, 'SIGKILL');
+      assert.equal((await ended).error?.code, 'SUPERVISOR_LOST');
+      assert.ok(await until(() => !lives(pid)));
+    },
+  );
+}

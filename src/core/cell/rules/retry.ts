@@ -55,6 +55,8 @@ export function isNeverRetried({ never }: RetrySpec, outcome: Outcome): boolean 
 
 function isAmong(ends: readonly string[], { error, exitCode }: Outcome): boolean {
   const code = error?.code ?? '';
+  // Before level 5, a service that failed ended its command with exit code 1.
+  if (code === 'MODULE_SERVICE') return ends.includes('MODULE_EXIT') || ends.includes('1');
   // An out-of-memory kill also matches MODULE_SIGNAL or MODULE_EXIT, like any other kill.
   const end = code !== 'MODULE_MEMORY' ? code : exitCode === null ? 'MODULE_SIGNAL' : 'MODULE_EXIT';
   // Match exit codes only for MODULE_EXIT. An execution that was stopped can have an exit code too,

@@ -22,6 +22,7 @@ import type {
   ModuleSpec,
   Outcome,
   RunSpec,
+  ServiceLogRef,
   BlobFile,
   FileTree,
   TreeDetails,
@@ -212,6 +213,9 @@ export function isSoundLog(log: LogRef | undefined): log is LogRef {
   );
   return (
     sizes &&
+    (log.services ?? []).every(
+      (service) => service.name.isWellFormed() && isSoundLog(service.log),
+    ) &&
     [log, index].every(
       ({ cid }) => cid !== '' && cid.length <= CID_LENGTH_MAX && cid.isWellFormed(),
     )
@@ -488,8 +492,16 @@ function read<T>(plain: EncodedValue, what: string, fields: (reader: EncodedRead
 
 export function encodeLogRef(log: LogRef | null | undefined): EncodedValue {
   if (log === null || log === undefined) return null;
-  const { cid, size, cut, cutAt, index } = log;
-  return [cid, size, cut, cutAt, ...(index === undefined ? [] : [index.cid, index.size])];
+  const { cid, size, cut, cutAt, index, services } = log;
+  if ((index ?? services) === undefined) return [cid, size, cut, cutAt];
+  return [
+    cid,
+    size,
+    cut,
+    cutAt,
+    index === undefined ? null : [index.cid, index.size],
+    (services ?? []).flatMap((service) => [service.name, encodeLogRef(service.log)]),
+  ];
 }
 
 /** @throws SkeinError LOG_DAMAGED */
@@ -501,8 +513,22 @@ export function readLogRef(plain: readonly EncodedValue[] | null): LogRef | null
         size: reader.count(),
         cut: reader.count(),
         cutAt: reader.count(),
-        ...(reader.remaining === 0
-          ? {}
-          : { index: { cid: reader.text() as Cid, size: reader.count() } }),
+        ...(reader.remaining === 0 ? {} : readLogIndex(reader.listOrNull())),
+        ...(reader.remaining === 0 ? {} : readServiceLogs(reader.list())),
       }));
+}
+
+function readLogIndex(plain: readonly EncodedValue[] | null): Pick<LogRef, 'index'> {
+  if (plain === null) return {};
+  return read([...plain], 'log index', (reader) => ({
+    index: { cid: reader.text() as Cid, size: reader.count() },
+  }));
+}
+
+function readServiceLogs(plain: readonly EncodedValue[]): Pick<LogRef, 'services'> {
+  const reader = new EncodedReader(plain, 'logs of services');
+  const services: ServiceLogRef[] = [];
+  while (reader.remaining > 0)
+    services.push({ name: reader.text(), log: readLogRef(reader.list())! });
+  return services.length === 0 ? {} : { services };
 }

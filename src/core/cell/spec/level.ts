@@ -29,8 +29,12 @@
  *    - Idempotency keys are derived from the request.
  *    - Tokens are a replicated table, runs record who started them, and the log may contain `audit`.
  *    - Runs record the git checkout that they were submitted from.
+ *    - Services have their own logs, and fail a module with MODULE_SERVICE.
  */
 export const LEVEL = 5;
 
 /** The level that introduced replicated tables, write ids and the merge rules in `merge/`. */
 export const TABLES_LEVEL = 5;
+
+/** The level from which a cell keeps the logs of services. */
+export const SERVICE_LOGS_LEVEL = 5;

@@ -123,6 +123,13 @@ export interface LogRef {
   readonly cutAt: number;
   /** The blob with the log's index, if that is too long for `Outcome.logIndex`. */
   readonly index?: { readonly cid: Cid; readonly size: number };
+  /** The logs of the execution's services, from level 5 on. They have no `services` themselves. */
+  readonly services?: readonly ServiceLogRef[];
+}
+
+export interface ServiceLogRef {
+  readonly name: string;
+  readonly log: LogRef;
 }
 
 /** An ended execution whose result does not count, with the part of its log that was kept. */

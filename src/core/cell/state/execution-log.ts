@@ -24,10 +24,11 @@ export function withoutTail<T extends Printed>(printed: T): T {
   return { ...rest, tail: '' } as T;
 }
 
-/** Returns the blobs of a log: its output, and its index if that has a blob. */
+/** Returns the blobs of a log: its output, its index if that has a blob, and its services' logs. */
 export function blobsOfLog(
   log: LogRef | null | undefined,
 ): readonly { readonly cid: Cid; readonly size: number }[] {
   if (log === null || log === undefined) return [];
-  return log.index === undefined ? [log] : [log, log.index];
+  const services = (log.services ?? []).flatMap((service) => blobsOfLog(service.log));
+  return [log, ...(log.index === undefined ? [] : [log.index]), ...services];
 }

@@ -89,7 +89,7 @@ export interface ExplainInit {
    * Returns the latest progress report of an execution.
    * @default no reports
    */
-  readonly progress?: (fence: Fence) => { readonly message: string } | undefined;
+  readonly progress?: (fence: Fence) => { readonly awaitedService?: string } | undefined;
   /**
    * Looks up the full specification of a module in a finished run. The state itself keeps only a
    * summary of such runs.
@@ -286,7 +286,7 @@ export class Explainer {
     const beside =
       hedge === null ? '' : ` and, as a second copy, ${onNode(this.#state, hedge, this.#now)}`;
     const more = [
-      overdueText(module, this.#now) || awaitedService(this.#progress?.(fence)?.message),
+      overdueText(module, this.#now) || awaitedService(this.#progress?.(fence)?.awaitedService),
       ...memoryReason(module).map(({ text }) => text),
       note,
     ].map((text) => (text === '' ? '' : `; ${text}`));

@@ -104,5 +104,6 @@ export interface Handle {
     length: number,
     done: (piece: LogPiece) => void,
     indexFrom?: number,
+    service?: string,
   ): void;
 }

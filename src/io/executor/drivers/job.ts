@@ -3,7 +3,14 @@ import { sizeText } from '../../../core/lib/size-text.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';
-import type { CancelMode, InitHead, JobHead, NoteHead, StagedFile } from '../shared/messages.ts';
+import type {
+  CancelMode,
+  InitHead,
+  JobHead,
+  NoteHead,
+  ServiceHead,
+  StagedFile,
+} from '../shared/messages.ts';
 import { codeOfError, messageOfError } from '../shared/node-condition.ts';
 import type { KeptLog, LiveLog, OutputLog } from '../process/output-log.ts';
 import type { PipePool } from '../process/output-pipe.ts';
@@ -37,6 +44,8 @@ export interface Job {
   readonly exclusive: boolean;
   /** The job's own process group, if it has one. It is killed when the supervisor exits. */
   readonly processGroup?: number | undefined;
+  /** The process groups of the job's services, which are killed likewise. */
+  readonly serviceGroups?: readonly number[];
   /** @param body The body of the `start` message, as JSON text. */
   start(body: string): void;
   /**
@@ -83,6 +92,7 @@ export interface JobTools extends HookTools {
   readonly onEnd: JobEnd;
   /** Reports that a job's log file was created, or that its oldest segment was deleted. */
   readonly onLive: (id: number, live: LiveLog) => void;
+  readonly onService: (id: number, service: ServiceHead) => void;
   readonly onProgress: (id: number, progress: Progress) => void;
   /**
    * Reports that the supervisor lacks the code that a job needs, such as a function bundle, so that
@@ -109,8 +119,10 @@ export function endWithLog(
 
 export function processGroupsOf(jobs: JobTools['jobs']): Set<number> {
   const groups = new Set<number>();
-  for (const { processGroup } of jobs.values())
+  for (const { processGroup, serviceGroups = [] } of jobs.values()) {
     if (processGroup !== undefined) groups.add(processGroup);
+    for (const group of serviceGroups) groups.add(group);
+  }
   return groups;
 }
 

@@ -7,6 +7,7 @@ import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
 import type { CachedHead, CancelHead, StagedFile } from '../shared/messages.ts';
 import type { KeptLog, LiveLog } from '../process/output-log.ts';
 import type { Times } from './outcome.ts';
+import type { ServiceLogs } from './service-logs.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { clipText } from '../shared/tail.ts';
 
@@ -42,6 +43,8 @@ export interface ActiveExecution {
   progress: Progress | undefined;
   /** The finished log file, which still has to be stored as a blob. */
   kept: KeptLog | undefined;
+  /** The logs of the execution's services, once the supervisor has reported one. */
+  services?: ServiceLogs;
   /** The output files that the supervisor has reported so far. */
   readonly taken: StagedFile[];
   /** The cache archives and cache errors that the supervisor has reported. */

@@ -204,10 +204,11 @@ class NodeExecutor implements ProcessExecutor {
     length: number,
     done: (piece: LogPiece | undefined) => void,
     indexFrom?: number,
+    service?: string,
   ): void {
     const handle = this.#active.get(fence)?.handle;
     if (handle === undefined) this.#clock.defer(() => done(undefined));
-    else handle.readLog(offset, length, done, indexFrom);
+    else handle.readLog(offset, length, done, indexFrom, service);
   }
 
   stop(done: () => void): void {

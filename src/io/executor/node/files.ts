@@ -237,7 +237,7 @@ function messageOf(error: unknown): string {
  * Moves a finished log file into the blob store.
  * @throws SkeinError BLOB_…
  */
-async function recordLog(
+export async function recordLog(
   { path: live, cut, cutAt, indexPath }: KeptLog,
   shelf: BlobFileStore,
 ): Promise<LogRef> {

@@ -26,11 +26,13 @@ import type {
   DriverHead,
   FilesHead,
   JobHead,
+  ServiceHead,
   TakenHead,
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { outcomeOfLine } from './outcome.ts';
+import { ServiceLogs } from './service-logs.ts';
 import { SupervisorLink } from './supervisor-link.ts';
 import { headOf } from './execution-message.ts';
 import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
@@ -141,13 +143,13 @@ export class SupervisedExecutions {
     return {
       cancel: (mode, code) => this.#cancel(active, { mode, code }),
       progress: () => active.progress,
-      readLog: (offset, length, done, indexFrom) => {
+      readLog: (offset, length, done, indexFrom, service) => {
+        const live = service === undefined ? active.live : active.services?.live(service);
         const nothing = (): void => done({ offset, bytes: new Uint8Array(0) });
-        if (active.live === undefined) this.#init.clock.defer(nothing);
+        if (live === undefined) this.#init.clock.defer(nothing);
         // After a read error, the caller retries later or reads the finished log from its blob.
-        else if (indexFrom === undefined)
-          void readLog(active.live, offset, length).then(done, nothing);
-        else void readIndexedLog(active.live, offset, length, indexFrom).then(done, nothing);
+        else if (indexFrom === undefined) void readLog(live, offset, length).then(done, nothing);
+        else void readIndexedLog(live, offset, length, indexFrom).then(done, nothing);
       },
     };
   }
@@ -280,8 +282,16 @@ export class SupervisedExecutions {
     else if (line.kind === 'cached') active.cached.push(JSON.parse(line.head) as CachedHead);
     else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
     else if (line.kind === 'index') active.logIndex = JSON.parse(line.head) as string;
+    else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
     else if (line.kind === 'absent') active.request?.onAbsent?.();
     else if (line.kind === 'end') this.#onEnd(active, line);
+  }
+
+  #onService(active: ActiveExecution, head: ServiceHead): void {
+    const { ended, remark } = head;
+    if (remark !== undefined) active.remark += active.remark === '' ? remark : `; ${remark}`;
+    if (this.#init.files !== undefined) (active.services ??= new ServiceLogs()).receive(head);
+    else if (ended !== undefined && 'path' in ended) this.#takenLog(ended);
   }
 
   /**
@@ -300,9 +310,9 @@ export class SupervisedExecutions {
     const reported = outcomeOfLine(line, timesOf(active, clock));
     const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
-    const { kept, cached } = active;
+    const { kept, cached, services } = active;
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
-    if (!hasFiles && kept === undefined && cached.length === 0)
+    if (!hasFiles && (kept ?? services) === undefined && cached.length === 0)
       return this.#finish(active, outcome);
     // The execution counts as running until its files are stored, so it can be cancelled and its
     // fence cannot be reused.
@@ -316,7 +326,8 @@ export class SupervisedExecutions {
       this.blobStore,
       observer,
     );
-    void Promise.all([files, caches]).then(([whole]) => {
+    const all = services?.record(files, this.blobStore, observer) ?? files;
+    void Promise.all([all, caches]).then(([whole]) => {
       if (!this.#told.has(active.id)) return;
       const { durationMs } = timesOf(active, clock);
       this.#finish(active, hasFiles ? { ...whole, durationMs } : whole);

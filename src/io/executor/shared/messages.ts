@@ -4,7 +4,7 @@
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         absent, end
+ *                         service, absent, end
  */
 import type { FileMarks, ModuleAction, OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
@@ -189,6 +189,26 @@ export interface EndHead {
  */
 export interface TakenHead {
   readonly files: readonly StagedFile[];
+}
+
+/** The header of the `service` message, which reports one fact about a service. It precedes `end`. */
+export interface ServiceHead {
+  readonly name: string;
+  /** The location of its log, once the log has a file. */
+  readonly live?: { readonly path: string; readonly firstSegment: number };
+  /** Its finished log: a file that the node takes over, or its text if that is short. */
+  readonly ended?:
+    | {
+        readonly path: string;
+        readonly cut: number;
+        readonly cutAt: number;
+        readonly indexPath?: string;
+      }
+    | { readonly text: string };
+  /** The index of the finished log, unless it is empty or has its own file. */
+  readonly index?: string;
+  /** A note to add to the module's result. */
+  readonly remark?: string;
 }
 
 export interface NoteHead {

@@ -85,6 +85,7 @@ class Supervisor {
       onFatal: (reason) => this.#onFatal(reason),
       onEnd: (...end) => this.#onEnd(...end),
       onLive: sender('log'),
+      onService: sender('service'),
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),

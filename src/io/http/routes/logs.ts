@@ -59,6 +59,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         follow: follow === 'true',
         signal: abortOf(reply),
         ...(attempt === undefined ? {} : { attempt }),
+        ...(query.service === undefined ? {} : { service: query.service }),
         ...(after === undefined ? {} : { after }),
         ...(before === undefined ? {} : { before }),
         ...(tail === undefined ? {} : { tail }),

@@ -437,12 +437,9 @@ const logDetails = {
     description:
       'Prefix each line with the time it was printed, or add `times` to `output` events. Logs from earlier versions have no timestamps',
   }),
-  steps: z
-    .enum(['true', 'false'])
-    .optional()
-    .meta({
-      description: 'Send a `step` event where a step begins or ends. Ignored for plain text',
-    }),
+  steps: z.enum(['true', 'false']).optional().meta({
+    description: 'Send a `step` event where a step begins or ends. Ignored for plain text',
+  }),
 };
 export const logQuerySchema = z
   .strictObject({
@@ -450,6 +447,11 @@ export const logQuerySchema = z
     attempt: attemptSchema,
     follow: followSchema,
     tail: tailSchema,
+    service: z
+      .string()
+      .min(1)
+      .optional()
+      .meta({ description: 'Return the log of this service of the module instead' }),
     after: logPositionSchema
       .optional()
       .meta({ description: 'Start at this log position; the same as `Last-Event-ID`' }),

@@ -83,6 +83,11 @@ export const logEventSchema = z
       running: z.boolean(),
       from: count.optional().meta({ description: 'Offset of the following output, if not 0' }),
       code: z.string().optional().meta({ description: 'Error code of the execution, if known' }),
+      services: z
+        .array(z.string())
+        .readonly()
+        .optional()
+        .meta({ description: 'Names of the services that have their own logs' }),
     }),
     z
       .strictObject({

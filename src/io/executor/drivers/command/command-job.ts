@@ -13,9 +13,11 @@
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assert, unreachable } from '../../../../core/lib/assert.ts';
-import type { ErrorCode } from '../../../../errors.ts';
+import { isSkeinError, type ErrorCode } from '../../../../errors.ts';
+import type { ServiceSpec } from '../../../../records/stored-services.ts';
 import { startCommand, type CommandProcess, type CommandTools } from './command-process.ts';
-import { verdictOn, type Verdict } from './command-verdict.ts';
+import { verdictOn, verdictOnService, type Verdict } from './command-verdict.ts';
+import { Services } from './services/services.ts';
 import { endWithLog, stopMessage } from '../job.ts';
 import type { Job } from '../job.ts';
 import { memoryOf } from '../../process/memory-watch.ts';
@@ -40,6 +42,7 @@ const BRIEF_MS = 100;
 export interface RunHead extends JobHead {
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;
+  readonly services?: readonly ServiceSpec[];
 }
 
 /** Starts the process of a job, like `startCommand`. */
@@ -68,6 +71,7 @@ export class CommandJob implements Job {
   readonly #head: RunHead;
   readonly #log: OutputLog;
   readonly #files: JobFiles;
+  readonly #services: Services | undefined;
   readonly #startedAt = performance.now();
   /**
    * When the command started, as returned by `SupervisorDirectory.ensure`. It is used to detect
@@ -87,6 +91,12 @@ export class CommandJob implements Job {
     this.#tools = tools;
     this.#log = new OutputLog(join(tools.folder, `l${id}`), (live) => tools.onLive(id, live));
     this.#files = new JobFiles(id, head, tools);
+    const { services: specs, graceMs = tools.init.graceMs } = head;
+    this.#services = specs && new Services({ id, specs, graceMs, log: this.#log, tools });
+  }
+
+  get serviceGroups(): readonly number[] {
+    return this.#services?.groups ?? [];
   }
 
   /** The ID of the command's process group, or undefined before it starts and after it ends. */
@@ -121,7 +131,7 @@ export class CommandJob implements Job {
     try {
       this.#madeAt = this.#tools.root.ensure();
       const folder = this.#files.make(params);
-      if (this.#files.hasBeforeStart) void this.#place(folder);
+      if (this.#files.hasBeforeStart || this.#services !== undefined) void this.#place(folder);
       else this.#run(folder, {});
     } catch (error) {
       this.#onStartFailed(error);
@@ -131,10 +141,28 @@ export class CommandJob implements Job {
   async #place(folder: ExecutionDirectory): Promise<void> {
     try {
       const variables = await this.#files.beforeStart();
-      if (this.#state.name === 'preparing') this.#run(folder, variables);
+      const ports = await this.#services?.start(folder, { ...this.#head.env, ...variables });
+      if (this.#state.name === 'preparing') this.#run(folder, { ...variables, ...ports });
     } catch (error) {
-      this.#onStartFailed(error);
+      if (isSkeinError(error, 'MODULE_SERVICE')) await this.#onServiceFailed(error.message);
+      else this.#onStartFailed(error);
     }
+  }
+
+  async #onServiceFailed(message: string): Promise<void> {
+    await this.#services?.stop();
+    if (this.#state.name !== 'preparing') return;
+    const verdict = await verdictOnService(
+      {
+        head: this.#head,
+        files: this.#files,
+        madeAt: this.#madeAt,
+        startedAt: this.#startedAt,
+        tools: this.#tools,
+      },
+      message,
+    );
+    if (this.#state.name === 'preparing') this.#end(verdict);
   }
 
   /**
@@ -166,6 +194,7 @@ export class CommandJob implements Job {
   }
 
   cancel(mode: CancelMode, code: ErrorCode): void {
+    if (mode === 'now') this.#services?.kill();
     const state = this.#state;
     switch (state.name) {
       case 'new':
@@ -270,6 +299,7 @@ export class CommandJob implements Job {
    */
   async #settleLate(process: CommandProcess): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
+    await this.#services?.stop();
     const taken = await this.#files.afterFailure();
     this.#end({ ...this.#stopped('MODULE_TIMEOUT'), taken });
   }
@@ -279,6 +309,7 @@ export class CommandJob implements Job {
     this.#become({ name: 'settling', process }, 'lingering');
     // A module ends with its command, so kill any background processes that it left.
     process.killGroup();
+    if (this.#services !== undefined) await this.#services.stop();
     const verdict = await verdictOn({
       exit: process.exit,
       memory: process.memory,
@@ -293,11 +324,18 @@ export class CommandJob implements Job {
     this.#end(verdict);
   }
 
-  #end({ code, message, values, taken }: Verdict): void {
+  /** Ends the job, and reports its result once its services have stopped. */
+  #end(verdict: Verdict): void {
     const process = this.#process;
     this.#become({ name: 'ended' }, 'new', 'preparing', 'killed', 'lingering', 'settling');
     clearTimeout(this.#timeout);
     process?.close();
+    if (this.#services === undefined) this.#report(process, verdict);
+    else void this.#services.stop().then(() => this.#report(process, verdict));
+  }
+
+  #report(process: CommandProcess | undefined, verdict: Verdict): void {
+    const { code, message, values, taken } = verdict;
     const began = process !== undefined && process.exit.error === undefined;
     const head: EndHead = {
       code,
@@ -306,12 +344,12 @@ export class CommandJob implements Job {
       exitCode: process?.exit.code ?? null,
       durationMs: performance.now() - this.#startedAt,
       tail: tailAtEnd(this.#tailOf(process), code, message, began),
-      ...memoryOf(process?.memory),
+      ...memoryOf({ peak: (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0) }),
     };
     // Dependents that run after a failure get the values that the command had set by then.
     const body = values ?? (began ? valuesAfterFailure(this.#files.output) : '{}');
     endWithLog(this.id, this.#log, JSON.stringify(head), body, this.#tools.onEnd, taken);
-    const isBrief = code === '' && head.durationMs < BRIEF_MS;
+    const isBrief = code === '' && head.durationMs < BRIEF_MS && this.#services === undefined;
     this.#files.end(isBrief && process?.exit.isAlone === true && process.outputEnded);
   }
 

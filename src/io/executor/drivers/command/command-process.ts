@@ -48,10 +48,9 @@ export interface CommandInit {
    */
   readonly mark: string;
   readonly log: Pick<OutputLog, 'append' | 'whenDrained'>;
-  readonly tools: Pick<
-    CommandTools,
-    'init' | 'shell' | 'pipes' | 'launchers' | 'killer' | 'memory'
-  >;
+  readonly tools: Pick<CommandTools, 'init' | 'shell' | 'pipes' | 'killer' | 'memory'> & {
+    readonly launchers: Pick<Launchers, 'launch'>;
+  };
   /** Called shortly after `startCommand` if the process could not be created. */
   readonly onStartFailed: (error: Error) => void;
   readonly onExit: () => void;
@@ -113,7 +112,7 @@ function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
 function launched(
   start: Start,
   pipe: OutputPipe,
-  launchers: Launchers,
+  launchers: Pick<Launchers, 'launch'>,
   onEnd: (end: CommandEnd) => void,
 ): number | undefined {
   if (pipe.path === undefined) return undefined;

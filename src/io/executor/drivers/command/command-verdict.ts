@@ -50,8 +50,19 @@ export interface EndedCommand {
   readonly tools: Pick<JobTools, 'root' | 'signals'>;
 }
 
+/** The facts that decide whether a failure is the node's fault. */
+type Circumstances = Pick<EndedCommand, 'head' | 'files' | 'madeAt' | 'startedAt' | 'tools'>;
+
 export async function verdictOn(command: EndedCommand): Promise<Verdict> {
-  const verdict = await outcomeOf(command);
+  return await withFiles(command, await outcomeOf(command));
+}
+
+/** Returns the result of a command that did not start, because one of its services failed. */
+export function verdictOnService(command: Circumstances, message: string): Promise<Verdict> {
+  return withFiles(command, failure(command, 'MODULE_SERVICE', message));
+}
+
+async function withFiles(command: Circumstances, verdict: Verdict): Promise<Verdict> {
   // A NODE_* error is not the module's fault. The module is requeued, so its output files are not
   // collected.
   const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
@@ -100,7 +111,7 @@ async function success(command: EndedCommand): Promise<Verdict> {
  * error gets a NODE_* code, so that the module is requeued. An effectful module is not requeued for
  * a lack of resources; its `retry` setting decides whether it runs again.
  */
-function failure(command: EndedCommand, code: ErrorCode, message: string): Verdict {
+function failure(command: Circumstances, code: ErrorCode, message: string): Verdict {
   const lack = lackOf(command);
   if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
   if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };
@@ -109,11 +120,11 @@ function failure(command: EndedCommand, code: ErrorCode, message: string): Verdi
   return { code, message };
 }
 
-function lackOf({ tools, madeAt }: EndedCommand): string {
+function lackOf({ tools, madeAt }: Circumstances): string {
   return nodeConditionSince(tools.root, madeAt);
 }
 
-function stoppedFromOutside({ tools, startedAt }: EndedCommand): boolean {
+function stoppedFromOutside({ tools, startedAt }: Circumstances): boolean {
   return tools.signals.receivedSince(startedAt);
 }
 

@@ -1,6 +1,6 @@
 /** The driver of `run:` modules. Each command is a shell process under the supervisor. */
-import { withServiceScript } from '../../../../core/lib/service-script.ts';
 import type { Execution } from '../../../../ports/executor.ts';
+import { decodeServices } from '../../../../records/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import type { ActionOf, Driver } from '../driver.ts';
 import type { JobTools } from '../job.ts';
@@ -13,9 +13,11 @@ import { findPerl, findShell } from './shell.ts';
 export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({
     start({ execution, action, env, startJob }) {
+      const { command, services, env: own } = decodeServices({ command: action.command, env });
       const head: Omit<RunHead, keyof JobHead> = {
-        command: withServiceScript(action.command),
-        env: commandEnvironment(execution, env, nodeName),
+        command,
+        env: commandEnvironment(execution, own, nodeName),
+        ...(services.length === 0 ? {} : { services }),
       };
       return startJob({ head, body: JSON.stringify(execution.params) });
     },

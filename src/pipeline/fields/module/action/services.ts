@@ -1,30 +1,20 @@
-/**
- * Reads `services`: programs that start before a module's command and stop with it. Services are
- * compiled into the command as background processes, so nodes need no special support. A node
- * already kills a command's background processes when the command ends.
- */
+/** Reads `services`: programs that start before a module's command and stop after it. */
 import type { Json } from '../../../../records/json.ts';
-import { STORED_SERVICE_PRELUDE } from '../../../../records/stored-services.ts';
-import { KEY_LENGTH_MAX, SERVICES_MAX } from '../../../limits.ts';
+import { SERVICES_MAX } from '../../../../records/limits.ts';
+import {
+  encodeServices,
+  type ServiceSpec,
+  type StoredCommand,
+} from '../../../../records/stored-services.ts';
+import { KEY_LENGTH_MAX } from '../../../limits.ts';
 import type { InputEntry } from '../../../text/input.ts';
 import { Fields, isReserved } from '../../../text/map-reader.ts';
 import { quote, type Problems } from '../../../text/problems.ts';
 import type { Key } from '../../value-types.ts';
 import * as types from '../../value-types.ts';
 
-export interface Service {
-  readonly name: string;
-  /** The command, including its expressions. */
-  readonly run: string;
-  /** The environment variable that receives a free port, or '' for none. */
-  readonly port: string;
-  /**
-   * A command that succeeds once the service is ready. If this is '' and `port` is set, the service
-   * is ready when the port accepts connections.
-   */
-  readonly ready: string;
-  readonly readyMs: number;
-}
+/** A service as written: its `run` and `ready` may contain expressions. */
+export type Service = ServiceSpec;
 
 const READY_MS = 60_000;
 const READY_MS_MAX = 3_600_000;
@@ -57,7 +47,7 @@ const serviceKeys = types.keyNames(serviceType);
 export const servicesKey: Key = {
   type: types.mapOf(types.matching(/^[\w.-]+$/), serviceType),
   description:
-    'Background programs that the command needs, such as a database, by name. They start before the command on the same node and stop with it.',
+    'Background programs that the command needs, such as a database, by name. They start before the command on the same node and stop after it.',
 };
 
 export function servicesToJson(services: readonly Service[]): Json {
@@ -136,25 +126,18 @@ function readService(
 }
 
 /**
- * Returns the shell code that starts the services. It is prepended to the command's first line. The
- * code becomes part of cache keys and request keys, so its generated text must never change between
- * versions.
+ * Returns the stored form of the services, whose text is prepended to the command's first line.
  * @param asShellText Replaces expressions with environment variables.
  */
 export function servicesPrefix(
   services: readonly Service[],
   asShellText: (template: string) => string,
-): { readonly command: string; readonly env: Readonly<Record<string, string>> } {
-  if (services.length === 0) return { command: '', env: {} };
-  const env: Record<string, string> = {};
-  const parts = services.flatMap(({ name, run, port, ready, readyMs }, at) => {
-    env[`SKEIN_SERVICE_${at + 1}`] = asShellText(run);
-    env[`SKEIN_READY_${at + 1}`] = asShellText(ready);
-    const seconds = Math.ceil(readyMs / 1000);
-    return [
-      ...(port === '' ? [] : [`export ${port}=$(skein_port)`]),
-      `skein_service ${name} ${seconds} "$SKEIN_SERVICE_${at + 1}" "$SKEIN_READY_${at + 1}" "${port === '' ? '' : `$${port}`}"`,
-    ];
-  });
-  return { command: `${[STORED_SERVICE_PRELUDE, ...parts].join('; ')}; `, env };
+): StoredCommand {
+  return encodeServices(
+    services.map((each) => ({
+      ...each,
+      run: asShellText(each.run),
+      ready: asShellText(each.ready),
+    })),
+  );
 }

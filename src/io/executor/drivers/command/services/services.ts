@@ -1,0 +1,141 @@
+/**
+ * The services of one execution. They start in order before its command, and stop in reverse order
+ * after it.
+ */
+import { join } from 'node:path';
+import { SkeinError } from '../../../../../errors.ts';
+import type { ServiceSpec } from '../../../../../records/stored-services.ts';
+import type { Variables } from '../../../hooks/hook.ts';
+import { OutputLog } from '../../../process/output-log.ts';
+import type { ExecutionDirectory } from '../../../workdir/working-directory.ts';
+import type { CommandTools } from '../command-process.ts';
+import { reservePort, type ReservedPort } from './ports.ts';
+import { Service, type ServiceFailure } from './service.ts';
+
+export interface ServicesInit {
+  /** The ID of the job. */
+  readonly id: number;
+  readonly specs: readonly ServiceSpec[];
+  /** The time that each service has to exit after SIGTERM. */
+  readonly graceMs: number;
+  /** The module's log, which receives the last lines of a service that fails. */
+  readonly log: OutputLog;
+  readonly tools: CommandTools;
+}
+
+export class Services {
+  readonly #init: ServicesInit;
+  readonly #logs: readonly OutputLog[];
+  readonly #started: Service[] = [];
+  readonly #ports: ReservedPort[] = [];
+  /** The name of the service that is not ready yet, or ''. */
+  #awaited = '';
+  #stopping: Promise<void> | undefined;
+
+  constructor(init: ServicesInit) {
+    const { id, specs, tools } = init;
+    this.#init = init;
+    this.#logs = specs.map(
+      ({ name }, at) =>
+        new OutputLog(join(tools.folder, `l${id}-service${at}`), (live) =>
+          tools.onService(id, { name, live }),
+        ),
+    );
+  }
+
+  /** The process groups of the services and their readiness checks. */
+  get groups(): readonly number[] {
+    return this.#started.flatMap(({ groups }) => groups);
+  }
+
+  /** The sum of the services' peak memory use, in bytes. */
+  get memoryPeak(): number {
+    return this.#started.reduce((sum, { memoryPeak }) => sum + memoryPeak, 0);
+  }
+
+  /**
+   * Starts each service once the previous one is ready, and returns the variables that hold their
+   * ports. It returns early if the services are stopped.
+   * @throws SkeinError MODULE_SERVICE, or the error that prevented a process from starting
+   */
+  async start(folder: ExecutionDirectory, env: Variables): Promise<Variables> {
+    const { id, specs, tools } = this.#init;
+    const ports: Record<string, string> = {};
+    for (const [at, spec] of specs.entries()) {
+      const { name } = spec;
+      const port = spec.port === '' ? undefined : await reservePort();
+      if (this.#stopping !== undefined) {
+        port?.release();
+        break;
+      }
+      if (port !== undefined) {
+        this.#ports.push(port);
+        ports[spec.port] = String(port.number);
+      }
+      const service = new Service({
+        spec,
+        port: port?.number,
+        folder: { ...folder, path: join(folder.path, `service${at}`) },
+        env: { ...env, ...ports },
+        // The mark differs from the command's, so that killing the command spares its services.
+        mark: `${tools.init.scope}/${tools.init.boot}-${id}-service${at}`,
+        log: this.#logs[at]!,
+        tools,
+        onDied: (failure) => this.#onDied(name, failure),
+      });
+      this.#started.push(service);
+      await this.#await(spec, service);
+    }
+    return ports;
+  }
+
+  async #await({ name, readyMs }: ServiceSpec, service: Service): Promise<void> {
+    const { id, tools } = this.#init;
+    const message = `waiting up to ${readyMs / 1000} s for service ${name} to be ready`;
+    tools.onProgress(id, { fraction: null, message, awaitedService: name });
+    this.#awaited = name;
+    const failure = await service.start();
+    this.#awaited = '';
+    if (this.#stopping !== undefined) return;
+    if (failure !== undefined) {
+      this.#print(failure.lastLines);
+      throw new SkeinError('MODULE_SERVICE', failure.message);
+    }
+    tools.onProgress(id, { fraction: null, message: `service ${name} is ready` });
+  }
+
+  /** Reports the death of a service. The command continues, because it may have caused the death. */
+  #onDied(name: string, { message, lastLines }: ServiceFailure): void {
+    const { id, log, tools } = this.#init;
+    const newline = /[^\n]$/.test(log.tail.text()) ? '\n' : '';
+    this.#print(`${newline}${lastLines}${message}\n`);
+    tools.onService(id, { name, remark: message });
+  }
+
+  #print(text: string): void {
+    this.#init.log.append(Buffer.from(text));
+  }
+
+  /** Stops the services, and hands their logs to the node. Further calls return the same promise. */
+  stop(): Promise<void> {
+    return (this.#stopping ??= this.#stop());
+  }
+
+  async #stop(): Promise<void> {
+    const { id, specs, graceMs, tools } = this.#init;
+    const name = this.#awaited;
+    if (name !== '') tools.onService(id, { name, remark: `service ${name} was not ready yet` });
+    for (const service of this.#started.toReversed()) await service.stop(graceMs);
+    for (const port of this.#ports) port.release();
+    for (const [at, log] of this.#logs.entries()) {
+      const ended = (await log.finish()) ?? { text: log.tail.text() };
+      tools.onService(id, { name: specs[at]!.name, ended, index: log.shortIndex });
+    }
+  }
+
+  /** Kills all services at once, even while they are being stopped. */
+  kill(): void {
+    for (const service of this.#started) service.kill();
+    void this.stop();
+  }
+}
