@@ -468,7 +468,12 @@ export class ClaimChecker implements Checker {
       );
     if (module.reusedFrom !== 0) {
       this.reused += 1;
-      if (spec.cache !== true && run.rerunOf === 0 && !run.summary)
+      if (
+        spec.cache !== true &&
+        run.rerunOf === 0 &&
+        !run.summary &&
+        run.spec.resumes?.modules.some((entry) => entry.module === module.template) !== true
+      )
         this.#report(
           'S18',
           `${name} reused a result although it is neither cached nor part of a rerun`,

@@ -26,6 +26,7 @@ import { leftInTheOldCell } from './left-in-the-old-cell.ts';
 import { joinAsWorker } from './join-as-worker.ts';
 import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
+import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
 import { offlineListed } from './offline-listed.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
@@ -115,6 +116,7 @@ export const scenarios: readonly Scenario[] = [
   replacedInTurn,
   twoApart,
   resumeApart,
+  resumeAfterFailure,
   rowsWithoutRuns,
   offlineListed,
   cancelResent,

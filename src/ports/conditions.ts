@@ -1,8 +1,9 @@
 /** The port through which the leader evaluates the `if` conditions of a pipeline. */
-import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Json } from '../core/cell/spec/types.ts';
 import type { Slice } from '../core/lib/slice.ts';
+import type { ItemFile } from '../core/lib/item-file.ts';
+import type { ItemSource } from '../core/cell/state/foreach.ts';
 
 export interface ConditionContext {
   readonly params: Readonly<Record<string, Json>>;
@@ -19,6 +20,9 @@ export interface ConditionContext {
   >;
   readonly run: { readonly id: string; readonly name: string };
 }
+
+/** An item of a `foreach`. For a file, a condition can read only the parts of its path. */
+export type ConditionItem = ItemSource | { readonly type: 'path'; readonly file: ItemFile };
 
 export interface ConditionResult {
   /**
@@ -41,6 +45,6 @@ export interface ConditionResult {
 export type EvaluateCondition = (
   text: string,
   context: ConditionContext,
-  items: () => readonly ItemSource[],
+  items: () => readonly ConditionItem[],
   slice: Slice,
 ) => Generator<undefined, ConditionResult>;

@@ -3,6 +3,7 @@
  * registered with `createNode`.
  */
 import type { Json } from '../core/cell/spec/types.ts';
+import type { ItemFile } from '../core/lib/item-file.ts';
 
 export interface NeededModule {
   readonly outputs: Readonly<Record<string, Json>>;
@@ -67,6 +68,8 @@ export interface ModuleContext {
   readonly item?: Json | undefined;
   /** The zero-based position of the item in its list. */
   readonly itemIndex?: number | undefined;
+  /** If the item is a file, the parts of its path: `name`, `stem`, `ext`, `relpath` and `dir`. */
+  readonly itemFile?: ItemFile | undefined;
   /**
    * Aborted on cancellation or timeout. The process is killed if it does not exit within the grace
    * period.

@@ -149,12 +149,20 @@ const input = either('param', ['param', 'output'], paramInput, outputInput);
 
 const output = struct({
   name,
-  /** A glob relative to the working directory, with `/` as the separator. */
+  /**
+   * A glob relative to the working directory, with `/` as the separator. From level 5 on it may
+   * contain expressions, whose values are matched literally.
+   */
   pattern: text(limits.PATTERN_LENGTH_MAX),
   /**
    * If true, a pattern that matches nothing produces an empty output instead of failing the module.
    */
   optional: added(3, flag),
+  /**
+   * Whether the result lists the exact paths of the files, because the `if` of a `foreach` over
+   * this output reads them.
+   */
+  listsPaths: added(5, flag),
 });
 
 const moduleFiles = struct({
@@ -196,7 +204,12 @@ const checkpoint = struct({
  */
 const foreachSource = union({
   /** One item per file of an output. */
-  files: struct({ module: position, output: name }),
+  files: struct({
+    module: position,
+    output: name,
+    /** The constant directory of the output's pattern, which is not part of `item.relpath`. */
+    base: added(5, text(limits.PATTERN_LENGTH_MAX)),
+  }),
   /**
    * One item per element of an output value, which is a list or a string containing a JSON list.
    */

@@ -10,10 +10,12 @@ import {
   added,
   choice,
   flag,
+  list,
   optional,
   struct,
   text,
   textMap,
+  values,
   whole,
   type Infer,
 } from './shape.ts';
@@ -71,6 +73,29 @@ const gitFacts = struct({
   dirty: flag,
 });
 
+const position = whole(0, limits.MODULES_PER_RUN_MAX);
+
+/** A module whose definition is the same as in the earlier run. */
+const resumedModule = struct({
+  /** The position of the module in this run. */
+  module: position,
+  /** Its position in the earlier run. */
+  earlier: position,
+  /** Whether its results are reused even if the outputs of its dependencies have changed. */
+  forced: flag,
+  /**
+   * For each item of a list that is known at submission, 1 plus the index of the same item in the
+   * earlier run, or 0 if the item must run.
+   */
+  items: added(5, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
+});
+
+const resumes = struct({
+  /** The full ID of the earlier run. */
+  run: name,
+  modules: list(resumedModule, limits.MODULES_PER_RUN_MAX),
+});
+
 export const runRest = struct({
   /**
    * Priority, parallelism and barrier.
@@ -86,11 +111,20 @@ export const runRest = struct({
   concurrency: added(3, concurrency),
   /** The git checkout that the run was submitted from. It does not affect how the run executes. */
   git: added(5, gitFacts),
+  /** The finished run whose results this run reuses (`core/cell/rules/resume.ts`). */
+  resumes: added(5, resumes),
+  /**
+   * The local paths of each file parameter as the user wrote them, one per line, or '' if the
+   * parameter had its default. Only `skein run --resume` reads them.
+   */
+  paths: added(5, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;
 export type Concurrency = Infer<typeof concurrency>;
 export type GitFacts = Infer<typeof gitFacts>;
+export type Resumes = Infer<typeof resumes>;
+export type ResumedModule = Infer<typeof resumedModule>;
 export type RunRest = Infer<typeof runRest>;
 
 /** Returns only the `runRest` fields from an object that may have others. */

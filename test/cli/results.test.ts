@@ -15,7 +15,7 @@ import {
   belowPattern,
   folderBelowPattern,
   ResultNames,
-} from '../../src/cli/download/result-names.ts';
+} from '../../src/io/results/result-names.ts';
 import type { FilesRef, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { ModuleJson } from '../../src/io/http/views/runs.ts';
 import type { FakeNode } from '../support/fake-node.ts';

@@ -8,7 +8,8 @@ import type { EndpointFlags } from '../client/endpoints.ts';
 import type { ExitCode } from '../exit-codes.ts';
 import type { DocumentedCommand } from '../help/documented-command.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
-import type { CliIo } from '../io.ts';
+import { downloadAfter, outputDirectory } from '../download/results.ts';
+import { line, type CliIo } from '../io.ts';
 import { outputOption, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
 import { printDetached } from './run.ts';
@@ -20,6 +21,7 @@ interface RerunFlags extends EndpointFlags, ParamFlags {
   readonly module?: readonly string[];
   readonly detach?: boolean;
   readonly logs?: boolean;
+  readonly out?: string;
   readonly output: Format;
   readonly timeout?: number;
   readonly placeTimeout?: number;
@@ -33,6 +35,7 @@ export function addRerun(runs: DocumentedCommand, context: CommandContext): void
       summary: 'Submit a finished run again and follow it',
       details: [
         'The rerun is a new run with its own ID. By default all modules run again. `--failed` and `--module` reuse the results of the modules that succeeded.',
+        'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
         'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
         'The exit code is 6 if the run has not finished, or if `--failed` is given and no module failed.',
       ],
@@ -61,6 +64,7 @@ export function addRerun(runs: DocumentedCommand, context: CommandContext): void
     .option('--params-file <file>', 'Read parameter overrides from a YAML or JSON file')
     .option('-d, --detach', 'Print the run ID and exit without following the run')
     .option('--logs', 'Stream the output of the modules')
+    .option('--out <dir>', 'Download the final artifacts to this directory')
     .addOption(outputOption())
     .addOption(
       new Option(
@@ -85,6 +89,7 @@ export function addRerun(runs: DocumentedCommand, context: CommandContext): void
 
 async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCode> {
   checkLogs(flags);
+  const folder = await outputDirectory(io, flags);
   const client = clientFor(io, flags);
   const params = await newParams(io, client, run, flags);
   const accepted = await sendWrite<AcceptedJson>(
@@ -100,13 +105,19 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
       requestKey: flags.requestKey,
     },
   );
+  if (flags.output === 'table' || flags.output === 'wide')
+    line(
+      io.stderr,
+      `This rerun uses the original pipeline and files. To use the current ones: skein run FILE --resume RUN`,
+    );
   if (flags.detach === true) return printDetached(io, accepted, flags.output);
-  return followRun(client, io, accepted.runId, {
+  const ending = await followRun(client, io, accepted.runId, {
     format: flags.output,
     timeoutMs: flags.timeout,
     placeTimeoutMs: flags.placeTimeout,
     logs: flags.logs,
   });
+  return downloadAfter(io, client, ending, { run: accepted.runId, folder });
 }
 
 /**

@@ -22,7 +22,7 @@ import { outputOption, printData, type Format } from '../output/output.ts';
 import { givenParams, onlyOption, type ParamFlags } from '../params.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { newRequestKey } from '../client/request-key.ts';
-import { downloadResults, checkOutputDirectory } from '../download/results.ts';
+import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import {
@@ -36,8 +36,9 @@ import {
 } from '../command.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
+import type { ResumeFlags, Resumption } from './resume/resume.ts';
 
-interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides {
+interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides, ResumeFlags {
   readonly detach?: boolean;
   readonly logs?: boolean;
   readonly out?: string;
@@ -59,6 +60,7 @@ export const addRun: AddCommand = (program, context) => {
         'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
         'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
         '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
+        '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
       ],
       arguments: { file: PIPELINE_ARGUMENT },
       examples: [
@@ -68,6 +70,7 @@ export const addRun: AddCommand = (program, context) => {
           'skein run transcode.yaml -p crf=23 --out results',
         ],
         ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
+        ['Run what failed again after fixing a file', 'skein run pipeline.yaml --resume 7f01'],
         ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
       ],
     })
@@ -81,6 +84,17 @@ export const addRun: AddCommand = (program, context) => {
       'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
     )
     .addOption(onlyOption())
+    .option('--resume <run>', 'Reuse the parameters and the successful results of a finished run')
+    .option(
+      '--rerun <module>',
+      'With `--resume`, run this module again even if it succeeded (repeatable)',
+      collect,
+    )
+    .option(
+      '--reuse <module>',
+      'With `--resume`, reuse the results of this module even if it has changed (repeatable)',
+      collect,
+    )
     .option('-d, --detach', 'Print the run ID and exit without following the run')
     .option('--logs', 'Stream the output of the modules')
     .option('--out <dir>', 'Download the final artifacts to this directory')
@@ -124,14 +138,9 @@ const SUBMITS_MAX = 3;
 
 async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
   checkLogs(flags);
-  const folder = flags.out === undefined ? undefined : resolve(io.cwd, flags.out);
-  if (folder !== undefined && flags.detach === true)
-    throw new SkeinError(
-      'OPTION_INVALID',
-      '--out cannot be used with --detach, which exits before the artifacts exist',
-      { hint: 'Download them later with `skein runs download RUN --out DIR`.' },
-    );
-  if (folder !== undefined) await checkOutputDirectory(folder);
+  if (flags.resume === undefined && (flags.rerun ?? flags.reuse) !== undefined)
+    throw new SkeinError('OPTION_INVALID', '--rerun and --reuse can only be used with --resume');
+  const folder = await outputDirectory(io, flags);
   const client = clientFor(io, flags);
   const { accepted, spec } = await submit(client, io, file, flags);
   if (flags.detach === true) {
@@ -144,16 +153,7 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
     placeTimeoutMs: flags.placeTimeout,
     logs: flags.logs,
   });
-  if (folder === undefined) return ending;
-  if (ending !== exitCodes.ok && ending !== exitCodes.runFailed) {
-    line(
-      io.stderr,
-      `No artifacts were downloaded to ${flags.out}. Download them later: skein runs download ${accepted.runId.split('-')[0]}`,
-    );
-    return ending;
-  }
-  const brought = await downloadResults(io, client, { run: accepted.runId, spec, folder });
-  return ending === exitCodes.ok ? brought : ending;
+  return downloadAfter(io, client, ending, { run: accepted.runId, spec, folder });
 }
 
 async function submit(
@@ -173,16 +173,21 @@ async function submit(
   const source =
     file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file };
   const given = await givenParams(flags, io);
+  const resumption =
+    flags.resume === undefined
+      ? undefined
+      : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
   for (let left = SUBMITS_MAX - 1; ; left--) {
     const meter = new UploadMeter(io);
     const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
     const onSource = meter.source.bind(meter);
     const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
     const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };
-    const spec = withOverrides(
-      await compileSource(io, source, given, options).finally(() => meter.end()),
+    const compiled = withOverrides(
+      await compileSource(io, source, given, options, resumption).finally(() => meter.end()),
       flags,
     );
+    const spec = (await resumption?.link(compiled)) ?? compiled;
     try {
       return { accepted: await post(client, spec, headers), spec };
     } catch (error) {
@@ -240,8 +245,9 @@ type PipelineSource = { readonly text: string } | { readonly file: string };
 async function compileSource(
   io: CliIo,
   source: PipelineSource,
-  given: Readonly<Record<string, Json>>,
+  typed: Readonly<Record<string, Json>>,
   options: CompileOptions,
+  resumption?: Resumption,
 ): Promise<RunSpec> {
   const [
     { loadPipeline },
@@ -249,12 +255,14 @@ async function compileSource(
     { pipelineToStore: keptPipeline },
     { withOrigin },
     { runWarnings: doubtsOf },
+    { withParamPaths },
   ] = await Promise.all([
     import('../../pipeline/load.ts'),
     import('../../pipeline/compile/compile.ts'),
     import('../../pipeline/compile/only.ts'),
     import('../../pipeline/compile/origin.ts'),
     import('../../pipeline/check/warnings.ts'),
+    import('./resume/paths.ts'),
   ]);
   // Pass the path as the user typed it where possible, so that error messages show the same path.
   const pipeline = await loadPipeline(
@@ -264,12 +272,15 @@ async function compileSource(
         ? source.file
         : resolve(io.cwd, source.file),
   );
+  const given = (await resumption?.params(pipeline, typed)) ?? typed;
   const told: string[] = [];
   const onDoubt = (doubt: string): void => void told.push(doubt);
   const spec = await compileRun(pipeline, given, { ...options, directory: io.cwd, onDoubt });
   for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);
-  const kept = options.isOnlySeen === true ? undefined : keptPipeline(pipeline, options.only ?? []);
-  return kept === undefined ? spec : withOrigin(spec, kept, given, options.place);
+  if (options.isOnlySeen === true) return spec;
+  const kept = keptPipeline(pipeline, options.only ?? []);
+  const whole = withParamPaths(spec, pipeline, given);
+  return kept === undefined ? whole : withOrigin(whole, kept, given, options.place);
 }
 
 /**

@@ -11,7 +11,8 @@ import { PAGE_LIMIT_MAX } from '../../io/http/limits.ts';
 import type { ModuleJson, RunJson, RunSummaryJson } from '../../io/http/views/runs.ts';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunPipelineJson } from '../../io/http/views/specs.ts';
-import { addDownload } from '../download/download.ts';
+import { addDownload } from '../download/command.ts';
+import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { addRerun } from './rerun.ts';
 import { addResults } from './run-results.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
@@ -70,6 +71,7 @@ interface ShowFlags extends WriteFlags {
   readonly strong?: boolean;
   readonly pipeline?: boolean;
   readonly logs?: boolean;
+  readonly out?: string;
 }
 
 export const addRuns: AddCommand = (program, context) => {
@@ -166,7 +168,7 @@ export const addRuns: AddCommand = (program, context) => {
       .command('watch <run>')
       .document({
         summary: 'Follow a run until it finishes',
-        details: ['The display, Ctrl-C and the exit code work as in `skein run`.'],
+        details: ['The display, Ctrl-C, `--out` and the exit code work as in `skein run`.'],
         examples: [
           ['Follow the most recent run and stream its output', 'skein runs watch latest --logs'],
         ],
@@ -174,6 +176,7 @@ export const addRuns: AddCommand = (program, context) => {
       .addOption(outputOption()),
   )
     .option('--logs', 'Stream the output of the modules')
+    .option('--out <dir>', 'Download the final artifacts to this directory')
     .addOption(
       new Option(
         '--timeout <duration>',
@@ -433,14 +436,22 @@ function describeRun(
   return blocks.join('\n\n');
 }
 
-function watch(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCode> {
+async function watch(io: CliIo, name: string, flags: ShowFlags): Promise<ExitCode> {
   checkLogs(flags);
-  return followRun(clientFor(io, flags), io, run, {
+  const folder = await outputDirectory(io, flags);
+  const client = clientFor(io, flags);
+  // `latest` may be another run by the time of the download.
+  const run =
+    folder === undefined
+      ? name
+      : (await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`)).runId;
+  const ending = await followRun(client, io, run, {
     format: flags.output,
     timeoutMs: flags.timeout,
     placeTimeoutMs: flags.placeTimeout,
     logs: flags.logs,
   });
+  return downloadAfter(io, client, ending, { run, folder });
 }
 
 async function pause(

@@ -1,10 +1,11 @@
-/** `skein run --out DIR`: downloads the final artifacts of a run into one directory. */
+/** `--out DIR`: downloads the final artifacts of a run into one directory. */
 import { randomBytes } from 'node:crypto';
 import { access, constants, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
 import {
   setDirectoryAttributes,
@@ -18,40 +19,74 @@ import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine, size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting } from './backup-file.ts';
-import { ResultNames, resultOutputs } from './result-names.ts';
-import { ResultTree } from './result-tree.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
 
 /**
- * Checks that the directory is writable before the run starts, since the run may take hours.
+ * Returns the absolute path of `--out`, if it is given. The directory is checked before the run
+ * starts, since the run may take hours.
  * @throws SkeinError OPTION_INVALID
  */
-export async function checkOutputDirectory(folder: string): Promise<void> {
+export async function outputDirectory(
+  io: CliIo,
+  { out, detach }: { readonly out?: string; readonly detach?: boolean },
+): Promise<string | undefined> {
+  if (out === undefined) return undefined;
+  if (detach === true)
+    throw new SkeinError(
+      'OPTION_INVALID',
+      '--out cannot be used with --detach, which exits before the artifacts exist',
+      { hint: 'Download them later with `skein runs download RUN --final --out DIR`.' },
+    );
+  const folder = path.resolve(io.cwd, out);
   await ensureDirectory(folder);
   await access(folder, constants.W_OK).catch((cause: Error) => {
     throw new SkeinError('OPTION_INVALID', `${folder} could not be written: ${cause.message}`);
   });
+  return folder;
+}
+
+interface WantedResults {
+  /** The ID of the run. If the run failed, the caller has already reported that. */
+  readonly run: string;
+  readonly folder: string;
+  /** @default fetched from the cluster */
+  readonly spec?: RunSpec;
+  /** The modules and items to download. The layout does not depend on this selection. */
+  readonly only?: ReadonlySet<string>;
 }
 
 /**
- * Downloads the final artifacts that a run produced.
- * @param run The ID of a finished run. If the run failed, the caller has already reported that.
+ * Downloads the results of a run that has been followed, if `--out` was given.
+ * @param ending The exit code of following the run.
  */
+export async function downloadAfter(
+  io: CliIo,
+  client: Client,
+  ending: ExitCode,
+  { folder, ...wanted }: Omit<WantedResults, 'folder'> & { readonly folder: string | undefined },
+): Promise<ExitCode> {
+  if (folder === undefined) return ending;
+  if (ending !== exitCodes.ok && ending !== exitCodes.runFailed) {
+    line(
+      io.stderr,
+      `No artifacts were downloaded to ${path.relative(io.cwd, folder) || '.'}. Download them later: skein runs download ${wanted.run.split('-')[0]} --final`,
+    );
+    return ending;
+  }
+  const downloaded = await downloadResults(io, client, { ...wanted, folder });
+  return ending === exitCodes.ok ? downloaded : ending;
+}
+
+/** Downloads the final artifacts that a run produced. */
 export async function downloadResults(
   io: CliIo,
   client: Client,
-  { run, spec, folder }: { readonly run: string; readonly spec: RunSpec; readonly folder: string },
+  { run, folder, only, ...known }: WantedResults,
 ): Promise<ExitCode> {
   const view = await client.get<RunJson>(
     `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
   );
-  const outputs = resultOutputs(spec);
-  const patterns = new Map(
-    outputs.map(({ module, output, pattern }) => [
-      `${spec.modules[module]!.name} ${output}`,
-      pattern,
-    ]),
-  );
+  const spec = known.spec ?? (await specOf(client, view));
   let code: ExitCode = exitCodes.ok;
   const lacking = (module: ModuleJson, error: unknown): void => {
     line(io.stderr, `Could not download the artifacts of ${oneLine(module.name)}:`);
@@ -59,23 +94,25 @@ export async function downloadResults(
     code = exitCodeOf(error);
   };
   return savingFiles(io, async (saver) => {
-    const trees: ResultTree[] = [];
-    for (const module of view.moduleList)
-      await treesOf(client, module, patterns).then(
-        (found) => trees.push(...found),
-        (error: unknown) => lacking(module, error),
+    const artifacts = [];
+    for (const artifact of finalArtifacts(spec, view.moduleList)) {
+      const tree = await treeOf(client, artifact.ref).catch((error: unknown) =>
+        lacking(artifact.maker, error),
       );
-    const results = trees.flatMap((tree) => tree.results);
-    const names = new ResultNames(spec, view.moduleList, outputs, results);
-    const named = trees.map((tree) => ({ maker: tree.maker, ...tree.named(names) }));
+      if (tree !== undefined) artifacts.push({ ...artifact, folders: [], ...tree });
+    }
+    const named = Map.groupBy(
+      layOutResults(spec, view.moduleList, artifacts),
+      ({ maker }) => maker,
+    );
     const temporary = path.join(folder, `.skein-${randomBytes(6).toString('hex')}`);
     const place: DownloadContext = { io, client, saver, folder: temporary };
     const made: BlobFolder[] = [];
     let files = 0;
     let bytes = 0;
     try {
-      for (const module of view.moduleList) {
-        const own = named.filter(({ maker }) => maker === module);
+      for (const [module, own] of named) {
+        if (only?.has(module.name) === false) continue;
         const wanted = own.flatMap((tree) => tree.files);
         const links = own.flatMap((tree) => tree.links);
         const folders = own.flatMap((tree) => tree.folders);
@@ -125,19 +162,15 @@ async function makeFolders(
   return made;
 }
 
-async function treesOf(
-  client: Client,
-  maker: ModuleJson,
-  patterns: ReadonlyMap<string, string>,
-): Promise<ResultTree[]> {
-  const trees: ResultTree[] = [];
-  for (const [output, ref] of Object.entries(maker.files)) {
-    const pattern = patterns.get(`${maker.item?.of ?? maker.name} ${output}`);
-    if (pattern === undefined) continue;
-    const { files, folders = [] } = await treeOf(client, ref);
-    trees.push(new ResultTree(maker, output, { pattern, files, folders }));
-  }
-  return trees;
+async function specOf(client: Client, { runId, shortId }: RunJson): Promise<RunSpec> {
+  return client.get<RunSpec>(`/api/v1/runs/${runId}/spec`).catch((error: unknown) => {
+    if (!isSkeinError(error, 'RUN_SPEC_GONE')) throw error;
+    throw new SkeinError(
+      'RUN_SPEC_GONE',
+      `The specification of run ${shortId} is no longer stored, so its final artifacts are unknown`,
+      { hint: `Download all artifacts with \`skein runs download ${shortId}\`.` },
+    );
+  });
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
-import { LEVEL_3_TOOL, SOURCE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { ITEM_PATHS_TOOL, LEVEL_3_TOOL, SOURCE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
+import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -13,6 +14,7 @@ import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
   const { requires, foreach, files } = module;
   const own = {
+    ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true
       ? { [SOURCE_TOOL]: '*' }
       : {}),

@@ -3,6 +3,7 @@
  */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
+import { fileNames } from '../../core/cell/spec/file-names.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
@@ -15,7 +16,7 @@ import { bundleWithin, type Bundle } from '../files/bundle.ts';
 import { checkMissingSources } from '../files/missing-sources.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 import {
-  namesOfFiles,
+  pathsOfFiles,
   putFiles,
   findParamFiles,
   type FileOptions,
@@ -34,6 +35,7 @@ import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../tex
 import { suggest } from '../text/suggest.ts';
 import { WorkLimit } from '../work-limit.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
+import { withItemFiles } from './item-files.ts';
 import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
@@ -107,6 +109,7 @@ export async function compileRun(
           sources: await putSource(expanded, source, files.place, files.onSource),
         }
       : takenFrom(beside, expanded);
+  const paths = await pathsOfLists(expanded, wanted, files.place);
   const context: CompileContext = {
     params,
     standIns,
@@ -116,7 +119,7 @@ export async function compileRun(
     numbers: writtenNumbers(pipeline.params, given),
     positions: new Map(expanded.modules.map(({ name }, position) => [name, position])),
     bundles,
-    fileNames: await namesOfLists(expanded, wanted, files.place),
+    fileNames: new Map(Array.from(paths, ([param, list]) => [param, fileNames(list)])),
     isArtifact: (position, output) =>
       expanded.modules[position]!.files.outputs.some(({ name }) => name === output),
   };
@@ -126,10 +129,12 @@ export async function compileRun(
     params: { ...params, ...sources },
     env: withWrittenNumbers(expanded.env, context.numbers),
     modules: new WorkLimit().run(expanded.origin.file, () =>
-      expanded.modules.map((module) => {
-        const compiled = compileModule(module, context);
-        return withBuiltinTools(withOnlyItems(compiled, module, items.get(module.name), standIns));
-      }),
+      withItemFiles(
+        expanded.modules.map((module) =>
+          withOnlyItems(compileModule(module, context), module, items.get(module.name), standIns),
+        ),
+        paths,
+      ).map(withBuiltinTools),
     ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
@@ -147,24 +152,24 @@ function compileModule(module: PipelineModule, context: CompileContext): ModuleS
   return spec as ModuleSpec;
 }
 
-/** Returns the file names in each parameter that a `foreach` iterates over. */
-async function namesOfLists(
+/** Returns the file paths in each parameter that a `foreach` iterates over. */
+async function pathsOfLists(
   { modules }: Pipeline,
   wanted: readonly ParamFiles[],
   place: FileOptions['place'],
-): Promise<ReadonlyMap<string, string>> {
+): Promise<ReadonlyMap<string, readonly string[]>> {
   const listed = new Set(
     modules.map(({ foreach }) =>
       foreach?.source.type === 'expression' ? fileParam(foreach.source.text) : undefined,
     ),
   );
-  const names = new Map<string, string>();
+  const paths = new Map<string, readonly string[]>();
   for (const files of wanted) {
     if (!listed.has(files.param)) continue;
-    const text = await namesOfFiles(files, place);
-    if (text !== undefined) names.set(files.param, text);
+    const list = await pathsOfFiles(files, place);
+    if (list !== undefined) paths.set(files.param, list);
   }
-  return names;
+  return paths;
 }
 
 /**

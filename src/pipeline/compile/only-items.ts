@@ -106,7 +106,7 @@ function withIndexes(
   values: readonly Json[],
 ): ModuleSpec {
   if (places.every((place, at) => place === at)) return module;
-  const { action, env, caches, condition } = module;
+  const { action, env, caches, condition, files } = module;
   // If an item is a map with a field named `index`, `item.index` means that field rather than the
   // item's position.
   const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
@@ -129,6 +129,14 @@ function withIndexes(
         ? { ...action, command: variable + action.command }
         : action,
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
+    ...(files === undefined
+      ? {}
+      : {
+          files: {
+            ...files,
+            outputs: files.outputs.map((each) => ({ ...each, pattern: inText(each.pattern) })),
+          },
+        }),
     ...(caches === undefined ? {} : { caches: caches.map((cache) => withKeys(cache, inText)) }),
     ...(condition === undefined
       ? {}

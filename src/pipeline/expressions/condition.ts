@@ -69,7 +69,7 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
   const ofItems = new Uint8Array(list.length);
   for (const [index, item] of list.entries()) {
     if (slice.over) yield undefined;
-    ofItems[index] = under(item.type === 'value' ? { ...item, index } : undefined);
+    ofItems[index] = under(item.type === 'file' ? undefined : { value: null, ...item, index });
     if (evaluation.steps > CONDITION_STEPS_MAX)
       throw new Error(
         `evaluating it for ${list.length} items exceeds the limit of ${CONDITION_STEPS_MAX.toLocaleString('en')} steps; filter the list in a command instead`,

@@ -30,6 +30,7 @@ import {
   textOf,
   type Value,
 } from './values.ts';
+import { itemFileOf, type ItemFile } from '../../core/lib/item-file.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged
@@ -54,7 +55,11 @@ export interface ExpressionContext {
   readonly env?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
   /** The current item of a `foreach`: a value, or a file with its path. */
-  readonly item?: { readonly index: number; readonly path?: string } & SpelledValue;
+  readonly item?: {
+    readonly index: number;
+    readonly path?: string;
+    readonly file?: ItemFile;
+  } & SpelledValue;
   /**
    * Returns a digest of the files that match the patterns, or '' if none do. Only cache keys can
    * use it.
@@ -266,10 +271,11 @@ function needsData(meter: Meter, needs: ExpressionContext['needs']): Value {
  */
 function itemData(meter: Meter, item: ExpressionContext['item']): Value {
   if (item === undefined) return new data.Null();
-  const { index, value, written = value, path } = item;
+  const { index, value, written = value, path, file } = item;
   const fields = (whole: Json): Json => {
     if (path !== undefined)
-      return { path, name: path.slice(path.lastIndexOf('/') + 1), index, [WHOLE_ITEM]: path };
+      return { path, ...(file ?? itemFileOf(path)), index, [WHOLE_ITEM]: path };
+    if (file !== undefined) return { ...file, index };
     const own = typeof whole === 'object' && whole !== null ? Object.entries(whole) : [];
     meter.charge(own.length * STEPS_PER_NODE);
     return { value: whole, index, ...Object.fromEntries(own), [WHOLE_ITEM]: whole };

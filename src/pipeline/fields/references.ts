@@ -18,6 +18,7 @@ import { isFileType } from '../params/given-files.ts';
 import type { ParamType } from '../params/spec.ts';
 import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
+import { itemFileProperties } from '../../core/lib/item-file.ts';
 
 /**
  * The parameters, modules and variables that expressions at one location in the pipeline file may
@@ -87,6 +88,14 @@ interface WrittenCondition {
   readonly span: Span;
 }
 
+/** Whether a reference to a file item reads the absolute path that the file has on a node. */
+export function isLocalPath({
+  context,
+  path: [name],
+}: Pick<Reference, 'context' | 'path'>): boolean {
+  return context === 'item' && (name === undefined || name === WHOLE_ITEM || name === 'path');
+}
+
 /** Reports a syntax error or an invalid reference in an `if`. */
 export function checkCondition(
   { text: expression, at, written, span }: WrittenCondition,
@@ -102,15 +111,22 @@ export function checkCondition(
           reference.offset,
           'use params, or the outputs of a dependency',
         );
-      if (reference.context === 'item' && scope.item === 'file')
+      if (scope.item === 'file' && isLocalPath(reference))
         throw new ExpressionProblem(
-          'a file item is not available in `if`, because the scheduler does not store file names',
+          'the local path of a file item is not available in `if`, which is evaluated before the file is fetched',
           reference.offset,
-          'check the file in the command, and exit 0 to skip it',
+          'use item.name, item.stem, item.ext, item.relpath or item.dir',
         );
       // The leader evaluates conditions, and it has the whole list that the items do not get.
       checkReference(reference, { ...scope, list: '' });
     }
+    const dotless = /\bitem\.ext\s*[!=]=\s*'([^.'][^']*)'/.exec(expression);
+    if (scope.item === 'file' && dotless !== null)
+      throw new ExpressionProblem(
+        `\`item.ext\` starts with a dot, so it never equals ${quote(dotless[1]!)}`,
+        dotless.index,
+        `write '.${dotless[1]}'`,
+      );
   } catch (error) {
     if (!(error instanceof ExpressionProblem)) throw error;
     const place = hasExpression(written)
@@ -236,7 +252,7 @@ function checkItem([name]: readonly (string | undefined)[], offset: number, { it
   if (item === 'none')
     throw new ExpressionProblem('`item` is available only in a module with `foreach`', offset);
   if (item === 'file' && name !== WHOLE_ITEM)
-    known('item property', name, new Set(['path', 'name', 'index']), offset);
+    known('item property', name, new Set(['path', ...itemFileProperties, 'index']), offset);
 }
 
 /**

@@ -8,6 +8,7 @@ import path from 'node:path';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
+import { isSystemFile } from '../../core/lib/system-files.ts';
 import { isFileName, type FileParamType } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
@@ -39,6 +40,9 @@ export interface FoundTree {
 
 /** An error whose message continues a sentence that starts with "parameter NAME". */
 export class FilesProblem extends Error {}
+
+/** A given path does not exist, or a given pattern matches nothing. */
+export class FilesMissing extends FilesProblem {}
 
 /**
  * @param paths The paths and patterns. A parameter of type `file` has exactly one.
@@ -75,7 +79,7 @@ export async function findFiles(
       );
     else if (type === 'files' && hasPattern(text)) await match(text, directory, found);
     else
-      throw new FilesProblem(
+      throw new FilesMissing(
         `refers to ${quote(text)}, which does not exist${path.isAbsolute(text) ? '' : ` in ${directory}`}`,
       );
   }
@@ -159,18 +163,22 @@ async function match(pattern: string, directory: string, found: Collection): Pro
     parts.slice(0, first).join('/') || (first === 1 ? '/' : '.'),
   );
   if ((await statOf(root))?.isDirectory() !== true)
-    throw new FilesProblem(`refers to ${quote(pattern)}, but the directory ${root} does not exist`);
+    throw new FilesMissing(`refers to ${quote(pattern)}, but the directory ${root} does not exist`);
   const walk = new FolderWalk(await realpath(root), found);
+  // A pattern selects a system file only by its name or, as with `._*`, by its leading dot.
+  const isNamed = (name: string): boolean =>
+    name.startsWith('.') || pattern.toLowerCase().includes(name.toLowerCase());
   let any = false;
   for await (const entry of fs.glob(parts.slice(first).join('/'), {
     cwd: root,
     withFileTypes: true,
   })) {
     const where = path.relative(root, path.join(entry.parentPath, entry.name));
+    if (where.split(path.sep).some((name) => isSystemFile(name) && !isNamed(name))) continue;
     any = (await walk.fits(where.split(path.sep).join('/'))) || any;
   }
   if (!any)
-    throw new FilesProblem(
+    throw new FilesMissing(
       `refers to ${quote(pattern)}, which matches no files${path.isAbsolute(pattern) ? '' : ` in ${directory}`}`,
     );
 }
@@ -202,6 +210,7 @@ class FolderWalk {
   ): Promise<void> {
     const names = await readdir(real).catch((error: unknown) => refuse(real, error));
     for (const name of names.toSorted()) {
+      if (isSystemFile(name)) continue;
       const file = path.join(real, name);
       const where = inTree === '' ? name : `${inTree}/${name}`;
       const { behind, link, there } = await this.#lookAt(file);

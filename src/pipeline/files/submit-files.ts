@@ -4,7 +4,6 @@
  */
 import { access, constants, open } from 'node:fs/promises';
 import path from 'node:path';
-import { fileNames } from '../../core/cell/spec/file-names.ts';
 import type { BlobFile, FilesRef, FileTree, Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { Pipeline } from '../model.ts';
@@ -163,23 +162,23 @@ export async function putFiles(
 }
 
 /**
- * Returns the encoded list of a parameter's file names, which are used to name `foreach` items.
- * Returns undefined if the names are unavailable.
+ * Returns the paths of a parameter's files in the order of its `foreach` items, or undefined if
+ * they are unavailable.
  */
-export async function namesOfFiles(
+export async function pathsOfFiles(
   { given }: ParamFiles,
   place: BlobPlace | undefined,
-): Promise<string | undefined> {
+): Promise<readonly string[] | undefined> {
   if (given.from === 'found') {
     const paths = given.found.files.map(({ path: where }) => where);
-    return fileNames(paths.toSorted((a, b) => (a < b ? -1 : 1)));
+    return paths.toSorted((a, b) => (a < b ? -1 : 1));
   }
-  if (given.from === 'ref' && given.ref.kind !== 'tree') return fileNames([given.ref.name]);
+  if (given.from === 'ref' && given.ref.kind !== 'tree') return [given.ref.name];
   const { cid } = given.from === 'ref' ? given.ref : given;
-  // Ignore errors, because file names are only for display. Without them, the items are shown by
-  // number.
+  // Ignore errors, because the run can do without the paths: its items are shown by number, and an
+  // `if` that reads them fails.
   const files = await place?.files(cid).catch(() => undefined);
-  return files && fileNames(files.map(({ path: where }) => where));
+  return files?.map(({ path: where }) => where);
 }
 
 async function refOf(

@@ -220,7 +220,7 @@ class Assembly {
           ...Object.fromEntries(absent.map(({ variable }) => [variable, ''])),
         },
         after: module.after.flatMap((each) => this.#endsOf(each)),
-        files: { ...module.files, inputs },
+        files: { ...rewritten.files, inputs },
         foreach: this.#foreachOf(module),
       },
       module.needs.flatMap((need) => this.#endsOf(need)),
@@ -248,7 +248,7 @@ class Assembly {
         writtenCondition: writtenOf([user, inner]),
         name: `${name}/${inner.name}`,
         action: this.#actionOf(rewritten, part),
-        files: { ...inner.files, inputs },
+        files: { ...rewritten.files, inputs },
         foreach: this.#partForeach(part, inner, rename),
         together: [...user.together, ...inner.together.map((each) => `${name}/${each}`)],
         after: [

@@ -2,9 +2,9 @@
  * Adds file digests and names to the result of a module whose outputs a `foreach` iterates over.
  * The log needs the number of files and each file's digest and display name.
  */
-import { fileNames } from '../../core/cell/spec/file-names.ts';
+import { exactPaths, fileNames } from '../../core/cell/spec/file-names.ts';
 import { digestedOutputs, digestsOfFiles } from '../../core/cell/spec/files.ts';
-import type { Outcome } from '../../core/cell/spec/types.ts';
+import type { Outcome, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from './blobs.ts';
 import { readFiles } from './read-tree.ts';
@@ -18,6 +18,7 @@ export function reportList(
   blobs: Pick<Blobs, 'readWhole'>,
   outcome: Outcome,
   listed: readonly string[],
+  declared: readonly OutputSpec[],
   done: (outcome: Outcome) => void,
 ): void {
   const due = outcome.ok ? digestedOutputs(listed, outcome.files) : [];
@@ -31,7 +32,8 @@ export function reportList(
     readFiles(context, blobs, ref, (error, { files }) => {
       if (error === undefined) {
         digests[output] = digestsOfFiles(files);
-        names[output] = fileNames(files.map(({ path }) => path));
+        const isExact = declared.some(({ name, listsPaths }) => name === output && listsPaths);
+        names[output] = (isExact ? exactPaths : fileNames)(files.map(({ path }) => path));
         return next(at + 1);
       }
       const { files: _files, ...rest } = outcome;

@@ -4,9 +4,11 @@
  * delays the others for long.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
-import { itemsAhead, valuesOfNeed } from '../../core/cell/state/foreach.ts';
+import { isFiles, itemsAhead, pathsOfFiles, valuesOfNeed } from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
-import { ERROR_MESSAGE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { itemBase } from '../../core/cell/spec/item-files.ts';
+import { itemFileOf } from '../../core/lib/item-file.ts';
+import { ERROR_MESSAGE_LENGTH_MAX, LISTED_NAMES_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';
@@ -17,7 +19,7 @@ import { awaitsCondition } from '../../core/cell/state/waves.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';
 import { Slice } from '../../core/lib/slice.ts';
 import type { Timer } from '../../ports/clock.ts';
-import type { ConditionContext, EvaluateCondition } from '../../ports/conditions.ts';
+import type { ConditionContext, ConditionItem, EvaluateCondition } from '../../ports/conditions.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 
@@ -142,10 +144,9 @@ export class Conditions {
       inputsHash: inputsHashOfModule(this.#init.state(), module),
       problem: '',
     };
-    const { condition, foreach } = specOf(module);
+    const { condition } = specOf(module);
     const context = yield* this.#contextOf(module);
-    const items = (): ReturnType<typeof itemsAhead> =>
-      foreach === undefined ? [] : itemsAhead(run, foreach);
+    const items = (): readonly ConditionItem[] => itemsOf(module);
     try {
       return {
         ...decision,
@@ -174,4 +175,17 @@ export class Conditions {
       run: { id: run.runId, name: run.spec.name },
     };
   }
+}
+
+/** @throws Error if the items are files whose paths are not in the log. */
+function itemsOf(module: ModuleRecord): readonly ConditionItem[] {
+  const { foreach } = specOf(module);
+  if (foreach === undefined) return [];
+  if (!isFiles(foreach.source)) return itemsAhead(module.run, foreach);
+  const paths = pathsOfFiles(module.run, foreach.source);
+  if (paths === undefined)
+    throw new Error(
+      `the paths of the files are not available; together they may have at most ${LISTED_NAMES_LENGTH_MAX} characters. Select the files with a pattern instead`,
+    );
+  return paths.map((path) => ({ type: 'path', file: itemFileOf(path, itemBase({ foreach })) }));
 }

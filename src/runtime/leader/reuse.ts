@@ -2,6 +2,7 @@
  * Completes ready modules from cached results. Such modules do not run, so they need no free slot.
  */
 import { reusable } from '../../core/cell/rules/cache.ts';
+import { resumable } from '../../core/cell/rules/resume.ts';
 import {
   isRunFinal,
   moduleAt,
@@ -30,7 +31,6 @@ export class Reuse {
   }
 
   onEvents(state: CellState, events: readonly CellEvent[]): void {
-    if (state.cache.size === 0) return;
     const ready: ModuleRecord[] = [];
     for (const event of events) {
       if (event.type === 'runSubmitted' || event.type === 'runTurn')
@@ -50,7 +50,7 @@ export class Reuse {
   }
 
   #take(state: CellState, modules: readonly ModuleRecord[]): void {
-    const claims = reusable(state, modules);
+    const claims = [...resumable(state, modules), ...reusable(state, modules)];
     for (let from = 0; from < claims.length; from += ITEMS_PER_ENTRY)
       this.#propose(claims.slice(from, from + ITEMS_PER_ENTRY));
   }

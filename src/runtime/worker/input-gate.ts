@@ -90,7 +90,15 @@ export class InputGate {
       done:
         listed.length === 0
           ? done
-          : (outcome) => reportList(this.#context, this.#blobs, outcome, listed, done),
+          : (outcome) =>
+              reportList(
+                this.#context,
+                this.#blobs,
+                outcome,
+                listed,
+                filesOf(execution.spec).outputs,
+                done,
+              ),
     };
     const refs = refsOf(given);
     const code = mutant(this.#context.init, 'code-not-awaited') ? undefined : codeBlobOf(execution);

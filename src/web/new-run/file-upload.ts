@@ -1,4 +1,5 @@
 /** Uploads the files of a parameter and tracks the progress. */
+import { isSystemFile } from '../../core/lib/system-files.ts';
 import { apiPost } from '../api/api.ts';
 import { upload } from '../api/upload.ts';
 
@@ -113,4 +114,11 @@ async function listOf(
  */
 function pathOf({ name, webkitRelativePath: path }: File): string {
   return path === '' ? name : path.slice(path.indexOf('/') + 1);
+}
+
+/** Drops files such as `.DS_Store` from a chosen directory. Individually chosen files are kept. */
+export function withoutSystemFiles(files: readonly File[]): readonly File[] {
+  return files.filter(
+    (file) => file.webkitRelativePath === '' || !pathOf(file).split('/').some(isSystemFile),
+  );
 }

@@ -2,7 +2,7 @@
 import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
 import { chooseFiles, paramErrors, setValue, values } from './new-run-model.ts';
 import { InlineCodeText } from '../ui/components.tsx';
-import type { FileUpload } from './file-upload.ts';
+import { withoutSystemFiles, type FileUpload } from './file-upload.ts';
 import { amount, bytes } from '../ui/format.ts';
 
 export function ParamField({ param }: { param: PipelineParamJson }) {
@@ -97,7 +97,7 @@ function FileControl({
 }) {
   const value = values.value[param.name];
   const choose = (input: HTMLInputElement): void =>
-    chooseFiles(param, Array.from(input.files ?? []));
+    chooseFiles(param, withoutSystemFiles(Array.from(input.files ?? [])));
   return (
     <>
       <input

@@ -332,6 +332,9 @@ function Actions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) 
           <Link class="button" to={`/new?from=${runId}`}>
             Edit and rerun
           </Link>
+          <a class="button" href={`/api/v1/runs/${runId}/files?layout=final`} download>
+            Download results
+          </a>
           <a class="button" href={`/api/v1/runs/${runId}/files`} download>
             Download all artifacts
           </a>

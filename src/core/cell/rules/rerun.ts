@@ -26,7 +26,7 @@ import {
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
-import type { Command, ModulePhase, ModuleSpec } from '../spec/types.ts';
+import type { Command, ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { beginsAs } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 
@@ -64,7 +64,7 @@ export function* prepareRerun(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec,
+      spec: withoutResumes(spec),
       requestKey: command.requestKey,
       at: timeAfter(state, command.now),
       revision: index,
@@ -88,6 +88,12 @@ export function* prepareRerun(
       message: `run ${before.shortId} has no failed modules to rerun`,
     };
   return run;
+}
+
+/** A rerun of a resumed run takes results only from that run. */
+function withoutResumes(spec: RunSpec): RunSpec {
+  const { resumes, ...rest } = spec;
+  return resumes === undefined ? spec : rest;
 }
 
 /**

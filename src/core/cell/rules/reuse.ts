@@ -1,4 +1,4 @@
-/** Completes modules from the result cache without running them. See `cache.ts`. */
+/** Completes modules without running them, from the result cache or from a resumed run. */
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
@@ -8,15 +8,17 @@ import { endModule, maybeEndRun } from './finish.ts';
 import { aheadOf } from '../state/groups.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { editModule, editRun, setOutcome } from '../state/mutate.ts';
-import { keptOutcome } from './outcome.ts';
+import { keptOutcome, ownFailure } from './outcome.ts';
+import { earlierResult } from './resume.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
 /**
- * Completes a ready module from the cache if there is a result for this session's platform.
- * @returns Whether there was a cache hit.
+ * Completes a ready module from the run that its run resumes, or from the cache if there is a result
+ * for this session's platform.
+ * @returns Whether the module has ended.
  */
 export function takeCached(
   state: CellState,
@@ -25,28 +27,64 @@ export function takeCached(
   events: CellEvent[],
 ): boolean {
   const { run } = module;
-  if (!isCached(specOf(module)) || module.phase !== 'ready' || openNeeds(module) !== 0)
-    return false;
+  const spec = specOf(module);
+  if (!isCached(spec) && run.spec.resumes === undefined) return false;
+  if (module.phase !== 'ready' || openNeeds(module) !== 0) return false;
   if (aheadOf(state, run) !== undefined) return false;
-  const source = cachedFor(state, module, session);
-  if (source?.outcome == null) return false;
+  if (takeEarlier(state, module, events)) return true;
+  const source = isCached(spec) ? cachedFor(state, module, session) : undefined;
+  return source !== undefined && takeResult(state, module, source, source.cacheKey, events);
+}
+
+/**
+ * Ends a module of a resumed run with its earlier result. If that result cannot be reused, an
+ * effectful module fails instead of running a second time.
+ */
+function takeEarlier(state: CellState, module: ModuleRecord, events: CellEvent[]): boolean {
+  const source = earlierResult(state, module);
+  if (source === undefined) return false;
+  // The result gets no cache key, because it may have been made with other source files.
+  if (source !== 'unusable' && takeResult(state, module, source, '', events)) return true;
+  if (!specOf(module).effectful) return false;
+  const message = sentence('effectNotRepeated', { run: module.run.spec.resumes!.run });
+  start(state, module);
+  setOutcome(state, module, ownFailure('MODULE_SPAWN', message), 0);
+  endModule(state, module, 'failed', message, events);
+  maybeEndRun(state, module.run, events);
+  return true;
+}
+
+function start(state: CellState, { run }: ModuleRecord): void {
+  if (run.startedAt === 0) editRun(state, run).startedAt = state.now;
+  if (run.phase === 'queued') editRun(state, run).phase = 'running';
+}
+
+/** @param cacheKey The key that moves to `module`, or ''. */
+function takeResult(
+  state: CellState,
+  module: ModuleRecord,
+  source: ModuleRecord,
+  cacheKey: string,
+  events: CellEvent[],
+): boolean {
+  const { run } = module;
+  if (source.outcome === null) return false;
+  // An effectful module never runs again, whether or not its files still exist.
+  const needsFiles = source.outcome.files !== undefined && !specOf(module).effectful;
   // A cached result is useless if no live node has its files.
-  if (source.outcome.files !== undefined && presentHolders(state, source).length === 0)
-    return false;
+  if (needsFiles && presentHolders(state, source).length === 0) return false;
   // A module that lost its files must not reuse a result whose own files are still unconfirmed.
   if (module.generation > 1 && source.run.unconfirmed.has(source.index)) return false;
-  const { cacheKey } = source;
   const { beginning: _beginning, memoryUsed: _memory, ...outcome } = source.outcome;
   const kept = keptOutcome(module, { ...outcome, startedAt: state.now, durationMs: 0 });
   // The result may exceed this run's budget for values, or lack the file digests that a `foreach`
   // in this run needs.
   if (!kept.outcome.ok) return false;
-  if (run.startedAt === 0) editRun(state, run).startedAt = state.now;
-  if (run.phase === 'queued') editRun(state, run).phase = 'running';
+  start(state, module);
   setOutcome(state, module, kept.outcome, kept.valuesBytes);
   Object.assign(editModule(state, module), reused(source, state.now));
-  giveKey(state, module, cacheKey);
-  if (kept.outcome.files !== undefined && !mutant(state.hooks, 'cached-files-unconfirmed'))
+  if (cacheKey !== '') giveKey(state, module, cacheKey);
+  if (needsFiles && !mutant(state.hooks, 'cached-files-unconfirmed'))
     run.unconfirmed.add(module.index);
   endModule(state, module, 'succeeded', cachedNote(state, source), events);
   maybeEndRun(state, run, events);

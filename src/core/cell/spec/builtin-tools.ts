@@ -9,6 +9,9 @@
  */
 export const SOURCE_TOOL = 'skein:source';
 
+/** The tool that a node advertises if it supports `item.stem` and expressions in `outputs`. */
+export const ITEM_PATHS_TOOL = 'skein:item-paths';
+
 /**
  * The tool that a node advertises if it supports the level-3 fields that affect how a module runs
  * (`versioned-fields.ts`).
@@ -19,7 +22,11 @@ export const LEVEL_3_TOOL = 'skein:level-3';
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.
  */
-export const ownTools: Readonly<Record<string, string>> = { [SOURCE_TOOL]: '', [LEVEL_3_TOOL]: '' };
+export const ownTools: Readonly<Record<string, string>> = {
+  [SOURCE_TOOL]: '',
+  [ITEM_PATHS_TOOL]: '',
+  [LEVEL_3_TOOL]: '',
+};
 
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {

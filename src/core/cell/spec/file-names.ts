@@ -50,6 +50,26 @@ export function keptNames(due: readonly string[], { names, files }: Outcome): Ou
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }
 
+/** Returns the display names in the result of `fileNames` or `exactPaths`. */
 export function namesIn(text: string): readonly string[] {
-  return text.split('\n');
+  const paths = pathsIn(text);
+  return (paths === undefined ? text : fileNames(paths)).split('\n');
+}
+
+/**
+ * Like `fileNames`, but keeps the paths complete if they fit into the log. A leading `/` marks this
+ * form. A backslash, which no path contains, stands for a newline.
+ */
+export function exactPaths(paths: readonly string[]): string {
+  const text = `/${paths.map((path) => path.replaceAll('\n', '\\')).join('\n')}`;
+  return text.length <= LISTED_NAMES_LENGTH_MAX ? text : fileNames(paths);
+}
+
+/** Returns the paths that `exactPaths` encoded, or undefined if the text has only display names. */
+export function pathsIn(text: string): readonly string[] | undefined {
+  if (!text.startsWith('/')) return undefined;
+  return text
+    .slice(1)
+    .split('\n')
+    .map((path) => path.replaceAll('\\', '\n'));
 }

@@ -30,6 +30,7 @@
  *    - Tokens are a replicated table, runs record who started them, and the log may contain `audit`.
  *    - Runs record the git checkout that they were submitted from.
  *    - Services have their own logs, and fail a module with MODULE_SERVICE.
+ *    - Runs may resume an earlier run. Outputs may contain expressions, and list exact paths.
  */
 export const LEVEL = 5;
 

@@ -267,4 +267,8 @@ export const errors = {
     shown: 'output {output} of {module} must be a JSON matrix, but is not valid JSON',
   },
   matrixInvalid: { stored: 'the matrix in output {output} of {module} {problem}' },
+  effectNotRepeated: {
+    stored:
+      'its result from run {run} cannot be reused, and it is effectful; name it in `--rerun` to repeat it',
+  },
 } as const;

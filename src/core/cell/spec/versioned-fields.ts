@@ -10,6 +10,7 @@ import { bareParams } from './files.ts';
 import { requiresOfItems } from './foreach-spec.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
+import { usesItemPaths } from './item-files.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -94,6 +95,12 @@ const features: readonly VersionedFeature[] = [
     ),
   },
   ...executionFeatures.map(({ name, usage }) => ({ since: 3, name, usage: ofModules(usage) })),
+  {
+    since: 5,
+    name: "an expression in `outputs`, or a part of a file item's path",
+    usage: ofModules((module) => (usesItemPaths(module) ? true : undefined)),
+  },
+  { since: 5, name: '`--resume`', usage: ({ resumes }) => resumes?.run },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -12,7 +12,7 @@ import { combinationsOfValue, MatrixProblem } from '../../lib/matrix.ts';
 import { own } from '../../lib/own.ts';
 import { spelledList, parseSpelled, type SpelledValue } from '../../lib/spelled-numbers.ts';
 import { specOf } from './accessors.ts';
-import { namesIn } from '../spec/file-names.ts';
+import { namesIn, pathsIn } from '../spec/file-names.ts';
 import { contentText, filesOfParam } from '../spec/files.ts';
 import { DIGEST_BYTES, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import type { Requirement } from '../spec/matching.ts';
@@ -408,6 +408,15 @@ export function namesOfFiles(run: RunRecord, source: FilesSource): readonly stri
   });
 }
 
+/** Returns the paths of the files in a list, or undefined if the log does not have them all. */
+export function pathsOfFiles(run: RunRecord, source: FilesSource): readonly string[] | undefined {
+  if (source.type === 'param') return pathsIn(source.names ?? '');
+  const paths = contributorsOf(run, source.module).flatMap(
+    ({ outcome }) => pathsIn(own(outcome?.names, source.output) ?? '') ?? [],
+  );
+  return paths.length === countFiles(run, source) ? paths : undefined;
+}
+
 /** Returns the location of an item's file, or undefined if the item is a value. */
 export function listedFile(
   item: ModuleRecord,
@@ -439,6 +448,48 @@ export function hashItem(hasher: Hasher, item: ModuleRecord): void {
   hasher.word(2);
   if (digests === undefined) hasher.text(contentText(files)).word(position);
   else hasher.bytes(digests.subarray(position * DIGEST_BYTES, (position + 1) * DIGEST_BYTES));
+}
+
+/**
+ * Identifies an item of a dependency's list across runs, by its value or by the path and content of
+ * its file.
+ */
+export function itemKey(item: ModuleRecord): string {
+  const { source } = foreachOf(item);
+  if (!isFiles(source)) return valueKey(valueItem(item.run, source, item.item));
+  const found = fileAt(item.run, source, item.item);
+  return found === undefined ? '' : fileKey(found.files, found.digests, found.position);
+}
+
+/** Returns the `itemKey` of each item in a dependency's list. The run may have finished. */
+export function itemKeysOf(
+  run: RunRecord,
+  source: Extract<ForeachSource, { module: number }>,
+): readonly string[] {
+  const producers = producersOf(run, source.module).filter(({ phase }) => phase === 'succeeded');
+  if (producers.some(({ outcome }) => outcome?.valuesCut === true)) return [];
+  if (source.type === 'files')
+    return producers.flatMap(({ outcome }) => {
+      const files = own(outcome?.files, source.output);
+      const digests = own(outcome?.digests, source.output);
+      return Array.from({ length: files?.count ?? 0 }, (_, at) => fileKey(files!, digests, at));
+    });
+  if (run.expansions.has(source.module))
+    return producers.map(({ outcome }) =>
+      valueKey({ type: 'value', value: own(outcome?.values, source.output) ?? null }),
+    );
+  const list = listOf(run, source);
+  return isProblem(list) ? [] : list.values.map((_, at) => valueKey(valueAt(list, at)));
+}
+
+function valueKey(item: ItemSource): string {
+  return item.type === 'value' ? jsonText([item.value, item.written ?? null]) : '';
+}
+
+function fileKey(files: FilesRef, digests: Uint8Array | undefined, position: number): string {
+  return digests === undefined
+    ? `${contentText(files)} ${files.name} ${position}`
+    : digests.subarray(position * DIGEST_BYTES, (position + 1) * DIGEST_BYTES).join();
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import type { FileMarks, OutputSpec } from '../../../core/cell/spec/types.ts';
+import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import { copyWithHoles } from '../../disk/sparse-files.ts';
 import { readFileMetadata } from '../../file-metadata.ts';
 import { inParallel } from '../../in-parallel.ts';
@@ -17,6 +17,7 @@ import {
 import { FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
 import type { StagedFile } from '../shared/messages.ts';
 import type { HookFactory } from './hook.ts';
+import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
 export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { folder }) => {
   if (outputs.length === 0) return undefined;
@@ -58,7 +59,7 @@ const OTHER_USER_BITS = 0o6000;
  */
 export async function collectOutputs(
   work: string,
-  outputs: readonly OutputSpec[],
+  outputs: readonly ResolvedOutput[],
   taken: string,
   isWhole = true,
 ): Promise<StagedFile[]> {
@@ -69,8 +70,8 @@ export async function collectOutputs(
   const list = new TakenList();
   // Find all files before moving any, because one file may belong to several outputs.
   const sources = new Map<string, Source>();
-  for (const { name, pattern, optional } of outputs) {
-    const found = await finder.find(name, pattern).catch((error: unknown) => {
+  for (const { name, pattern, pieces, optional } of outputs) {
+    const found = await finder.find(name, pattern, pieces).catch((error: unknown) => {
       const isFine = optional === true && error instanceof NothingFound;
       if (!isFine && (isWhole || !(error instanceof OutputProblem))) throw error;
     });

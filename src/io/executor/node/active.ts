@@ -10,10 +10,13 @@ import type { Times } from './outcome.ts';
 import type { ServiceLogs } from './service-logs.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { clipText } from '../shared/tail.ts';
+import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
 export interface ActiveExecution {
   readonly id: number;
   readonly execution: Execution;
+  /** The outputs with their expressions evaluated, once the execution has begun. */
+  outputs?: readonly ResolvedOutput[];
   readonly done: (outcome: Outcome) => void;
   /**
    * A note for the user about the values or files that the module reads, such as a dependency's

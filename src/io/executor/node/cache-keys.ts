@@ -10,7 +10,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { EvaluateCacheKeys } from '../../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
-import { needsOf } from './execution-message.ts';
+import { needsOf, portableItem } from './execution-message.ts';
 
 export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
   return (execution) => {
@@ -28,7 +28,7 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
         params,
         needs: needsOf(execution),
         run: { id: runId, name: runName },
-        ...(item === undefined ? {} : { item: itemOf(item) }),
+        ...(item === undefined ? {} : { item: itemOf(item, spec) }),
         hashFiles: (patterns) => hashFiles(execution, patterns),
       },
     );
@@ -42,8 +42,9 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
  * Converts a `foreach` item for use in expressions. Only a file item gets `path`, because
  * expressions treat any item with a path as a file.
  */
-function itemOf({ file, ...item }: ExecutionItem): EvaluatedItem {
-  return file === null ? item : { ...item, path: file.path };
+function itemOf(item: ExecutionItem, spec: Execution['spec']): EvaluatedItem {
+  const portable = portableItem(item, spec);
+  return item.file === null ? portable : { ...portable, path: item.file.path };
 }
 
 function nameOf(cache: number, at: number): string {

@@ -11,6 +11,9 @@ import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
 import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
 import { inputPath } from '../workdir/working-directory.ts';
+import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
+import { itemBase } from '../../../core/cell/spec/item-files.ts';
+import { itemFileOf } from '../../../core/lib/item-file.ts';
 
 /**
  * Returns the `env` of the pipeline and the module, with expressions evaluated.
@@ -29,7 +32,7 @@ export function environmentOf(
     params,
     needs: needsOf(execution),
     run: { id: runId, name: runName },
-    ...(item === undefined ? {} : { item: evaluatedItem(item, folderOf) }),
+    ...(item === undefined ? {} : { item: evaluatedItem(item, spec, folderOf) }),
   });
 }
 
@@ -37,10 +40,37 @@ export function environmentOf(
  * Returns the value of `item` in expressions.
  * @param folder Returns the execution's directory.
  */
-function evaluatedItem({ file, ...item }: ExecutionItem, folder: () => string): EvaluatedItem {
-  return file === null
-    ? item
-    : { ...item, path: inputPath(folder(), ITEM_PATH_VARIABLE, file.path) };
+function evaluatedItem(item: ExecutionItem, spec: ModuleSpec, folder: () => string): EvaluatedItem {
+  const portable = portableItem(item, spec);
+  return item.file === null
+    ? portable
+    : { ...portable, path: inputPath(folder(), ITEM_PATH_VARIABLE, item.file.path) };
+}
+
+/** Returns the properties of `item` that are the same on every node. */
+export function portableItem({ file, ...item }: ExecutionItem, spec: ModuleSpec): EvaluatedItem {
+  return file === null ? item : { ...item, file: itemFileOf(file.path, itemBase(spec)) };
+}
+
+/**
+ * Returns the module's outputs with the expressions in their paths evaluated.
+ * @throws SkeinError MODULE_OUTPUT, MODULE_SPAWN
+ */
+export function outputsOf(
+  execution: Execution,
+  evaluate: EvaluateEnv | undefined,
+): readonly ResolvedOutput[] {
+  const { spec, params, runId, runName, item } = execution;
+  const { outputs } = filesOf(spec);
+  if (evaluate === undefined) return outputs;
+  return resolveOutputs(outputs, (templates) =>
+    evaluate(templates, {
+      params,
+      needs: needsOf(execution),
+      run: { id: runId, name: runName },
+      ...(item === undefined ? {} : { item: portableItem(item, spec) }),
+    }),
+  );
 }
 
 /** Returns the results of the dependencies in the form that expressions and functions receive. */

@@ -22,7 +22,7 @@ import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
-import { environmentOf, lostFilesOf, needsOf } from './execution-message.ts';
+import { environmentOf, lostFilesOf, needsOf, outputsOf } from './execution-message.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 
 export interface ProcessExecutor extends Executor {
@@ -145,6 +145,7 @@ class NodeExecutor implements ProcessExecutor {
       const env = environmentOf(execution, this.#init.evaluate, () =>
         this.#supervised.folderOf(active.id),
       );
+      active.outputs = outputsOf(execution, this.#init.evaluate);
       active.remark = [
         ...lostFilesOf(execution),
         this.#init.remarkOn?.(execution.spec.env, needsOf(execution)) ?? '',

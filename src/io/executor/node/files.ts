@@ -11,7 +11,6 @@ import type {
   FilesRef,
   LogRef,
   Outcome,
-  OutputSpec,
 } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
@@ -28,6 +27,7 @@ import type { CachedHead, CheckpointTaken, PlacedFile, StagedFile } from '../sha
 import type { KeptLog } from '../process/output-log.ts';
 import { clipText } from '../shared/tail.ts';
 import { namedPath } from '../workdir/find-outputs.ts';
+import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
 const TAKEN = 'taken-';
 
@@ -76,8 +76,12 @@ export function inputsWithItem({ inputs, item }: Execution): readonly ExecutionI
  * Whether an output's pattern is the literal path of one file. Any other output is stored as a
  * directory tree, even if it has only one file.
  */
-function namesOne(pattern: string, [first]: readonly StagedFile[]): boolean {
-  return first !== undefined && !isFolder(first) && first.path === namedPath(pattern);
+function namesOne(
+  { pattern, pieces, isTree }: ResolvedOutput,
+  [first]: readonly StagedFile[],
+): boolean {
+  if (first === undefined || isFolder(first) || isTree === true) return false;
+  return first.path === namedPath(pattern, pieces);
 }
 
 function isFolder({ taken }: StagedFile): boolean {
@@ -152,7 +156,7 @@ export function clearTaken(workDir: string): void {
 export async function recordAll(
   outcome: Outcome,
   taken: readonly StagedFile[],
-  outputs: readonly OutputSpec[],
+  outputs: readonly ResolvedOutput[],
   kept: KeptLog | undefined,
   shelf: BlobFileStore,
   observer: Observer,
@@ -222,10 +226,10 @@ export async function recordCaches(
 
 /** Returns the outputs to record. A failed module may have produced only some of them. */
 function leftOf(
-  outputs: readonly OutputSpec[],
+  outputs: readonly ResolvedOutput[],
   { ok }: Outcome,
   taken: readonly StagedFile[],
-): readonly OutputSpec[] {
+): readonly ResolvedOutput[] {
   return ok ? outputs : outputs.filter(({ name }) => taken.some(({ output }) => output === name));
 }
 
@@ -253,7 +257,7 @@ export async function recordLog(
 
 async function namedFiles(
   files: readonly StagedFile[],
-  outputs: readonly OutputSpec[],
+  outputs: readonly ResolvedOutput[],
   shelf: BlobFileStore,
 ): Promise<Record<string, FilesRef>> {
   for (const { path: where } of files)
@@ -263,9 +267,10 @@ async function namedFiles(
   const named = await shelf.takeFiles(taken).catch((error: unknown) => refuseWritten(error, files));
   const blobOf = new Map(taken.map((file, at) => [file, named[at]!]));
   const refs: Record<string, FilesRef> = {};
-  for (const { name, pattern } of outputs) {
+  for (const declared of outputs) {
+    const { name } = declared;
     const own = files.filter(({ output }) => output === name);
-    refs[name] = await refOf(own, namesOne(pattern, own), blobOf, shelf);
+    refs[name] = await refOf(own, namesOne(declared, own), blobOf, shelf);
   }
   return refs;
 }

@@ -123,6 +123,7 @@ export class SupervisedExecutions {
       const head: JobHead = {
         ...request.head,
         ...headOf(execution.spec),
+        ...(active.outputs === undefined ? {} : { outputs: active.outputs }),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
       };
@@ -321,7 +322,7 @@ export class SupervisedExecutions {
     const files = recordAll(
       outcome,
       active.taken,
-      hasFiles ? outputs : [],
+      hasFiles ? (active.outputs ?? outputs) : [],
       kept,
       this.blobStore,
       observer,

@@ -6,9 +6,10 @@
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
  *                         service, absent, end
  */
-import type { FileMarks, ModuleAction, OutputSpec } from '../../../core/cell/spec/types.ts';
+import type { FileMarks, ModuleAction } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { KeyedCache } from '../../../records/module.ts';
+import type { ResolvedOutput } from './computed-outputs.ts';
 
 export type CancelMode = 'grace' | 'now';
 
@@ -49,7 +50,7 @@ export interface JobHead {
   readonly exclusive: boolean;
   readonly effectful: boolean;
   readonly inputs: readonly PlacedInput[];
-  readonly outputs: readonly OutputSpec[];
+  readonly outputs: readonly ResolvedOutput[];
   /** Whether outputs are also collected when the module fails. */
   readonly outputsOnFailure?: boolean;
   readonly checkpoint?: CheckpointHead;

@@ -11,6 +11,7 @@ import { isWithin, linkTarget } from '../../../pipeline/files/links.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import { readFileMetadata } from '../../file-metadata.ts';
+import { literalGlob } from '../shared/computed-outputs.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
@@ -47,9 +48,13 @@ const SIGNS = /[[\](]/g;
 /**
  * Returns the normalised path that a pattern names literally, or '' for the working directory
  * itself. Returns undefined if the pattern contains `*`, which is hardly ever part of a file name.
+ * @param pieces See `ResolvedOutput`. A `*` in a value is an ordinary character.
  */
-export function namedPath(pattern: string): string | undefined {
-  if (pattern.includes('*')) return undefined;
+export function namedPath(
+  pattern: string,
+  pieces: readonly string[] = [pattern],
+): string | undefined {
+  if (pieces.some((piece, at) => at % 2 === 0 && piece.includes('*'))) return undefined;
   const plain = path.posix.normalize(pattern).replace(/\/$/, '');
   return plain === '.' ? '' : plain;
 }
@@ -74,11 +79,15 @@ export class OutputFinder {
    * Throws NothingFound if no file matches, OutputProblem if a match cannot be an artifact, and
    * file-system errors.
    */
-  async find(output: string, pattern: string): Promise<FoundOutput> {
+  async find(
+    output: string,
+    pattern: string,
+    pieces: readonly string[] = [pattern],
+  ): Promise<FoundOutput> {
     const found = new Findings(output);
-    const named = namedPath(pattern);
+    const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : await this.#kindOf(named);
-    if (named === undefined || there === undefined) await this.#match(found, pattern);
+    if (named === undefined || there === undefined) await this.#match(found, pieces);
     else if (there.isDirectory()) await this.#all(found, named);
     else await this.#add(found, named, there);
     const ended = found.end();
@@ -117,10 +126,13 @@ export class OutputFinder {
   }
 
   /** Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`. */
-  async #match(found: Findings, pattern: string): Promise<void> {
+  async #match(found: Findings, pieces: readonly string[]): Promise<void> {
+    const globOf = (change: (text: string) => string): string =>
+      pieces.map((piece, at) => (at % 2 === 0 ? change(piece) : literalGlob(piece))).join('');
+    const pattern = globOf((text) => text);
     const isDeep = /(?:^|\/)\*\*\/?$/.test(pattern);
     // First treat brackets and parentheses literally, as in `pages/[id]/*.js`.
-    for (const tried of new Set([pattern.replaceAll(SIGNS, '[$&]'), pattern])) {
+    for (const tried of new Set([globOf((text) => text.replaceAll(SIGNS, '[$&]')), pattern])) {
       for await (const entry of fs.glob(tried, { cwd: this.#root, withFileTypes: true })) {
         const where = path
           .relative(this.#root, path.join(entry.parentPath, entry.name))

@@ -8,11 +8,18 @@ import {
   selectModules,
   RUN_FILE,
 } from '../../artifact-paths.ts';
-import { archiveEntries, generatedEntry, sendArchive } from '../server/archive.ts';
+import {
+  archiveEntries,
+  generatedEntry,
+  resultEntries,
+  sendArchive,
+  treeOfRef,
+} from '../server/archive.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { route } from '../server/route.ts';
 import { lazyRunJson } from '../views/runs.ts';
 import { runFilesQuerySchema } from '../server/schemas.ts';
+import { finalArtifacts, layOutResults } from '../../results/layout.ts';
 
 export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
   route(
@@ -22,17 +29,32 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     {
       summary: "Download a run's artifacts as a zip archive",
       role: 'viewer',
-      description: 'The archive contains `MODULE/OUTPUT/…` and `run.json`.',
+      description:
+        'The archive contains `MODULE/OUTPUT/…` and `run.json`, unless `layout` is `final`. That layout fails with 410 if the run finished too long ago.',
       query: runFilesQuerySchema,
       answer: 'bytes',
     },
-    async ({ params, query: { module: wanted } }, reply) => {
+    async ({ params, query: { module: wanted, layout } }, reply) => {
       const run = await api.run(params.run);
       const modules = await selectModules(run, wanted, async (name) =>
         api.moduleOf(run.runId, name),
       );
       // A single root directory keeps the extracted files together.
       const root = `${safeDirectoryName(run.name)}-${run.shortId}`;
+      if (layout === 'final') {
+        const spec = await api.spec(run.runId);
+        const selected = new Set(modules);
+        return sendArchive(reply, blobs, root, async (signal) => {
+          const artifacts = [];
+          for (const artifact of finalArtifacts(spec, run.moduleList))
+            artifacts.push({ ...artifact, ...(await treeOfRef(artifact.ref, blobs, signal)) });
+          const trees = layOutResults(spec, run.moduleList, artifacts);
+          return resultEntries(
+            root,
+            trees.filter(({ maker }) => selected.has(maker)),
+          );
+        });
+      }
       const folders = moduleDirectories(run.moduleList);
       return sendArchive(reply, blobs, root, async (signal) => {
         const known: Buffer[] = [];

@@ -7,6 +7,10 @@ import { safePath } from '../../artifact-paths.ts';
 import { abortOf } from './abort-signal.ts';
 import { attachment } from './attachment.ts';
 import { zip, zipLength, type ZipEntry } from '../../zip.ts';
+import { fileOf } from '../../../core/cell/spec/files.ts';
+import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { NamedTree, OutputTree } from '../../results/result-tree.ts';
 
 /** The number of files that are prefetched from other nodes while earlier ones are streamed. */
 const AHEAD = 32;
@@ -103,7 +107,46 @@ export async function archiveEntries(
   });
 }
 
-function below(root: string, { files, folders }: FileTree): ArchiveEntry[] {
+/** Returns the files, symlinks and directories of an output. */
+export async function treeOfRef(
+  ref: FilesRef,
+  blobs: NodeBlobs,
+  signal: AbortSignal,
+): Promise<FileTree> {
+  if (ref.kind !== 'tree') return { files: [fileOf(ref)], folders: [] };
+  const files = await blobs.files(ref.cid, signal);
+  return ref.details === undefined
+    ? { files, folders: [] }
+    : blobs.tree(files, ref.details.cid, signal);
+}
+
+/** Returns the archive entries for the final artifacts of a run, under `root`. */
+export function resultEntries(root: string, trees: readonly NamedTree[]): ArchiveEntry[] {
+  // Modules can share a directory.
+  const folders = new Map(trees.flatMap((tree) => tree.folders.map((each) => [each.path, each])));
+  return below(root, { files: trees.flatMap(withLinksCopied), folders: [...folders.values()] });
+}
+
+/** Returns the files of a tree, and a copy of those behind each directory symlink. */
+function withLinksCopied({ files, links }: NamedTree): NamedTree['files'] {
+  const all = [...files];
+  const aliases = Map.groupBy(links, ({ link }) => link!);
+  // The loop also visits the copies, which may be behind another symlink.
+  for (const file of links.length === 0 ? [] : all) {
+    const { path } = file;
+    for (let at = path.indexOf('/'); at !== -1; at = path.indexOf('/', at + 1))
+      for (const alias of aliases.get(path.slice(0, at)) ?? [])
+        all.push({ ...file, path: alias.path + path.slice(at) });
+    if (all.length > FILES_COUNT_MAX)
+      throw new SkeinError(
+        'LIMIT_EXCEEDED',
+        `with its symlinks replaced by copies, an artifact has more than ${FILES_COUNT_MAX} files; use \`skein runs download\``,
+      );
+  }
+  return all;
+}
+
+function below(root: string, { files, folders }: OutputTree): ArchiveEntry[] {
   const now = new Date();
   return [
     ...folders.map(({ path, marks }): ArchiveEntry => ({

@@ -131,6 +131,7 @@ const moduleFiles = z.strictObject({
           .max(PATTERN_LENGTH_MAX)
           .refine(wellFormed, 'must be well-formed Unicode'),
         optional: z.boolean().optional(),
+        listsPaths: z.boolean().optional(),
       }),
     )
     .max(FILES_PER_MODULE_MAX),
@@ -307,6 +308,10 @@ export const contentQuerySchema = z.strictObject({
 });
 export const runFilesQuerySchema = z.strictObject({
   module: z.string().optional().meta({ description: 'Include only the artifacts of this module' }),
+  layout: z.enum(['modules', 'final']).optional().meta({
+    description:
+      'With `final`, include only the final artifacts, in the layout of `skein run --out`',
+  }),
 });
 export const uploadKeySchema = z
   .string()

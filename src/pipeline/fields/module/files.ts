@@ -5,7 +5,7 @@
 import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { OutputSpec } from '../../../core/cell/spec/types.ts';
 import type { Json } from '../../../records/json.ts';
-import { literal } from '../../expressions/renaming.ts';
+import { literal, namesOf, renamedTemplate } from '../../expressions/renaming.ts';
 import {
   ExpressionProblem,
   hasExpression,
@@ -15,11 +15,13 @@ import {
 } from '../../expressions/syntax.ts';
 import { KEY_LENGTH_MAX } from '../../limits.ts';
 import { isFileType } from '../../params/given-files.ts';
+import { withWrittenNumbers } from '../../params/number-params.ts';
 import type { Params, ParamSpec } from '../../params/spec.ts';
 import type { InputEntry } from '../../text/input.ts';
 import { describe, Fields, isReserved } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
+import { checkTemplate, isLocalPath, type CheckContext } from '../references.ts';
 import * as types from '../value-types.ts';
 import { actionField, kindOfAction } from './action/action.ts';
 import { defineField } from './field.ts';
@@ -39,9 +41,12 @@ export interface PipelineFiles {
 
 export type InputDraft = PipelineInput & { readonly span: Span };
 
+/** An output of a reusable pipeline has no span, because it was checked in its own file. */
+export type OutputDraft = OutputSpec & { readonly span?: Span };
+
 export interface FilesDraft {
   readonly inputs: readonly InputDraft[];
-  readonly outputs: readonly OutputSpec[];
+  readonly outputs: readonly OutputDraft[];
 }
 
 /** The name of an input is used for both an environment variable and a directory. */
@@ -81,7 +86,8 @@ export const filesField = defineField({
         maxProperties: FILES_PER_MODULE_MAX,
       }),
       description:
-        'The artifacts to keep, as a map from name to a path or pattern inside the working directory. Unlike in GitHub Actions, these are files; write values to `$SKEIN_OUTPUT`. Not allowed with `call`.',
+        'The artifacts to keep, as a map from name to a path or pattern inside the working directory. An expression may use `params`, `matrix`, `item` and `git`; its value is never a pattern. Unlike in GitHub Actions, these are files; write values to `$SKEIN_OUTPUT`. Not allowed with `call`.',
+      expressions: true,
     },
   },
   dependsOn: [actionField],
@@ -93,15 +99,34 @@ export const filesField = defineField({
     _problems,
     { files: { inputs, outputs } },
   ): { readonly files: PipelineFiles } => ({
-    files: { inputs: inputs.map(({ span: _span, ...input }) => input), outputs },
+    files: {
+      inputs: inputs.map(({ span: _span, ...input }) => input),
+      outputs: outputs.map(({ span: _span, ...output }) => output),
+    },
   }),
-  compile({ files }, { params, positions }) {
+  check({ files }, context) {
+    for (const output of files.outputs) checkOutputExpressions(output, context);
+  },
+  rewrite: ({ files }, rename) => ({
+    files: {
+      ...files,
+      outputs: files.outputs.map((output) => ({
+        ...output,
+        pattern: renamedTemplate(output.pattern, rename),
+      })),
+    },
+  }),
+  templates: ({ files }) => files.outputs.map(({ pattern }) => pattern),
+  compile({ files }, { params, positions, numbers }) {
     const inputs = files.inputs
       .filter((input) => !isOmitted(input, params))
       .map((input) =>
         'param' in input ? input : { ...input, module: positions.get(input.module)! },
       );
-    const { outputs } = files;
+    const outputs = files.outputs.map((output) => ({
+      ...output,
+      ...withWrittenNumbers({ pattern: output.pattern }, numbers),
+    }));
     return inputs.length === 0 && outputs.length === 0 ? {} : { files: { inputs, outputs } };
   },
   toJson: ({ files, action }) => (kindOfAction(action).hasFiles ? filesToJson(files) : {}),
@@ -227,7 +252,11 @@ function textOf(
   return undefined;
 }
 
-function readOutput(entry: InputEntry, fields: Fields, problems: Problems): OutputSpec | undefined {
+function readOutput(
+  entry: InputEntry,
+  fields: Fields,
+  problems: Problems,
+): OutputDraft | undefined {
   const { key, keySpan, value } = entry;
   const label = fields.label('outputs');
   if (!outputPattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key))
@@ -247,28 +276,53 @@ function readOutput(entry: InputEntry, fields: Fields, problems: Problems): Outp
       ? textOf(entry, label, 'a path or a pattern such as out/*.mkv', problems)
       : map.text('path');
   if (pattern === undefined) return undefined;
-  const fault = patternFault(pattern, fields);
+  const span = map?.get('path')?.span ?? value.span;
+  const fault = patternFault(pattern);
   if (fault !== undefined)
-    problems.add(
-      map?.get('path')?.span ?? value.span,
-      `${label}: the pattern of ${quote(key)} ${fault}`,
-      {
-        found: quote(pattern),
-        allowed:
-          'a path or a pattern inside the working directory, such as result.json, out/*.mkv or logs/**',
-        hint: hasExpression(pattern)
-          ? 'unlike in GitHub Actions, `outputs` lists files; to pass a value, write NAME=VALUE to $SKEIN_OUTPUT'
-          : undefined,
-      },
-    );
+    problems.add(span, `${label}: the pattern of ${quote(key)} ${fault}`, {
+      found: quote(pattern),
+      allowed:
+        'a path or a pattern inside the working directory, such as result.json, out/*.mkv or logs/**',
+    });
   const optional = map?.flag('optional') ?? false;
-  return { name: key, pattern, ...(optional ? { optional } : {}) };
+  return { name: key, pattern, ...(optional ? { optional } : {}), span };
 }
 
-function patternFault(pattern: string, fields: Fields): string | undefined {
+function checkOutputExpressions(
+  { name, pattern, span }: OutputDraft,
+  { scope, text, problems }: CheckContext,
+): void {
+  if (span === undefined || !hasExpression(pattern)) return;
+  const label = `${scope.label}: \`outputs\`: the pattern of ${quote(name)}`;
+  const names = namesOrNone(pattern);
+  const other = names.find(({ context }) => !['params', 'matrix', 'item', 'git'].includes(context));
+  if (other !== undefined)
+    problems.add(span, `${label} cannot refer to ${quote(other.context)}`, {
+      found: quote(pattern),
+      allowed: 'expressions over params, matrix, item and git',
+      hint: 'unlike in GitHub Actions, `outputs` lists files; to pass a value, write NAME=VALUE to $SKEIN_OUTPUT',
+    });
+  else if (scope.item === 'file' && names.some(isLocalPath))
+    problems.add(span, `${label} uses the item's path, which is outside the working directory`, {
+      found: quote(pattern),
+      hint: 'use item.name, item.stem, item.ext, item.relpath or item.dir',
+    });
+  else checkTemplate(pattern, span, text, { ...scope, label }, problems);
+}
+
+/** Returns the references in a template, or none if it has a syntax error. */
+function namesOrNone(template: string): ReturnType<typeof namesOf> {
+  try {
+    return namesOf(template);
+  } catch (error) {
+    if (error instanceof ExpressionProblem) return [];
+    throw error;
+  }
+}
+
+function patternFault(pattern: string): string | undefined {
   if (pattern.trim() === '') return 'is empty';
   if (pattern.length > PATTERN_LENGTH_MAX) return `has more than ${PATTERN_LENGTH_MAX} characters`;
-  if (hasExpression(pattern)) return fields.expressionFault;
   if (/\p{Cc}/u.test(pattern) || !pattern.isWellFormed())
     return 'contains a control character or an unpaired surrogate';
   if (pattern.includes('\\')) return 'contains a backslash; use / as the path separator';

@@ -7,6 +7,8 @@ import { CallJob } from './call-job.ts';
 import { HostPool } from './host-pool.ts';
 import type { BundleHead, CallHead } from './messages.ts';
 import { SentBundles } from './sent-bundles.ts';
+import { itemBase } from '../../../../core/cell/spec/item-files.ts';
+import { itemFileOf } from '../../../../core/lib/item-file.ts';
 
 export const functionDriver: Driver<ActionOf<'bundle'>> = {
   createRunner({ send, pathOf }) {
@@ -86,6 +88,7 @@ function contextOf({ execution, env, needs }: Task): string {
     module: spec.name,
     idempotencyKey,
     ...(item === undefined ? {} : { item: item.value, itemIndex: item.index }),
+    ...(item?.file == null ? {} : { itemFile: itemFileOf(item.file.path, itemBase(spec)) }),
   });
 }
 

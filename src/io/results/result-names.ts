@@ -6,7 +6,15 @@
 import { consumedFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import type { ModuleJson } from '../../io/http/views/runs.ts';
+import { constantPrefix, isVariable } from '../../core/lib/output-pattern.ts';
+
+/** A module or `foreach` item of a run. */
+export interface ResultMaker {
+  readonly name: string;
+  readonly item: { readonly of: string; readonly index: number } | null;
+  /** The number of items, if this is a `foreach` module. */
+  readonly items: number | null;
+}
 
 /** A final output of a run: one that no other module takes as an input. */
 export interface ResultOutput {
@@ -20,12 +28,14 @@ export interface ResultOutput {
 /** A file that belongs to a final output. */
 export interface ResultFile {
   /** The module or `foreach` item that produced the file. */
-  readonly maker: ModuleJson;
+  readonly maker: ResultMaker;
   readonly output: string;
   /**
    * The file's path in the working directory, without the literal prefix of the output's pattern.
    */
   readonly path: string;
+  /** Whether the file stays in its directory if it is renamed. */
+  readonly keepsDirectory?: boolean;
 }
 
 export function resultOutputs({ modules }: RunSpec): ResultOutput[] {
@@ -41,16 +51,14 @@ export function resultOutputs({ modules }: RunSpec): ResultOutput[] {
   );
 }
 
-const GLOB = /[*?[\]{}]|[!@+]\(/;
-
 /**
  * Strips the literal prefix of a pattern from a file's path. For `out/*.jpg`, `out/a.jpg` becomes
  * `a.jpg`.
  */
 export function belowPattern(file: string, pattern: string): string {
-  const { named, hasGlob } = certainOf(pattern);
+  const named = constantPrefix(pattern);
   if (named !== '' && file.startsWith(`${named}/`)) return file.slice(named.length + 1);
-  return hasGlob ? file : file.slice(file.lastIndexOf('/') + 1);
+  return isVariable(pattern) ? file : file.slice(file.lastIndexOf('/') + 1);
 }
 
 /**
@@ -59,15 +67,9 @@ export function belowPattern(file: string, pattern: string): string {
  * the top level.
  */
 export function folderBelowPattern(folder: string, pattern: string): string {
-  return `${certainOf(pattern).named}/`.startsWith(`${folder}/`)
+  return `${constantPrefix(pattern)}/`.startsWith(`${folder}/`)
     ? ''
     : belowPattern(folder, pattern);
-}
-
-function certainOf(pattern: string): { readonly named: string; readonly hasGlob: boolean } {
-  const parts = pattern.split('/').filter((part) => part !== '' && part !== '.');
-  const glob = parts.findIndex((part) => GLOB.test(part));
-  return { named: (glob === -1 ? parts : parts.slice(0, glob)).join('/'), hasGlob: glob !== -1 };
 }
 
 /** Characters that are replaced when the name of a module or output becomes part of a file name. */
@@ -91,7 +93,7 @@ export class ResultNames {
   /** @param views All modules of the run. */
   constructor(
     { modules }: RunSpec,
-    views: readonly ModuleJson[],
+    views: readonly ResultMaker[],
     outputs: readonly ResultOutput[],
     files: readonly ResultFile[],
   ) {
@@ -105,7 +107,7 @@ export class ResultNames {
       const file = belowPattern(pattern, pattern);
       // Skip outputs whose file name cannot be predicted: globs, and paths that turned out to be
       // directories.
-      if (GLOB.test(pattern) || (found.get(`${name} ${output}`) ?? file) !== file) continue;
+      if (isVariable(pattern) || (found.get(`${name} ${output}`) ?? file) !== file) continue;
       const items = Array.from({ length: this.#items.get(name) ?? 0 }, (_, at) => `${name}[${at}]`);
       for (const maker of foreach === undefined ? [name] : items)
         this.#add(file, `${maker} ${output}`);
@@ -121,7 +123,7 @@ export class ResultNames {
   /**
    * Assigns a unique path, separated by `/`, to a file. Call it once per file, in pipeline order.
    */
-  nameOf({ maker, output, path }: ResultFile): string {
+  nameOf({ maker, output, path, keepsDirectory }: ResultFile): string {
     const makers = [...(this.#files.get(keyOf(path)) ?? [])];
     const isTwice = makers.some(
       (other) => other.startsWith(`${maker.name} `) && other !== `${maker.name} ${output}`,
@@ -129,7 +131,8 @@ export class ResultNames {
     const module = this.#moduleName(maker);
     const prefix = isTwice ? `${module}-${output.replaceAll(UNNAMABLE, '_')}` : module;
     const isShared = makers.length > 1 || this.#folders.has(keyOf(path)) || this.#isBelowFile(path);
-    const wanted = isShared ? `${prefix}-${path}` : path;
+    const at = keepsDirectory === true && !this.#isBelowFile(path) ? path.lastIndexOf('/') + 1 : 0;
+    const wanted = isShared ? `${path.slice(0, at)}${prefix}-${path.slice(at)}` : path;
     let name = wanted;
     for (let again = 2; this.#given.has(keyOf(name)); again++) name = `${wanted}~${again}`;
     this.#given.add(keyOf(name));
@@ -149,7 +152,7 @@ export class ResultNames {
    * Returns the file name prefix of a module. Item numbers are zero-padded (`encode-07`), so that
    * the names sort in order.
    */
-  #moduleName({ name, item }: ModuleJson): string {
+  #moduleName({ name, item }: ResultMaker): string {
     if (item === null) return name.replaceAll(UNNAMABLE, '_');
     const digits = String(Math.max(0, (this.#items.get(item.of) ?? 0) - 1)).length;
     return `${item.of.replaceAll(UNNAMABLE, '_')}-${String(item.index).padStart(digits, '0')}`;

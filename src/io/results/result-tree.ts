@@ -2,16 +2,33 @@
  * Maps one output of a module to its paths in the results directory. Files may be renamed to avoid
  * collisions, so symlinks are updated to point to the new names.
  */
-import type { BlobFolder } from '../../core/cell/spec/types.ts';
-import type { ModuleJson } from '../../io/http/views/runs.ts';
-import { safePath } from '../../io/artifact-paths.ts';
-import type { DownloadFile, DownloadTree } from './download.ts';
+import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
+import { isComputed } from '../../core/lib/output-pattern.ts';
+import { safePath } from '../artifact-paths.ts';
 import {
   belowPattern,
   folderBelowPattern,
   type ResultFile,
+  type ResultMaker,
   type ResultNames,
 } from './result-names.ts';
+
+export interface DownloadFile {
+  /** The path relative to the download directory, separated by `/`. */
+  readonly path: string;
+  readonly cid: string;
+  readonly size: number;
+  readonly executable: boolean;
+  readonly marks?: FileMarks;
+  /** Set if the file is a symlink: its target, also relative to the download directory. */
+  readonly link?: string;
+}
+
+/** The entries of an output, with the paths that they had in the working directory. */
+export interface OutputTree {
+  readonly files: readonly DownloadFile[];
+  readonly folders: readonly BlobFolder[];
+}
 
 /** The entries of an output, with paths relative to the results directory. */
 export interface NamedTree {
@@ -22,7 +39,7 @@ export interface NamedTree {
 }
 
 export class ResultTree {
-  readonly maker: ModuleJson;
+  readonly maker: ResultMaker;
   readonly #output: string;
   readonly #pattern: string;
   readonly #files: readonly DownloadFile[];
@@ -30,9 +47,9 @@ export class ResultTree {
   readonly #folders: readonly BlobFolder[];
 
   constructor(
-    maker: ModuleJson,
+    maker: ResultMaker,
     output: string,
-    { pattern, files, folders }: DownloadTree & { readonly pattern: string },
+    { pattern, files, folders }: OutputTree & { readonly pattern: string },
   ) {
     this.maker = maker;
     this.#output = output;
@@ -79,6 +96,7 @@ export class ResultTree {
       maker: this.maker,
       output: this.#output,
       path: safePath(belowPattern(path, this.#pattern)),
+      keepsDirectory: isComputed(this.#pattern),
     };
   }
 }

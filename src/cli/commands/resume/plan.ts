@@ -1,0 +1,235 @@
+/** Decides which successes of an earlier run `skein run --resume` may reuse. */
+import { seesItsPlace } from '../../../core/cell/rules/cache.ts';
+import { contentText, filesOf, filesOfParam } from '../../../core/cell/spec/files.ts';
+import { declaredParams, isSourceParam } from '../../../core/cell/spec/source.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { scriptOf } from '../../../records/actions.ts';
+import type { ResumedModule } from '../../../records/run.ts';
+
+/** One of the two runs that are compared. */
+export interface ComparedRun {
+  readonly spec: RunSpec;
+  /** For each parameter that a `foreach` iterates over, the path and content of each file. */
+  readonly files: ReadonlyMap<string, readonly string[]>;
+}
+
+export interface EarlierRun extends ComparedRun {
+  /** The indexes of the succeeded items of each module. A module without items has the index 0. */
+  readonly successes: ReadonlyMap<string, ReadonlySet<number>>;
+  /** The modules that have nothing left to do. */
+  readonly finished: ReadonlySet<string>;
+}
+
+export interface Overrides {
+  /** The modules that run again although they succeeded. */
+  readonly rerun: ReadonlySet<string>;
+  /** The modules whose successes are reused although something has changed. */
+  readonly reuse: ReadonlySet<string>;
+}
+
+/** What happens to a module that succeeded, wholly or in part, in the earlier run. */
+export interface Verdict {
+  readonly name: string;
+  readonly isEffectful: boolean;
+  /** Why the module runs again, or '' if it does not. */
+  readonly change: string;
+  /** Set unless the module runs again. */
+  readonly entry?: ResumedModule;
+  /** The number of items to reuse, and the number of items if it is known. */
+  readonly items?: { readonly reused: number; readonly total?: number };
+  /** A dependency that may run again, so that the reuse depends on its outputs. */
+  readonly dependsOn?: string;
+  /** Whether the module's source files differ from those of the earlier run. */
+  readonly hasNewSource: boolean;
+}
+
+export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overrides): Verdict[] {
+  const positions = new Map(then.spec.modules.map(({ name }, position) => [name, position]));
+  const changed = changedParams(now.spec, then.spec);
+  const verdicts = new Map<string, Verdict>();
+  for (const [position, module] of now.spec.modules.entries()) {
+    const { name } = module;
+    const earlier = positions.get(name);
+    const successes = then.successes.get(name);
+    if (earlier === undefined || successes === undefined) continue;
+    const old = then.spec.modules[earlier]!;
+    const forced = overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
+    const change = overrides.rerun.has(name)
+      ? 'it is named in --rerun'
+      : forced
+        ? ''
+        : changeOf(now.spec, module, then.spec, old, changed);
+    const verdict = {
+      name,
+      isEffectful: module.effectful || old.effectful,
+      change,
+      hasNewSource: takenParams(module).some((param) => isSourceParam(param) && changed.has(param)),
+    };
+    if (change !== '') {
+      verdicts.set(name, verdict);
+      continue;
+    }
+    const items = matchItems(module, itemKeys(now, module), itemKeys(then, old), successes);
+    const counts =
+      items === undefined
+        ? { reused: successes.size }
+        : { reused: items.filter((item) => item !== 0).length, total: items.length };
+    verdicts.set(name, {
+      ...verdict,
+      entry: { module: position, earlier, forced, ...(items === undefined ? {} : { items }) },
+      ...(module.foreach === undefined ? {} : { items: counts }),
+    });
+  }
+  const unsettled = unsettledModules(now.spec, then, verdicts, positions);
+  return Array.from(verdicts.values(), (verdict) => {
+    const { entry } = verdict;
+    const needs = entry === undefined || entry.forced ? [] : now.spec.modules[entry.module]!.needs;
+    const need = needs.find((each) => unsettled.has(each));
+    return need === undefined ? verdict : { ...verdict, dependsOn: now.spec.modules[need]!.name };
+  });
+}
+
+/** Returns the positions of the modules that will or may run, and of everything downstream. */
+function unsettledModules(
+  { modules }: RunSpec,
+  then: EarlierRun,
+  verdicts: ReadonlyMap<string, Verdict>,
+  positions: ReadonlyMap<string, number>,
+): ReadonlySet<number> {
+  const children = modules.map((): number[] => []);
+  const unsettled = new Set<number>();
+  for (const [position, { name, needs, condition }] of modules.entries()) {
+    for (const need of needs) children[need]!.push(position);
+    const verdict = verdicts.get(name);
+    const { reused, total } = verdict?.items ?? {};
+    const isSettled =
+      verdict === undefined
+        ? then.finished.has(name) &&
+          condition?.text === then.spec.modules[positions.get(name)!]!.condition?.text
+        : verdict.change === '' &&
+          (total === undefined ? then.finished.has(name) : reused === total);
+    if (!isSettled) unsettled.add(position);
+  }
+  for (const position of unsettled)
+    for (const child of children[position]!)
+      if (verdicts.get(modules[child]!.name)?.entry?.forced !== true) unsettled.add(child);
+  return unsettled;
+}
+
+/** Returns the names of the parameters whose values differ, including source parameters. */
+export function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
+  const textOf = ({ params }: RunSpec, name: string): string => {
+    const files = filesOfParam(params, name);
+    if (files !== undefined) return `${contentText(files)} ${files.name}`;
+    return jsonText(Object.hasOwn(params, name) ? params[name]! : null);
+  };
+  return new Set(
+    Object.keys(now.params).filter((name) => textOf(now, name) !== textOf(then, name)),
+  );
+}
+
+function takenParams(module: ModuleSpec): string[] {
+  return filesOf(module).inputs.flatMap((input) => ('param' in input ? [input.param] : []));
+}
+
+/** Returns why an earlier success does not stand for the module any more, or ''. */
+function changeOf(
+  now: RunSpec,
+  module: ModuleSpec,
+  then: RunSpec,
+  old: ModuleSpec,
+  changed: ReadonlySet<string>,
+): string {
+  const definition = definitionOf(now, module);
+  if (definition !== definitionOf(then, old)) return 'its definition has changed';
+  const named = new Set([
+    ...takenParams(module),
+    ...Array.from(definition.matchAll(/\bparams\s*\.\s*([\w-]+)/gi), ([, name]) => name!),
+  ]);
+  const readsAll = /\bparams\s*[[)},]|SKEIN_PARAMS_FILE/i.test(definition);
+  // A function receives every value, but only the files that it lists in `inputs`.
+  const readsValues = scriptOf(module.action) === undefined;
+  const param = Object.keys(declaredParams(now.params)).find(
+    (name) =>
+      changed.has(name) &&
+      (readsAll ||
+        named.has(name) ||
+        (readsValues && filesOfParam(now.params, name) === undefined)),
+  );
+  return param === undefined ? '' : `parameter ${param} has changed`;
+}
+
+/**
+ * Describes what a module does. Fields that only decide when, where and how often it runs are left
+ * out; any other field counts. Dependencies are identified by name.
+ */
+function definitionOf(spec: RunSpec, module: ModuleSpec): string {
+  const nameOf = (position: number): string => spec.modules[position]!.name;
+  const named = <T extends object>(value: T): object =>
+    'module' in value ? { ...value, module: nameOf(value.module as number) } : value;
+  const { inputs, outputs } = filesOf(module);
+  const source = module.foreach?.source;
+  const fields = Object.entries(module).filter(([field]) => !schedulingFields.has(field));
+  return jsonText({
+    ...Object.fromEntries(fields),
+    env: { ...spec.env, ...module.env },
+    needs: module.needs.map(nameOf).sort(),
+    files: [inputs.map(named), outputs],
+    foreach:
+      source === undefined
+        ? null
+        : 'module' in source
+          ? named(source)
+          : [source.type, source.type === 'param' ? source.param : ''],
+  } as unknown as Json);
+}
+
+const schedulingFields: ReadonlySet<string> = new Set<keyof ModuleSpec>([
+  'after',
+  'cache',
+  'caches',
+  'checkpoint',
+  'condition',
+  'continueOnError',
+  'description',
+  'durationMs',
+  'effectful',
+  'excusedItems',
+  'graceMs',
+  'itemNames',
+  'outputsOnFailure',
+  'policy',
+  'requires',
+  'retry',
+  'timeoutMs',
+  'together',
+]);
+
+/** Describes the form of a module's results. A result of another form cannot be reused at all. */
+function shapeOf(module: ModuleSpec): string {
+  const outputs = filesOf(module).outputs.map(({ name }) => name);
+  return jsonText([module.foreach?.source.type ?? null, outputs.sort()]);
+}
+
+/** Identifies each item of a list that is known at submission. */
+function itemKeys({ files }: ComparedRun, { foreach }: ModuleSpec): readonly string[] | undefined {
+  const source = foreach?.source;
+  if (source?.type === 'param') return files.get(source.param);
+  if (source?.type !== 'list') return undefined;
+  return source.values.map((value, at) => jsonText([value, source.written?.[at] ?? value]));
+}
+
+/** Pairs each item with an equal earlier item that succeeded. See `ResumedModule.items`. */
+function matchItems(
+  module: ModuleSpec,
+  keys: readonly string[] | undefined,
+  earlierKeys: readonly string[] | undefined,
+  successes: ReadonlySet<number>,
+): number[] | undefined {
+  if (keys === undefined || earlierKeys === undefined) return undefined;
+  const isSame = (at: number): boolean => successes.has(at) && keys[at] === earlierKeys[at];
+  const moved = seesItsPlace(module) ? [] : [...successes].filter((at) => !isSame(at));
+  const unused = Map.groupBy(moved, (at) => earlierKeys[at]);
+  return keys.map((key, at) => 1 + (isSame(at) ? at : (unused.get(key)?.pop() ?? -1)));
+}

@@ -1,0 +1,89 @@
+/** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
+import { SkeinError } from '../../../errors.ts';
+import type { Overrides, Verdict } from './plan.ts';
+
+/** Longer lists of modules end with the number of remaining ones. */
+const NAMES_SHOWN_MAX = 20;
+
+function listOf(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN_MAX;
+  return names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}
+
+function titleOf({ name, items }: Verdict): string {
+  if (items === undefined) return name;
+  const { reused, total } = items;
+  const count = total === undefined ? `${reused}` : `${reused} of ${total}`;
+  return `${name} (${count} ${(total ?? reused) === 1 ? 'item' : 'items'})`;
+}
+
+/** @throws SkeinError OPTION_INVALID if a succeeded effectful module would run again unasked. */
+export function checkEffects(
+  verdicts: readonly Verdict[],
+  run: string,
+  { rerun }: Overrides,
+): void {
+  // The cluster decides about the items of a `foreach` one by one, and fails those that it would
+  // have to repeat.
+  const repeated = verdicts.find(
+    ({ name, isEffectful, change, dependsOn, items }) =>
+      isEffectful &&
+      !rerun.has(name) &&
+      (change !== '' || (dependsOn !== undefined && items === undefined)),
+  );
+  if (repeated === undefined) return;
+  const { name, change, dependsOn } = repeated;
+  throw new SkeinError(
+    'OPTION_INVALID',
+    `--resume: ${name} is effectful and succeeded in run ${run}, but ${change === '' ? `its dependency ${dependsOn} may run again` : change}`,
+    { hint: 'Name the module in `--rerun` to repeat it, or in `--reuse` to keep its result.' },
+  );
+}
+
+/** @param params The changed parameters that are not files. */
+export function reportLines(
+  verdicts: readonly Verdict[],
+  run: string,
+  params: readonly string[],
+): string[] {
+  const kept = verdicts.filter(({ entry, items }) => entry !== undefined && items?.reused !== 0);
+  const certain = kept.filter(({ dependsOn }) => dependsOn === undefined);
+  const possible = kept.filter(({ dependsOn }) => dependsOn !== undefined);
+  const stale = kept.filter(({ hasNewSource }) => hasNewSource).map(({ name }) => name);
+  const effects = verdicts.filter(
+    ({ isEffectful, entry, items, dependsOn }) =>
+      isEffectful &&
+      entry !== undefined &&
+      items !== undefined &&
+      (dependsOn !== undefined || items.reused !== (items.total ?? items.reused)),
+  );
+  const again = Map.groupBy(
+    verdicts.filter(({ change }) => change !== ''),
+    ({ change }) => change,
+  );
+  const lines = [`Resuming run ${run} with the current pipeline and files.`];
+  const add = (label: string, names: readonly string[]): void => {
+    if (names.length > 0) lines.push(`  ${label}: ${listOf(names)}`);
+  };
+  if (kept.length === 0) lines.push('  Nothing can be reused.');
+  add('Reusing', certain.map(titleOf));
+  add('Reusing unless their inputs change', possible.map(titleOf));
+  for (const [change, group] of again)
+    add(
+      `Running again because ${change}`,
+      group.map(({ name }) => name),
+    );
+  add(
+    'Effectful, and running for each failed, new or changed item',
+    effects.map(({ name }) => name),
+  );
+  if (stale.length > 0)
+    lines.push(
+      `warning: the source files have changed, but these results were made with the old ones: ${listOf(stale)}. Add \`--rerun MODULE\` if the change affects one of them.`,
+    );
+  if (params.length > 0 && kept.length > 0)
+    lines.push(
+      `warning: the reused results were made with the old value of ${listOf(params)}. Add \`--rerun MODULE\` if a script reads it indirectly.`,
+    );
+  return lines;
+}

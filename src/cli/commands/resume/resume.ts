@@ -1,0 +1,194 @@
+/** `skein run FILE --resume RUN`: reads the earlier run, and links the new run to its results. */
+import { resolve } from 'node:path';
+import { filesOfParam, specialMode } from '../../../core/cell/spec/files.ts';
+import { isSourceParam } from '../../../core/cell/spec/source.ts';
+import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { jsonText } from '../../../core/lib/json-text.ts';
+import { own } from '../../../core/lib/own.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { RunJson } from '../../../io/http/views/runs.ts';
+import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
+import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
+import type { Pipeline } from '../../../pipeline/model.ts';
+import { isFileType } from '../../../pipeline/params/given-files.ts';
+import type { Client } from '../../client/client.ts';
+import { treeOf } from '../../download/download.ts';
+import { line, type CliIo } from '../../io.ts';
+import { oneLine } from '../../output/format.ts';
+import { changedParams, planResume, type EarlierRun, type Overrides } from './plan.ts';
+import { checkEffects, reportLines } from './report.ts';
+
+export interface ResumeFlags {
+  readonly resume?: string;
+  readonly rerun?: readonly string[];
+  readonly reuse?: readonly string[];
+}
+
+export class Resumption {
+  readonly #io: CliIo;
+  readonly #client: Client;
+  readonly #view: RunJson;
+  readonly #spec: RunSpec;
+  readonly #overrides: Overrides;
+  /** The lines that have been printed, because a submission may be prepared more than once. */
+  readonly #printed = new Set<string>();
+
+  /** @throws SkeinError RUN_NOT_FOUND, RUN_LIVE, RUN_SPEC_GONE */
+  static async of(io: CliIo, client: Client, run: string, flags: ResumeFlags): Promise<Resumption> {
+    const view = await client.get<RunJson>(
+      `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
+    );
+    if (view.finishedAt === null)
+      throw new SkeinError('RUN_LIVE', `--resume: run ${view.shortId} has not finished yet`, {
+        hint: `Wait for it or cancel it first. To continue a paused run, use \`skein runs resume ${view.shortId}\`.`,
+      });
+    const spec = await client.get<RunSpec>(`/api/v1/runs/${view.runId}/spec`);
+    return new Resumption(io, client, view, spec, flags);
+  }
+
+  private constructor(io: CliIo, client: Client, view: RunJson, spec: RunSpec, flags: ResumeFlags) {
+    this.#io = io;
+    this.#client = client;
+    this.#view = view;
+    this.#spec = spec;
+    this.#overrides = { rerun: new Set(flags.rerun), reuse: new Set(flags.reuse) };
+  }
+
+  /**
+   * Returns the earlier run's values for the parameters that are not given. A file parameter gets
+   * its original paths, so that the files are read again.
+   */
+  async params(
+    { params }: Pick<Pipeline, 'params'>,
+    given: Readonly<Record<string, Json>>,
+  ): Promise<Readonly<Record<string, Json>>> {
+    const taken: [string, Json][] = [];
+    for (const [name, value] of Object.entries(paramsForRerun(this.#spec))) {
+      const type = own(params, name)?.type;
+      if (type === undefined || value === null || Object.hasOwn(given, name)) continue;
+      if (!isFileType(type)) {
+        taken.push([name, value]);
+        continue;
+      }
+      const paths = own(this.#spec.paths, name)?.split('\n');
+      // The earlier run used the default, which the pipeline provides again.
+      if (paths?.[0] === '' && own(params, name)?.default != null) continue;
+      const isHere = paths !== undefined && paths[0] !== '' && (await this.#exist(paths, type));
+      this.#print(
+        isHere
+          ? `Reading parameter ${name} from ${paths.map((path) => resolve(this.#io.cwd, path)).join(', ')}`
+          : `warning: parameter ${name} keeps the files of run ${this.#view.shortId}, because their local paths are ${paths === undefined ? 'unknown' : 'not found'}. Pass \`-p ${name}=PATH\` to use current files.`,
+      );
+      taken.push([name, !isHere ? value : type === 'file' ? paths[0]! : paths]);
+    }
+    return { ...Object.fromEntries(taken), ...given };
+  }
+
+  #exist(paths: readonly string[], type: 'file' | 'files'): Promise<boolean> {
+    return findFiles(paths, this.#io.cwd, type).then(
+      () => true,
+      (error: unknown) => {
+        // Any other problem, such as an unreadable file, is reported when the files are read.
+        if (error instanceof FilesProblem) return !(error instanceof FilesMissing);
+        throw error;
+      },
+    );
+  }
+
+  /**
+   * Adds the results to reuse to a compiled run, and prints them.
+   * @throws SkeinError OPTION_INVALID, MODULE_NOT_FOUND
+   */
+  async link(spec: RunSpec): Promise<RunSpec> {
+    const { runId, shortId } = this.#view;
+    this.#check(spec);
+    const earlier = { ...successesOf(this.#view), ...(await this.#compared(this.#spec)) };
+    this.#checkUnreached(spec, earlier);
+    const verdicts = planResume(await this.#compared(spec), earlier, this.#overrides);
+    checkEffects(verdicts, shortId, this.#overrides);
+    const params = [...changedParams(spec, this.#spec)].filter(
+      (name) => !isSourceParam(name) && filesOfParam(spec.params, name) === undefined,
+    );
+    for (const text of reportLines(verdicts, shortId, params)) this.#print(text);
+    const modules = verdicts.flatMap(({ entry }) => entry ?? []);
+    return { ...spec, resumes: { run: runId, modules } };
+  }
+
+  #check({ name, modules }: RunSpec): void {
+    if (name !== this.#spec.name)
+      throw new SkeinError(
+        'OPTION_INVALID',
+        `--resume: run ${this.#view.shortId} belongs to the pipeline ${this.#spec.name}, not ${name}`,
+        { hint: 'Find the run with `skein runs list`.' },
+      );
+    const { rerun, reuse } = this.#overrides;
+    const names = new Set(modules.map((module) => module.name));
+    for (const module of [...rerun, ...reuse]) {
+      if (!names.has(module))
+        throw new SkeinError('MODULE_NOT_FOUND', `The pipeline has no module ${module}`, {
+          hint: '`--rerun` and `--reuse` take the name of a whole module, not of an item.',
+        });
+      if (rerun.has(module) && reuse.has(module))
+        throw new SkeinError('OPTION_INVALID', `${module} is named in both --rerun and --reuse`);
+    }
+  }
+
+  /**
+   * Refuses to repeat an effectful module whose success is in a still earlier run, because the
+   * resumed run ended before it took that result over.
+   */
+  #checkUnreached({ modules }: RunSpec, { successes }: EarlierRun): void {
+    const { resumes } = this.#spec;
+    const names = new Set(modules.map(({ name }) => name));
+    for (const { module, items } of resumes?.modules ?? []) {
+      const { name, effectful } = this.#spec.modules[module]!;
+      const expected = items?.filter((item) => item !== 0).length ?? 1;
+      if (!effectful || !names.has(name) || this.#overrides.rerun.has(name)) continue;
+      if ((successes.get(name)?.size ?? 0) >= expected) continue;
+      const [first] = resumes!.run.split('-');
+      throw new SkeinError(
+        'OPTION_INVALID',
+        `--resume: ${name} is effectful and succeeded in run ${first}, but run ${this.#view.shortId} does not have that result`,
+        { hint: `Use \`--resume ${first}\`, or name the module in \`--rerun\` to repeat it.` },
+      );
+    }
+  }
+
+  async #compared(spec: RunSpec): Promise<Pick<EarlierRun, 'spec' | 'files'>> {
+    const files = new Map<string, readonly string[]>();
+    for (const { foreach } of spec.modules) {
+      if (foreach?.source.type !== 'param' || files.has(foreach.source.param)) continue;
+      const ref = filesOfParam(spec.params, foreach.source.param)!;
+      // The plain list has the order of the items, and the details add the modes.
+      const { details, ...plain } = ref;
+      const list = (await treeOf(this.#client, plain)).files;
+      const detailed = details === undefined ? list : (await treeOf(this.#client, ref)).files;
+      const marks = new Map(detailed.map((file) => [file.path, file.marks]));
+      files.set(
+        foreach.source.param,
+        list.map(({ path, cid, executable }) =>
+          jsonText([path, cid, executable, specialMode(executable, marks.get(path)) ?? null]),
+        ),
+      );
+    }
+    return { spec, files };
+  }
+
+  #print(text: string): void {
+    if (!this.#printed.has(text)) line(this.#io.stderr, text.replace(/\S.*/s, oneLine));
+    this.#printed.add(text);
+  }
+}
+
+function successesOf({ moduleList }: RunJson): Pick<EarlierRun, 'successes' | 'finished'> {
+  const successes = new Map<string, Set<number>>();
+  const finished = new Set(moduleList.map(({ name, item }) => item?.of ?? name));
+  for (const { name, item, items, phase } of moduleList) {
+    const module = item?.of ?? name;
+    if (phase === 'succeeded' || phase === 'cached') {
+      if (items === null)
+        successes.set(module, (successes.get(module) ?? new Set()).add(item?.index ?? 0));
+    } else if (phase !== 'skipped') finished.delete(module);
+  }
+  return { successes, finished };
+}

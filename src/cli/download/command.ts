@@ -1,0 +1,169 @@
+/** `skein runs download`: downloads a run's artifacts and writes its metadata to run.json. */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import type { BlobFolder } from '../../core/cell/spec/types.ts';
+import {
+  safeDirectoryName,
+  moduleDirectories,
+  selectModules,
+  RUN_FILE,
+  safePath,
+} from '../../io/artifact-paths.ts';
+import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import type { DownloadFile } from '../../io/results/result-tree.ts';
+import type { Client } from '../client/client.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { size } from '../output/format.ts';
+import { line, type CliIo } from '../io.ts';
+import { backUpExisting } from './backup-file.ts';
+import { saveAll, treeOf } from './download.ts';
+import { downloadResults } from './results.ts';
+import { ensureDirectory, savingFiles, type FileSaver } from './save-file.ts';
+import { action, clientFor, withNode, type AddCommand } from '../command.ts';
+
+interface DownloadFlags extends EndpointFlags {
+  readonly out?: string;
+  readonly module?: string;
+  readonly final?: boolean;
+}
+
+/** The files and directories to create in the download directory. */
+interface DownloadTree {
+  readonly files: DownloadFile[];
+  readonly folders: BlobFolder[];
+}
+
+export const addDownload: AddCommand = (runs, context) => {
+  withNode(
+    runs.command('download <run>').document({
+      summary: "Download a run's artifacts",
+      details: [
+        "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.",
+        'With `--final`, only the final artifacts are saved, in the same layout as with `skein run --out`.',
+      ],
+      examples: [
+        [
+          'Download all artifacts of the most recent run',
+          'skein runs download latest --out artifacts',
+        ],
+        ['Download what `skein run --out` would', 'skein runs download 7f01 --final --out results'],
+        ['Download the artifacts of one module', 'skein runs download 7f01 --module build'],
+      ],
+    }),
+  )
+    .option('--out <dir>', 'Download to this directory (default: the short ID of the run)')
+    .option('--module <name>', 'Download only the artifacts of this module')
+    .option('--final', 'Download only the final artifacts, in the layout of `skein run --out`')
+    .action(
+      action(context, (run: string, flags: DownloadFlags) =>
+        flags.final === true
+          ? downloadFinal(context.io, run, flags)
+          : savingFiles(
+              context.io,
+              (saver) => download(context.io, saver, run, flags),
+              async (from, to) =>
+                (await isOlderView(from, to)) || backUpExisting(context.io, from, to),
+            ),
+      ),
+    );
+};
+
+async function downloadFinal(io: CliIo, run: string, flags: DownloadFlags): Promise<ExitCode> {
+  const client = clientFor(io, flags);
+  const { found, modules } = await findModules(client, run, flags);
+  if (found.finishedAt === null)
+    line(io.stderr, `warning: run ${found.shortId} has not finished, so artifacts may be missing`);
+  const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
+  await ensureDirectory(folder);
+  const only = new Set(modules.map(({ name }) => name));
+  return downloadResults(io, client, {
+    run: found.runId,
+    folder,
+    ...(flags.module === undefined ? {} : { only }),
+  });
+}
+
+async function findModules(
+  client: Client,
+  run: string,
+  flags: DownloadFlags,
+): Promise<{ readonly found: RunJson; readonly modules: readonly ModuleJson[] }> {
+  const found = await client.get<RunJson>(
+    `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
+  );
+  const modules = await selectModules(found, flags.module, async (name) =>
+    client.get<ModuleJson>(
+      `/api/v1/runs/${found.runId}/modules/${encodeURIComponent(name)}?consistency=strong`,
+    ),
+  );
+  return { found, modules };
+}
+
+async function download(
+  io: CliIo,
+  saver: FileSaver,
+  run: string,
+  flags: DownloadFlags,
+): Promise<ExitCode> {
+  const client = clientFor(io, flags);
+  const { found, modules } = await findModules(client, run, flags);
+  const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
+  const wanted: DownloadFile[] = [];
+  const inner: BlobFolder[] = [];
+  const folders = moduleDirectories(found.moduleList);
+  for (const module of modules) {
+    const tree = await filesOf(client, module, folders.get(module.name)!);
+    for (const file of tree.files) wanted.push(file);
+    for (const below of tree.folders) inner.push(below);
+  }
+  await ensureDirectory(folder);
+  await saver.saveStream(
+    Readable.from([`${JSON.stringify(found, null, 2)}\n`]),
+    path.join(folder, RUN_FILE),
+  );
+  await saveAll({ io, client, saver, folder }, wanted, inner);
+  if (wanted.length === 0)
+    line(
+      io.stdout,
+      `No artifacts: ${flags.module ?? 'the run'} has produced none${found.finishedAt === null ? ' so far' : ''}; run.json is in ${folder}`,
+    );
+  else
+    line(
+      io.stdout,
+      `Downloaded ${wanted.length} ${wanted.length === 1 ? 'file' : 'files'} (${size(wanted.reduce((sum, file) => sum + file.size, 0))}) and run.json to ${folder}`,
+    );
+  return exitCodes.ok;
+}
+
+/** Whether `to` is an earlier run.json of the same run, which is overwritten without a backup. */
+async function isOlderView(from: string, to: string): Promise<boolean> {
+  if (path.basename(to) !== RUN_FILE) return false;
+  const [today, earlier] = await Promise.all([from, to].map(runIdIn));
+  return today !== undefined && today === earlier;
+}
+
+async function runIdIn(file: string): Promise<unknown> {
+  try {
+    return (JSON.parse(await readFile(file, 'utf8')) as Partial<RunJson> | null)?.runId;
+  } catch {
+    return undefined;
+  }
+}
+
+async function filesOf(client: Client, { files }: ModuleJson, own: string): Promise<DownloadTree> {
+  const wanted: DownloadTree = { files: [], folders: [] };
+  for (const [output, ref] of Object.entries(files)) {
+    const root = `${own}/${safeDirectoryName(output)}`;
+    const below = <T extends { readonly path: string; readonly link?: string }>(entry: T): T => ({
+      ...entry,
+      path: `${root}/${safePath(entry.path)}`,
+      ...(entry.link === undefined ? {} : { link: `${root}/${safePath(entry.link)}` }),
+    });
+    const tree = await treeOf(client, ref);
+    for (const file of tree.files) wanted.files.push(below(file));
+    for (const folder of tree.folders ?? []) wanted.folders.push(below(folder));
+  }
+  return wanted;
+}

@@ -1,0 +1,189 @@
+/**
+ * Finds the results that a run with `resumes` takes from the earlier run. The submitter has listed
+ * the modules whose definitions are unchanged. Their inputs are compared here once they are ready,
+ * because a dependency that runs again may or may not produce the same outputs.
+ */
+import { jsonText } from '../../lib/json-text.ts';
+import { own } from '../../lib/own.ts';
+import type { ResumedModule, Resumes } from '../../../records/run.ts';
+import { contentText } from '../spec/files.ts';
+import type { ForeachSource } from '../spec/foreach-spec.ts';
+import type { ClaimItem, ModuleSpec } from '../spec/types.ts';
+import { findRun, specOf } from '../state/accessors.ts';
+import { isOnlyList, itemKey, itemKeysOf, producersOf } from '../state/foreach.ts';
+import { inputsHashOfModule } from '../state/inputs.ts';
+import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { seesItsPlace } from './cache.ts';
+import { isOutdated } from './foreign-results.ts';
+
+/**
+ * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
+ * cannot be reused; and undefined if there was none.
+ */
+export type EarlierResult = ModuleRecord | 'unusable' | undefined;
+
+const entriesByModule = new WeakMap<Resumes, ReadonlyMap<number, ResumedModule>>();
+
+function entryOf({ run, template }: ModuleRecord): ResumedModule | undefined {
+  const { resumes } = run.spec;
+  if (resumes === undefined) return undefined;
+  let entries = entriesByModule.get(resumes);
+  if (entries === undefined) {
+    entries = new Map(resumes.modules.map((entry) => [entry.module, entry]));
+    entriesByModule.set(resumes, entries);
+  }
+  return entries.get(template);
+}
+
+/** @param module A ready module or item. */
+export function earlierResult(state: CellState, module: ModuleRecord): EarlierResult {
+  const entry = entryOf(module);
+  // A later generation exists because the files of the previous result were lost.
+  if (entry === undefined || module.generation > 1) return undefined;
+  if (module.item !== -1 && entry.items !== undefined && (entry.items[module.item] ?? 0) === 0)
+    return undefined;
+  const before = findRun(state, module.run.spec.resumes!.run);
+  if (
+    before === undefined ||
+    !isRunFinal(before.phase) ||
+    before.spec.modules[entry.earlier]?.name !== specOf(module).name
+  )
+    return 'unusable';
+  const comparison = compare(state, module.run.modules[module.template]!, before, entry);
+  const producers = before.expansions.get(entry.earlier);
+  if ((producers === undefined) !== (module.item === -1)) return undefined;
+  const item = module.item === -1 ? 0 : earlierItem(module, entry, comparison);
+  if (item === -1 && comparison.isListLost) return 'unusable';
+  if (item === -1 || item >= (producers?.count ?? 1)) return undefined;
+  const source = before.modules[(producers?.first ?? entry.earlier) + item]!;
+  if (source.phase !== 'succeeded') return undefined;
+  const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
+  return isWhole && (entry.forced || (comparison.hasSameInputs && !isOutdated(source)))
+    ? source
+    : 'unusable';
+}
+
+/** Returns the index of the same item in the earlier run, or -1. */
+function earlierItem(item: ModuleRecord, entry: ResumedModule, { items }: Comparison): number {
+  if (entry.items !== undefined) return entry.items[item.item]! - 1;
+  const indexes = items.get(itemKey(item));
+  if (indexes?.has(item.item) === true) return item.item;
+  // Equal items at other indexes are ambiguous.
+  return indexes?.size === 1 && !seesItsPlace(specOf(item)) ? [...indexes][0]! : -1;
+}
+
+interface Comparison {
+  /** Identifies the state of the two runs from which the other fields are derived. */
+  readonly stamp: string;
+  readonly hasSameInputs: boolean;
+  /** For a list that a dependency produces, the earlier indexes of each item by its key. */
+  readonly items: ReadonlyMap<string, ReadonlySet<number>>;
+  /** Whether the earlier run no longer has that list. */
+  readonly isListLost: boolean;
+}
+
+/** Memoises the comparison of a `foreach` module, which all its items share. */
+const comparisons = new WeakMap<ModuleRecord, Comparison>();
+
+function compare(
+  state: CellState,
+  template: ModuleRecord,
+  before: RunRecord,
+  entry: ResumedModule,
+): Comparison {
+  const { run } = template;
+  const spec = specOf(template);
+  const generations = spec.needs.map((need) => run.modules[need]!.generation);
+  const stamp = `${before.revision} ${inputsHashOfModule(state, template)} ${generations.join()}`;
+  const known = comparisons.get(template);
+  if (known?.stamp === stamp) return known;
+  const earlierNeeds = new Map(
+    before.spec.modules[entry.earlier]!.needs.map((need) => [
+      before.spec.modules[need]!.name,
+      need,
+    ]),
+  );
+  const earlierOf = (need: number): number | undefined =>
+    earlierNeeds.get(run.spec.modules[need]!.name);
+  const hasSameInputs = spec.needs.every((need) => {
+    const earlier = earlierOf(need);
+    return earlier !== undefined && isSameDependency(spec, run, need, before, earlier);
+  });
+  const keys =
+    entry.items === undefined ? earlierKeys(spec.foreach?.source, before, earlierOf) : [];
+  const items = new Map<string, Set<number>>();
+  for (const [at, key] of keys.entries()) items.set(key, (items.get(key) ?? new Set()).add(at));
+  const count = before.expansions.get(entry.earlier)?.count ?? 0;
+  const isListLost = entry.items === undefined && keys.length !== count;
+  const comparison = { stamp, hasSameInputs, items: isListLost ? new Map() : items, isListLost };
+  if (spec.foreach !== undefined) comparisons.set(template, comparison);
+  return comparison;
+}
+
+function earlierKeys(
+  source: ForeachSource | undefined,
+  before: RunRecord,
+  earlierOf: (need: number) => number | undefined,
+): readonly string[] {
+  if (source === undefined || !('module' in source)) return [];
+  const module = earlierOf(source.module);
+  return module === undefined ? [] : itemKeysOf(before, { ...source, module });
+}
+
+/** Whether a dependency gives a module what it gave it in the earlier run, apart from its list. */
+function isSameDependency(
+  spec: ModuleSpec,
+  run: RunRecord,
+  need: number,
+  before: RunRecord,
+  earlier: number,
+): boolean {
+  const source = spec.foreach?.source;
+  const isList = source !== undefined && 'module' in source && source.module === need;
+  const outputsOf = (producers: readonly ModuleRecord[]): string[] =>
+    producers
+      .map((producer) => outputsText(producer, (output) => !isOnlyList(spec, need, output)))
+      .filter((text) => !isList || text !== '');
+  const now = producersOf(run, need);
+  const then = producersOf(before, earlier);
+  if (then.some(({ outcome }) => outcome?.valuesCut === true)) return false;
+  if (jsonText(outputsOf(now)) !== jsonText(outputsOf(then))) return false;
+  // A clean-up that follows a failure must follow the next attempt too. A dependency that ran again
+  // and has no outputs can only matter through its side effects.
+  return (
+    isList ||
+    (run.modules[need]!.phase === before.modules[earlier]!.phase &&
+      now.every(
+        (producer, at) =>
+          producer.phase === then[at]!.phase &&
+          (producer.phase === 'skipped' ||
+            producer.reusedFrom !== 0 ||
+            outputsText(producer, () => true) !== ''),
+      ))
+  );
+}
+
+/** Describes the wanted outputs of a succeeded module. It is '' if there are none. */
+function outputsText({ phase, outcome }: ModuleRecord, wanted: (name: string) => boolean): string {
+  if (phase !== 'succeeded' || outcome === null) return '';
+  const { values, files = {} } = outcome;
+  const names = [...Object.keys(values), ...Object.keys(files)].filter(wanted).sort();
+  return names
+    .map((name) => {
+      const ref = own(files, name);
+      const file = ref === undefined ? null : [ref.kind, ref.name, contentText(ref)];
+      return jsonText([name, own(values, name) ?? null, file]);
+    })
+    .join();
+}
+
+/** Returns the ready modules that the earlier run decides, so that they need no free slot. */
+export function resumable(state: CellState, modules: readonly ModuleRecord[]): ClaimItem[] {
+  const session = state.sessions.keys().next().value;
+  if (session === undefined) return [];
+  return modules
+    .filter(
+      (module) => module.phase === 'ready' && typeof earlierResult(state, module) === 'object',
+    )
+    .map(({ run, index }) => ({ run: run.number, module: index, session }));
+}

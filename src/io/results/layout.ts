@@ -1,0 +1,52 @@
+/**
+ * Lays out the final artifacts of a run in one directory. The command line and the HTTP API both
+ * use this, so that `--out` and the zip archive have the same paths.
+ */
+import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
+import { ResultNames, resultOutputs, type ResultMaker } from './result-names.ts';
+import { ResultTree, type NamedTree, type OutputTree } from './result-tree.ts';
+
+/** A final artifact that a module or item produced. */
+export interface FinalArtifact<Maker> {
+  readonly maker: Maker;
+  readonly output: string;
+  readonly pattern: string;
+  readonly ref: FilesRef;
+}
+
+/** Returns the artifacts that no other module takes as an input, in pipeline order. */
+export function finalArtifacts<
+  Maker extends ResultMaker & { readonly files: Readonly<Record<string, unknown>> },
+>(spec: RunSpec, modules: readonly Maker[]): FinalArtifact<Maker>[] {
+  const patterns = new Map(
+    resultOutputs(spec).map(({ module, output, pattern }) => [
+      `${spec.modules[module]!.name} ${output}`,
+      pattern,
+    ]),
+  );
+  return modules.flatMap((maker) =>
+    Object.keys(maker.files)
+      .sort()
+      .flatMap((output) => {
+        const pattern = patterns.get(`${maker.item?.of ?? maker.name} ${output}`);
+        const ref = maker.files[output] as FilesRef;
+        return pattern === undefined ? [] : [{ maker, output, pattern, ref }];
+      }),
+  );
+}
+
+/**
+ * Gives every file a unique path.
+ * @param modules All modules of the run.
+ * @param artifacts The result of `finalArtifacts`, each with its files.
+ */
+export function layOutResults<Maker extends ResultMaker>(
+  spec: RunSpec,
+  modules: readonly Maker[],
+  artifacts: readonly (FinalArtifact<Maker> & OutputTree)[],
+): (NamedTree & { readonly maker: Maker })[] {
+  const trees = artifacts.map((each) => new ResultTree(each.maker, each.output, each));
+  const results = trees.flatMap((tree) => tree.results);
+  const names = new ResultNames(spec, modules, resultOutputs(spec), results);
+  return trees.map((tree, at) => ({ maker: artifacts[at]!.maker, ...tree.named(names) }));
+}
