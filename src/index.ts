@@ -18,6 +18,7 @@ export type {
   PipelineDefinition,
   RequiresDefinition,
   RetryDefinition,
+  StepDefinition,
   RetryEnd,
   Size,
 } from './pipeline/builder.ts';

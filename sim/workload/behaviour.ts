@@ -112,5 +112,6 @@ export const SERVICE_VARIABLE = 'SERVICE';
 /** Returns a simulated module's behaviour string, for any kind of action. */
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;
+  if (action.type === 'steps') return action.steps[0]?.command ?? '';
   return action.type === 'bundle' ? action.export : action.function;
 }

@@ -236,7 +236,32 @@ export interface ServiceDefinition {
   readonly timeout?: Duration;
 }
 
-/** One step of a pipeline. A module has exactly one of `run`, `uses` and `call`. */
+/** One command in the `steps` of a module. */
+export interface StepDefinition extends Pick<
+  ModuleDefinition,
+  'shell' | 'working-directory' | 'env'
+> {
+  /**
+   * The name of the step in logs and errors.
+   * @default the `id`, or the first line of `run`
+   */
+  readonly name?: string;
+  /** The name under which later steps read this one, as in `steps.ID.outputs.NAME`. */
+  readonly id?: string;
+  /** The command to run. Each `${{ … }}` is passed as an environment variable. */
+  readonly run: string;
+  /**
+   * A condition. `success()`, `failure()` and `cancelled()` refer to the earlier steps.
+   * @default 'success()'
+   */
+  readonly if?: string | boolean;
+  /** Whether the step may fail without failing the module. A string is an expression. */
+  readonly 'continue-on-error'?: boolean | string;
+  /** The time limit of the step in minutes. A string is an expression. */
+  readonly 'timeout-minutes'?: number | string;
+}
+
+/** One unit of work in a pipeline. A module has exactly one of `run`, `steps`, `uses` and `call`. */
 export interface ModuleDefinition extends PassthroughFields {
   /**
    * The name of the module. It is required when `modules` is a list; in a map, the key is the name.
@@ -247,6 +272,13 @@ export interface ModuleDefinition extends PassthroughFields {
    * never run as code.
    */
   readonly run?: string;
+  /** Commands that run one after another, each as its own process, in the same working directory. */
+  readonly steps?: readonly StepDefinition[];
+  /**
+   * The output values of a module with `steps`, such as `${{ steps.build.outputs.version }}`.
+   * @default the outputs of all steps
+   */
+  readonly 'output-values'?: Readonly<Record<string, string | number | boolean>>;
   /**
    * The program that runs the command: `bash`, `sh`, `python`, `pwsh`, or a command line with `{0}`
    * in place of the script file.

@@ -42,6 +42,8 @@ export const PARAM_PATHS_MAX = 256;
 export const ENV_MAX = 256;
 /** Distinct expressions in one `run` command. @limit pipeline */
 export const EXPRESSIONS_MAX = 64;
+/** Entries in one `output-values`. @limit pipeline */
+export const OUTPUT_VALUES_MAX = 256;
 /** Environment variables in one `env`. @limit pipeline */
 export const ENV_WRITTEN_MAX = ENV_MAX - EXPRESSIONS_MAX;
 /**

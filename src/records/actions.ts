@@ -1,10 +1,11 @@
 /**
- * The kinds of action that a module can have: a shell command, a bundled function or a registered
- * function. Code outside the executor's drivers reads `actionKinds` instead of testing
+ * The kinds of action that a module can have: a shell command, steps, a bundled function or a
+ * registered function. Code outside the executor's drivers reads `actionKinds` instead of testing
  * `action.type`. To add a kind, declare its record in `module.ts`, add it to `actionKinds` and
  * write a driver.
  */
 import type { ModuleAction } from './module.ts';
+import { describeSteps, stepsIdentity, templatesOfSteps } from './steps.ts';
 
 type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
@@ -31,7 +32,8 @@ export interface ActionKind<Action extends ModuleAction = ModuleAction> {
   /** Returns the action as it is shown to users. */
   describe(action: Action): string;
   /**
-   * Returns the action's shell script. Only shell commands have this method. A script receives only
+   * Returns the action's shell script. Only shell commands and steps have this method; the text
+   * of steps includes their expressions, and is for searching only. A script receives only
    * the values that it references, as text, whereas a function receives all parameters and its
    * `foreach` item as values.
    */
@@ -67,6 +69,19 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
       identity: (action) => action.function,
       describe: (action) => action.function,
       requiredFunction: (action) => action.function,
+    },
+    steps: {
+      killable: true,
+      hasFiles: true,
+      cacheable: true,
+      identity: stepsIdentity,
+      describe: describeSteps,
+      script: (action) =>
+        [
+          action.services,
+          ...action.steps.map(({ command }) => command),
+          ...templatesOfSteps(action),
+        ].join('\n'),
     },
   };
 

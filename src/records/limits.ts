@@ -10,6 +10,8 @@ export const MODULES_PER_RUN_MAX = 100_000;
  */
 export const NAME_LENGTH_MAX = 200;
 export const COMMAND_LENGTH_MAX = 64 * 1024;
+/** Steps in one module. @limit pipeline */
+export const STEPS_PER_MODULE_MAX = 256;
 export const ENTRIES_PER_RECORD_MAX = 1_000;
 export const ENV_VALUE_LENGTH_MAX = 32 * 1024;
 export const RETRY_ATTEMPTS_MAX = 100;

@@ -26,6 +26,7 @@ import {
   type PassthroughShape,
   type PassthroughOf,
 } from './shape.ts';
+import { stepsAction } from './steps.ts';
 
 const name = text(limits.NAME_LENGTH_MAX, 1);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
@@ -48,6 +49,8 @@ const action = union({
   bundle: struct({ bundle: name, export: name, sourceName: text(limits.SOURCE_NAME_LENGTH_MAX) }),
   /** A function that an embedding program registered with `createNode({ modules })`. */
   registered: struct({ function: name }),
+  /** Shell commands that run one after another. It exists from level 5 on. */
+  steps: stepsAction,
 });
 
 const requires = struct({

@@ -19,15 +19,14 @@ const expected: Readonly<Record<string, readonly RegExp[]>> = {
     /^module `quality-check`: `uses` must be a relative path$/,
     /^`uses`: file `.\/.github\/workflows\/coverage-nix.yml` does not exist$/,
     /^unknown key `runs-on` in module `test-unit`$/,
-    /^unknown key `steps` in module `test-unit`$/,
+    /^unknown key `uses` in module `test-unit`: step 1$/,
     /^module `test-pino-compat`: `name` differs from the module's key$/,
   ],
   'libp2p__js-libp2p__main.yml': [
     /^`on` is not available/,
-    /^unknown key `steps` in module `build`$/,
-    /^module `build` has nothing to run$/,
+    /^unknown key `uses` in module `build`: step 1$/,
   ],
-  'taskforcesh__bullmq__test.yml': [/^`on` is not available/, /^unknown key `steps` in module /],
+  'taskforcesh__bullmq__test.yml': [/^`on` is not available/, /^unknown key `uses` in module /],
 };
 
 test('the workflows of three projects', { skip }, async (t) => {
@@ -46,7 +45,7 @@ test('the workflows of three projects', { skip }, async (t) => {
         );
       // Every error about a GitHub Actions key must have a hint.
       for (const { message, hint } of problems)
-        if (/`(runs-on|steps|permissions|services|container)`/.test(message))
+        if (/^unknown key `(runs-on|uses|permissions|image|container)`/.test(message))
           assert.notEqual(hint, '', message);
     });
   }

@@ -216,8 +216,13 @@ async function post(
     try {
       return await client.post<AcceptedJson>('/api/v1/runs', { body: { spec: known }, headers });
     } catch (error) {
-      if (!isSkeinError(error, 'REQUEST_INVALID') || !/Unrecognized key/.test(error.message))
-        throw error;
+      if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+      // A node refuses a kind of action that it does not know as an invalid `type`.
+      const newAction = /action\.type\b/.test(error.message)
+        ? unknownAt(LEVEL - 1, spec)
+        : undefined;
+      if (newAction !== undefined) throw needsNewer(newAction);
+      if (!/Unrecognized key/.test(error.message)) throw error;
       const refused = known;
       while (known === refused && level > 0) known = reducedTo(--level, refused);
       if (known === refused) throw error;

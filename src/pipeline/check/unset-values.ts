@@ -7,7 +7,7 @@ import { Grouping, FunctionCall, type Expr } from '@actions/expressions/ast';
 import {
   hasExpression,
   isPlainReference,
-  parseExpression,
+  parseStepExpression,
   parseTemplate,
   referencesOf,
 } from '../expressions/syntax.ts';
@@ -40,7 +40,7 @@ export function describeUnsetOutputs(
     if (!template.includes('needs') || !hasExpression(template)) continue;
     for (const part of parseTemplate(template))
       if (part.kind === 'expression')
-        for (const [module, name] of valuesIn(parseExpression(part.text), part.text)) {
+        for (const [module, name] of valuesIn(parseStepExpression(part.text), part.text)) {
           const need = Object.hasOwn(needs, module) ? needs[module]! : undefined;
           if (need === undefined || need.result === 'skipped') continue;
           const lower = name.toLowerCase();

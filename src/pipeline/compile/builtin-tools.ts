@@ -1,7 +1,12 @@
 /** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
-import { ITEM_PATHS_TOOL, LEVEL_3_TOOL, SOURCE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import {
+  ITEM_PATHS_TOOL,
+  LEVEL_3_TOOL,
+  SOURCE_TOOL,
+  STEPS_TOOL,
+} from '../../core/cell/spec/builtin-tools.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
@@ -19,6 +24,7 @@ export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
       ? { [SOURCE_TOOL]: '*' }
       : {}),
     ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
+    ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
   };
   if (Object.keys(own).length === 0) return module;
   const withOwn = (all: Requires): Requires => ({ ...all, tools: { ...own, ...all.tools } });

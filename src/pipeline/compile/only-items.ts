@@ -9,6 +9,7 @@ import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
 import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
 import { SkeinError } from '../../errors.ts';
+import { withStepTemplates } from '../../records/steps.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 import { withKeys } from '../fields/module/cache.ts';
 import { hasPlaceholderList } from '../fields/module/items/lists.ts';
@@ -124,10 +125,7 @@ function withIndexes(
   const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
   return {
     ...module,
-    action:
-      action.type === 'run' && !isPlaceless
-        ? { ...action, command: variable + action.command }
-        : action,
+    action: isPlaceless ? action : withPrefix(action, variable, inText),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
     ...(files === undefined
       ? {}
@@ -148,6 +146,18 @@ function withIndexes(
           },
         }),
   };
+}
+
+/** Puts shell code in front of each command of an action, and rewrites the templates of its steps. */
+function withPrefix(
+  action: ModuleSpec['action'],
+  prefix: string,
+  rewrite: (template: string) => string,
+): ModuleSpec['action'] {
+  if (action.type === 'run') return { ...action, command: prefix + action.command };
+  if (action.type !== 'steps') return action;
+  const steps = action.steps.map((step) => ({ ...step, command: prefix + step.command }));
+  return withStepTemplates({ ...action, steps }, rewrite);
 }
 
 function twoMeanings(module: string): SkeinError {

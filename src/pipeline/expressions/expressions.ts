@@ -61,8 +61,8 @@ export interface ExpressionContext {
     readonly file?: ItemFile;
   } & SpelledValue;
   /**
-   * Returns a digest of the files that match the patterns, or '' if none do. Only cache keys can
-   * use it.
+   * Returns a digest of the files that match the patterns, or '' if none do. Only cache keys and
+   * steps can use it.
    */
   readonly hashFiles?: (patterns: readonly string[]) => string;
 }
@@ -123,7 +123,7 @@ class MeteredEvaluator extends Evaluator {
  * The names and functions available to expressions, and the meter that counts their evaluation
  * steps.
  */
-class Scope {
+export class Scope {
   readonly #meter: Meter;
   readonly #names = new NameTable();
   readonly #functions: ReturnType<typeof meteredFunctions>;
@@ -289,7 +289,7 @@ function itemData(meter: Meter, item: ExpressionContext['item']): Value {
   return (map as LazyMap).requireExact('index');
 }
 
-function hashFilesFunction(meter: Meter, { hashFiles }: ExpressionContext): Functions {
+export function hashFilesFunction(meter: Meter, { hashFiles }: ExpressionContext): Functions {
   if (hashFiles === undefined) return {};
   return {
     [HASH_FILES.name]: (...patterns) => {

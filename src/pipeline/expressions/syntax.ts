@@ -31,6 +31,9 @@ export const contextNames = ['params', 'needs', 'env', 'run', 'item', 'matrix', 
 const laterNames: readonly string[] = ['inputs', 'secrets'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
+const statusCalls = statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 }));
+/** The names that are available in steps. */
+const stepNames: readonly string[] = [...contextNames, 'steps'];
 /** Hints for common mistakes, such as `and` instead of `&&`. */
 const slips: ReadonlyMap<string, string> = new Map([
   ...statusFunctions.map((name): [string, string] => [name, `write \`${name}()\``]),
@@ -38,7 +41,7 @@ const slips: ReadonlyMap<string, string> = new Map([
   ['or', 'write `||`'],
   ['not', 'write `!`'],
 ]);
-/** `hashFiles` returns a digest of files in the working directory. Only cache keys can use it. */
+/** `hashFiles` returns a digest of files in the working directory. Only cache keys and steps can use it. */
 export const HASH_FILES = { name: 'hashfiles', minArgs: 1, maxArgs: FILES_PER_MODULE_MAX };
 /** The usual spelling of each function. Calls are case-insensitive, as in GitHub Actions. */
 const functionNames: readonly string[] = [
@@ -120,10 +123,7 @@ export function parseExpression(text: string): Expr {
 
 /** Parses an `if` condition, which may also call status functions such as `success()`. */
 export function parseCondition(text: string): Expr {
-  return parseWith(
-    text,
-    statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 })),
-  );
+  return parseWith(text, statusCalls);
 }
 
 /** Parses an expression in a cache key, which may also call `hashFiles`. */
@@ -131,7 +131,21 @@ export function parseCacheKey(text: string): Expr {
   return parseWith(text, [HASH_FILES]);
 }
 
-function parseWith(text: string, more: readonly FunctionInfo[]): Expr {
+/** Parses an expression in a step, which may also read `steps` and call `hashFiles`. */
+export function parseStepExpression(text: string): Expr {
+  return parseWith(text, [HASH_FILES], stepNames);
+}
+
+/** Parses the `if` of a step. It accepts everything that any other expression may contain. */
+export function parseStepCondition(text: string): Expr {
+  return parseWith(text, [...statusCalls, HASH_FILES], stepNames);
+}
+
+function parseWith(
+  text: string,
+  more: readonly FunctionInfo[],
+  contexts: readonly string[] = contextNames,
+): Expr {
   const tokens = tokensOf(text);
   if (tokens.length <= 1)
     throw new ExpressionProblem(
@@ -143,9 +157,10 @@ function parseWith(text: string, more: readonly FunctionInfo[]): Expr {
     tokens,
     text,
     more.map(({ name }) => name),
+    contexts,
   );
   try {
-    return new Parser(wholeItems(tokens), [...contextNames], [...more]).parse();
+    return new Parser(wholeItems(tokens), [...contexts], [...more]).parse();
   } catch (error) {
     const offset =
       error instanceof ExpressionError ? offsetOf(text, error.pos.line, error.pos.column) : 0;
@@ -201,19 +216,30 @@ function wholeItems(tokens: readonly Token[]): Token[] {
 }
 
 /** Throws for an unknown context or function, with its position and a suggestion. */
-function checkNames(tokens: readonly Token[], text: string, more: readonly string[]): void {
+function checkNames(
+  tokens: readonly Token[],
+  text: string,
+  more: readonly string[],
+  contexts: readonly string[],
+): void {
   tokens.forEach((token, index) => {
     if (token.type !== TokenType.IDENTIFIER || tokens[index - 1]?.type === TokenType.DOT) return;
     const called = tokens[index + 1]?.type === TokenType.LEFT_PAREN;
     const known = called
       ? Object.hasOwn(wellKnownFunctions, token.lexeme.toLowerCase()) ||
         more.includes(token.lexeme.toLowerCase())
-      : (contextNames as readonly string[]).includes(token.lexeme);
+      : contexts.includes(token.lexeme);
     if (known) return;
     const offset = offsetOf(text, token.range.start.line, token.range.start.column);
     const shown = quote(called ? `${token.lexeme}()` : token.lexeme);
     if (laterNames.includes(token.lexeme))
       throw new ExpressionProblem(`${shown} is not available in this version`, offset);
+    if (!called && token.lexeme === 'steps')
+      throw new ExpressionProblem(
+        '`steps` is available only in the `steps` and `output-values` of a module',
+        offset,
+        "to pass a step's output to other modules, write `output-values: { NAME: ${{ steps.ID.outputs.NAME }} }`",
+      );
     if (called && statusFunctions.includes(token.lexeme.toLowerCase()))
       throw new ExpressionProblem(
         `${shown} can only be used in \`if\``,
@@ -222,10 +248,10 @@ function checkNames(tokens: readonly Token[], text: string, more: readonly strin
       );
     if (called && token.lexeme.toLowerCase() === HASH_FILES.name)
       throw new ExpressionProblem(
-        `${shown} can only be used in the \`key\` and \`restore-keys\` of \`cache\``,
+        `${shown} can only be used in steps, and in the \`key\` and \`restore-keys\` of \`cache\``,
         offset,
       );
-    const names = called ? [...functionNames, ...more] : contextNames;
+    const names = called ? [...functionNames, ...more] : contexts;
     const meant = called ? undefined : slips.get(token.lexeme);
     const hint =
       meant ??

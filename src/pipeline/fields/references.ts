@@ -8,6 +8,8 @@ import {
   parseCacheKey,
   parseCondition,
   parseExpression,
+  parseStepCondition,
+  parseStepExpression,
   parseTemplate,
   referencesOf,
   WHOLE_ITEM,
@@ -47,12 +49,23 @@ export interface Scope {
   readonly list: string;
   /** Every output that is an artifact, as `MODULE OUTPUT`. */
   readonly files: ReadonlySet<string>;
-  /** Whether the text is a cache key, the only place where `hashFiles()` is available. */
+  /** Whether the text is a cache key, where `hashFiles()` is available. */
   readonly isCacheKey?: true;
   /** Whether the module has source files for `hashFiles()` to read. */
   readonly hasSource?: boolean;
   /** The output names of each module that includes a reusable pipeline. */
   readonly parts: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Set in the `steps` and `output-values` of a module. */
+  readonly steps?: StepsScope;
+}
+
+interface StepsScope {
+  /** The IDs of the steps that have finished when the expression is evaluated. */
+  readonly earlier: ReadonlySet<string>;
+  /** The IDs of the step itself and of those after it. */
+  readonly later: ReadonlySet<string>;
+  /** Whether `hashFiles()` is available. */
+  readonly hasFiles: boolean;
 }
 
 export interface MatrixScope {
@@ -104,21 +117,23 @@ export function checkCondition(
   problems: Problems,
 ): void {
   try {
-    for (const reference of referencesOf(parseCondition(expression), expression)) {
-      if (reference.context === 'env')
+    const isOfModule = scope.steps === undefined;
+    const parsed = isOfModule ? parseCondition(expression) : parseStepCondition(expression);
+    for (const reference of referencesOf(parsed, expression)) {
+      if (isOfModule && reference.context === 'env')
         throw new ExpressionProblem(
           '`env` is not available in `if`, which is evaluated before the module is assigned to a node',
           reference.offset,
           'use params, or the outputs of a dependency',
         );
-      if (scope.item === 'file' && isLocalPath(reference))
+      if (isOfModule && scope.item === 'file' && isLocalPath(reference))
         throw new ExpressionProblem(
           'the local path of a file item is not available in `if`, which is evaluated before the file is fetched',
           reference.offset,
           'use item.name, item.stem, item.ext, item.relpath or item.dir',
         );
       // The leader evaluates conditions, and it has the whole list that the items do not get.
-      checkReference(reference, { ...scope, list: '' });
+      checkReference(reference, isOfModule ? { ...scope, list: '' } : scope);
     }
     const dotless = /\bitem\.ext\s*[!=]=\s*'([^.'][^']*)'/.exec(expression);
     if (scope.item === 'file' && dotless !== null)
@@ -176,8 +191,15 @@ export function checkTemplate(
 
 function faultOf(text: string, scope: Scope): ExpressionProblem | undefined {
   try {
-    const expression = scope.isCacheKey ? parseCacheKey(text) : parseExpression(text);
+    const parse = scope.isCacheKey ? parseCacheKey : parseExpression;
+    const expression = scope.steps === undefined ? parse(text) : parseStepExpression(text);
     for (const reference of referencesOf(expression, text)) checkReference(reference, scope);
+    if (scope.steps?.hasFiles === false && functionsOf(expression).includes(HASH_FILES.name))
+      throw new ExpressionProblem(
+        '`hashFiles()` is not available here',
+        Math.max(0, text.search(/hashfiles/i)),
+        'call it in a step, and write the result to "$SKEIN_OUTPUT"',
+      );
     if (scope.isCacheKey && !scope.hasSource && functionsOf(expression).includes(HASH_FILES.name))
       throw new ExpressionProblem(
         '`hashFiles()` has no files to hash, because the module has no source files',
@@ -192,10 +214,14 @@ function faultOf(text: string, scope: Scope): ExpressionProblem | undefined {
 }
 
 function checkReference({ context, path, offset }: Reference, scope: Scope): void {
-  switch (context as (typeof contextNames)[number]) {
+  switch (context as (typeof contextNames)[number] | 'steps') {
+    case 'steps':
+      return checkStep(path, offset, scope.steps!);
     case 'params':
       return checkParam(path, offset, scope);
     case 'env':
+      // Steps can set variables whose names are not known beforehand.
+      if (scope.steps !== undefined) return;
       if (path[0] === undefined)
         throw new ExpressionProblem(
           '`env` needs the name of a variable',
@@ -221,6 +247,23 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
     case 'needs':
       return checkNeeds(path, offset, scope);
   }
+}
+
+const stepProperties: ReadonlySet<string> = new Set(['outputs', 'outcome', 'conclusion']);
+
+function checkStep(
+  [id, property]: readonly (string | undefined)[],
+  offset: number,
+  { earlier, later }: StepsScope,
+): void {
+  if (id !== undefined && later.has(id))
+    throw new ExpressionProblem(
+      `step ${quote(id)} has not run yet`,
+      offset,
+      'a step can read only the steps before it',
+    );
+  known('step ID', id, earlier, offset);
+  known('step property', property, stepProperties, offset);
 }
 
 /** The properties of a file parameter that expressions can read without fetching the files. */

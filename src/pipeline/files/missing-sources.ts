@@ -6,7 +6,7 @@
 import { lstatSync } from 'node:fs';
 import path from 'node:path';
 import { hasExpression } from '../expressions/syntax.ts';
-import { commandOf } from '../fields/module/action/action.ts';
+import { commandOf, type PipelineAction } from '../fields/module/action/action.ts';
 import { programOf } from '../fields/module/action/shell.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
@@ -28,7 +28,7 @@ export function checkMissingSources(pipeline: Pipeline, source: FoundSource | un
   if (directory === null) return;
   const problems = new Problems(file, text);
   for (const module of pipeline.modules) {
-    const action = commandOf(module.action);
+    const action = firstCommandOf(module.action);
     if (action === undefined || programOf(action) !== undefined) continue;
     const within = path.posix.join(module.source ?? '', action.folder ?? '');
     if (hasExpression(within) || path.isAbsolute(within)) continue;
@@ -46,6 +46,15 @@ export function checkMissingSources(pipeline: Pipeline, source: FoundSource | un
     }
   }
   problems.throwIfAny();
+}
+
+/** Returns the command that runs before anything else could have created a file. */
+function firstCommandOf(action: PipelineAction): ReturnType<typeof commandOf> {
+  if (action.type !== 'steps') return commandOf(action);
+  const [first] = action.steps;
+  const isRequired =
+    first !== undefined && (first.condition ?? first.continueOnError) === undefined;
+  return isRequired ? { type: 'run', ...first } : undefined;
 }
 
 /** Returns a hint on how to include the file, or undefined if it is already included. */

@@ -7,7 +7,7 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import { isAsWritten } from '../../core/lib/spelled-numbers.ts';
 import {
   hasExpression,
-  parseCacheKey,
+  parseStepCondition,
   parseTemplate,
   referencesOf,
   type TemplatePart,
@@ -49,19 +49,23 @@ export function withWrittenNumbers(
   return Object.fromEntries(
     Object.entries(templates).map(([name, template]) => [
       name,
-      hasExpression(template)
-        ? parseTemplate(template)
-            .map((part) => withTexts(part, texts))
-            .join('')
-        : template,
+      templateWithWrittenNumbers(template, texts),
     ]),
   );
+}
+
+/** Does the same as `withWrittenNumbers` for one template. */
+export function templateWithWrittenNumbers(template: string, texts: Texts): string {
+  if (texts.size === 0 || !hasExpression(template)) return template;
+  return parseTemplate(template)
+    .map((part) => withTexts(part, texts))
+    .join('');
 }
 
 function withTexts(part: TemplatePart, texts: Texts): string {
   if (part.kind === 'literal') return part.text;
   let { text } = part;
-  const named = referencesOf(parseCacheKey(text), text)
+  const named = referencesOf(parseStepCondition(text), text)
     .filter(({ context, path }) => context === 'params' && path.length === 1)
     .toSorted((a, b) => b.offset - a.offset);
   for (const { path, offset } of named) {

@@ -16,7 +16,7 @@ export function pipelineSchema(): Record<string, unknown> {
     ...types.map(pipelineKeys).schema,
     ...exactlyOneOf('modules', 'jobs'),
     definitions: {
-      module: { ...types.map(moduleKeys).schema, ...exactlyOneOf('run', 'uses', 'call') },
+      module: { ...types.map(moduleKeys).schema, ...exactlyOneOf('run', 'steps', 'uses', 'call') },
     },
   };
   // Return a deep copy. The schema shares objects between fields, so a caller could otherwise

@@ -7,6 +7,7 @@ import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
 import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
+import { scriptOf } from '../../records/actions.ts';
 import { decodeServices } from '../../records/stored-services.ts';
 import type { ModulePhaseShown } from '../api.ts';
 import { nodeName, shownPhase } from '../client/views/views.ts';
@@ -58,8 +59,10 @@ export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
 /** Returns the names of a module's services, or none while the cell cannot keep their logs. */
 function declaredServices(state: CellState, module: ModuleRecord): readonly string[] {
   const { action } = specOf(module);
-  if (state.level < SERVICE_LOGS_LEVEL || !('command' in action)) return [];
-  return decodeServices({ command: action.command, env: {} }).services.map(({ name }) => name);
+  if (state.level < SERVICE_LOGS_LEVEL) return [];
+  // The script of a command or of steps begins with the stored form of its services.
+  const command = scriptOf(action) ?? '';
+  return decodeServices({ command, env: {} }).services.map(({ name }) => name);
 }
 
 function endedLog(

@@ -19,7 +19,7 @@ function Inside({ run, module }: { run: string; module: string }) {
   const { kind, command, variables, inputs, attempts, timeoutMs, graceMs } = known;
   return (
     <>
-      {kind === 'run' ? null : <p class="soft">Calls a function:</p>}
+      {kind === 'run' || kind === 'steps' ? null : <p class="soft">Calls a function:</p>}
       <pre tabIndex={0} aria-label="Command">
         {command}
       </pre>

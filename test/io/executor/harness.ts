@@ -19,6 +19,7 @@ import { textOf } from '../../../src/io/process-limits.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import type { Note } from '../../../src/ports/observer.ts';
+import type { StepSpec } from '../../../src/records/steps.ts';
 
 export const realClock: Clock = {
   now: () => performance.now(),
@@ -73,6 +74,25 @@ export function execution(action: ModuleAction, options: ExecutionOptions = {}):
 
 export function command(text: string, options?: ExecutionOptions): Execution {
   return execution({ type: 'run', command: text }, options);
+}
+
+/** @param list The steps. A string is a command with default settings. */
+export function steps(
+  list: readonly (string | Partial<StepSpec>)[],
+  options?: ExecutionOptions,
+): Execution {
+  const specs = list.map((step, index) => ({
+    id: '',
+    name: `step ${index + 1}`,
+    command: '',
+    expressions: {},
+    env: {},
+    condition: '',
+    continueOnError: '',
+    timeoutMinutes: '',
+    ...(typeof step === 'string' ? { command: step } : step),
+  }));
+  return execution({ type: 'steps', steps: specs, outputValues: {}, services: '' }, options);
 }
 
 export function registered(name: string, options?: ExecutionOptions): Execution {

@@ -18,6 +18,9 @@ export const ITEM_PATHS_TOOL = 'skein:item-paths';
  */
 export const LEVEL_3_TOOL = 'skein:level-3';
 
+/** The tool that a node advertises if it can run a module with `steps`. */
+export const STEPS_TOOL = 'skein:steps';
+
 /**
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.
@@ -26,6 +29,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [SOURCE_TOOL]: '',
   [ITEM_PATHS_TOOL]: '',
   [LEVEL_3_TOOL]: '',
+  [STEPS_TOOL]: '',
 };
 
 /** Whether a tool name is built in. No real program has such a name. */

@@ -101,6 +101,11 @@ const features: readonly VersionedFeature[] = [
     usage: ofModules((module) => (usesItemPaths(module) ? true : undefined)),
   },
   { since: 5, name: '`--resume`', usage: ({ resumes }) => resumes?.run },
+  {
+    since: 5,
+    name: '`steps`',
+    usage: ofModules(({ action }) => (action.type === 'steps' ? true : undefined)),
+  },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

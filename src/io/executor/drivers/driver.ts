@@ -10,6 +10,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Execution, LogPiece, Progress } from '../../../ports/executor.ts';
 import type { ModuleContext, ModuleFunction } from '../../../ports/module-function.ts';
 import type { Note } from '../../../ports/observer.ts';
+import type { ModuleExpressionContext } from '../shared/environment.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import type { Values } from '../shared/values.ts';
 import type { JobFactory, JobTools } from './job.ts';
@@ -65,6 +66,8 @@ export interface Task<Action extends ModuleAction = ModuleAction> {
   readonly env: Readonly<Record<string, string>>;
   /** Returns the results of the module's dependencies, as functions receive them. */
   readonly needs: () => ModuleContext['needs'];
+  /** Returns the values that expressions read, for a driver that evaluates some of them later. */
+  readonly expressionContext: () => ModuleExpressionContext;
   /** Runs the execution as a job of the driver's `JobFactory`, which then reports the result. */
   readonly startJob: (request: JobRequest) => Handle;
   /** Reports the result of an execution that ran in the node. Call it exactly once. */

@@ -44,8 +44,8 @@ export interface Job {
   readonly exclusive: boolean;
   /** The job's own process group, if it has one. It is killed when the supervisor exits. */
   readonly processGroup?: number | undefined;
-  /** The process groups of the job's services, which are killed likewise. */
-  readonly serviceGroups?: readonly number[];
+  /** The process groups of the job's services and steps, which are killed likewise. */
+  readonly otherGroups?: readonly number[];
   /** @param body The body of the `start` message, as JSON text. */
   start(body: string): void;
   /**
@@ -119,9 +119,9 @@ export function endWithLog(
 
 export function processGroupsOf(jobs: JobTools['jobs']): Set<number> {
   const groups = new Set<number>();
-  for (const { processGroup, serviceGroups = [] } of jobs.values()) {
+  for (const { processGroup, otherGroups = [] } of jobs.values()) {
     if (processGroup !== undefined) groups.add(processGroup);
-    for (const group of serviceGroups) groups.add(group);
+    for (const group of otherGroups) groups.add(group);
   }
   return groups;
 }

@@ -3,12 +3,14 @@ import { commandDriver } from './command/driver.ts';
 import type { ActionOf, Driver } from './driver.ts';
 import { functionDriver } from './function/driver.ts';
 import { registeredDriver } from './registered/driver.ts';
+import { stepsDriver } from './steps/driver.ts';
 
 /** The driver for each kind of action. The compiler rejects a kind that has none. */
 export const drivers: { readonly [Type in ModuleAction['type']]: Driver<ActionOf<Type>> } = {
   run: commandDriver,
   bundle: functionDriver,
   registered: registeredDriver,
+  steps: stepsDriver,
 };
 
 /** Calls `create` for every driver and returns the results by kind of action. */

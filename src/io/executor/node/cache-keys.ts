@@ -3,13 +3,13 @@
  * execution.
  */
 import { createHash } from 'node:crypto';
-import ignore from 'ignore';
 import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { EvaluateCacheKeys } from '../../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
+import { filePatternMatcher } from '../shared/file-patterns.ts';
 import { needsOf, portableItem } from './execution-message.ts';
 
 export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
@@ -65,20 +65,11 @@ function checkedKey(key: string): string {
  * @returns 64 hex digits, or '' if no file matches, as in GitHub Actions.
  */
 export function hashFiles({ inputs }: Execution, patterns: readonly string[]): string {
-  const wanted = ignore({ ignorecase: false }).add(patterns.map(fromTheTop));
+  const matches = filePatternMatcher(patterns);
   const files = inputs.find(({ variable }) => variable === SOURCE_VARIABLE)?.files ?? [];
-  const found = files.filter(({ path }) => wanted.ignores(path));
+  const found = files.filter(({ path }) => matches(path));
   if (found.length === 0) return '';
   const hash = createHash('sha256');
   for (const { cid } of found.toSorted((a, b) => (a.path < b.path ? -1 : 1))) hash.update(cid);
   return hash.digest('hex');
-}
-
-/**
- * Anchors a pattern at the working directory. Patterns use .gitignore syntax, so they would
- * otherwise match at any depth.
- */
-function fromTheTop(pattern: string): string {
-  const [, not = '', path = ''] = /^(!?)(?:\.?\/)*([^]*)$/.exec(pattern.trim()) ?? [];
-  return `${not}/${path}`;
 }

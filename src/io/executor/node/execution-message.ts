@@ -8,7 +8,7 @@ import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { LOST_FILES_TEXT, succeededNeed } from '../../../core/cell/state/dependency-results.ts';
 import type { ModuleContext } from '../../../ports/module-function.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
-import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
+import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../shared/environment.ts';
 import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
 import { inputPath } from '../workdir/working-directory.ts';
 import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
@@ -24,16 +24,34 @@ export function environmentOf(
   evaluate: EvaluateEnv | undefined,
   folderOf: () => string,
 ): Readonly<Record<string, string>> {
-  const { env, spec, params, runId, runName, item } = execution;
+  const { env, spec } = execution;
   const own = Object.keys(spec.env).length === 0 ? env : { ...env, ...spec.env };
   if (evaluate === undefined || !Object.values(own).some((value) => value.includes('${{')))
     return own;
-  return evaluate(own, {
+  return evaluate(own, expressionContextOf(execution, folderOf));
+}
+
+/** Returns the values that the expressions of an execution can read. */
+export function expressionContextOf(
+  execution: Execution,
+  folderOf: () => string,
+): ModuleExpressionContext {
+  const { spec, params, runId, runName, item } = execution;
+  return {
     params,
     needs: needsOf(execution),
     run: { id: runId, name: runName },
     ...(item === undefined ? {} : { item: evaluatedItem(item, spec, folderOf) }),
-  });
+  };
+}
+
+/** Returns the templates of the variables of a module and of its steps, under distinct keys. */
+export function variablesOf({ action, env }: ModuleSpec): Readonly<Record<string, string>> {
+  if (action.type !== 'steps') return env;
+  const ofSteps = action.steps.flatMap((step) =>
+    Object.values({ ...step.env, ...step.expressions }),
+  );
+  return { ...env, ...Object.fromEntries(ofSteps.entries()) };
 }
 
 /**

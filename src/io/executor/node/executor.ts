@@ -22,7 +22,14 @@ import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
-import { environmentOf, lostFilesOf, needsOf, outputsOf } from './execution-message.ts';
+import {
+  environmentOf,
+  expressionContextOf,
+  lostFilesOf,
+  needsOf,
+  outputsOf,
+  variablesOf,
+} from './execution-message.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 
 export interface ProcessExecutor extends Executor {
@@ -148,7 +155,7 @@ class NodeExecutor implements ProcessExecutor {
       active.outputs = outputsOf(execution, this.#init.evaluate);
       active.remark = [
         ...lostFilesOf(execution),
-        this.#init.remarkOn?.(execution.spec.env, needsOf(execution)) ?? '',
+        this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution)) ?? '',
       ]
         .filter((text) => text !== '')
         .join('; ');
@@ -158,6 +165,8 @@ class NodeExecutor implements ProcessExecutor {
         action,
         env,
         needs: () => needsOf(execution),
+        expressionContext: () =>
+          expressionContextOf(execution, () => this.#supervised.folderOf(active.id)),
         startJob: (request) => this.#supervised.start(active, request),
         end: (result) => this.#end(active, result),
       });

@@ -81,6 +81,7 @@ export class OutputLog {
   readonly #index = new LogIndexWriter();
   /** The number of bytes of output so far. */
   #length = 0;
+  #needsFile = false;
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #written = 0;
@@ -118,7 +119,7 @@ export class OutputLog {
 
   /** Whether the result can hold the whole log, so that no file has to be stored. */
   get #isShort(): boolean {
-    return this.tail.isWhole && this.#index.short !== undefined;
+    return !this.#needsFile && this.tail.isWhole && this.#index.short !== undefined;
   }
 
   get full(): boolean {
@@ -160,6 +161,11 @@ export class OutputLog {
     if (this.#finished || this.#problem !== '') return;
     this.#index.step(this.#length, Date.now(), boundary);
     this.#writeSoon();
+  }
+
+  /** Stores the log in a file however short it is, because the result will hold other lines. */
+  requireFile(): void {
+    this.#needsFile = true;
   }
 
   whenDrained(callback: () => void): void {

@@ -78,6 +78,9 @@ export type EvaluateEnv = (
   },
 ) => Record<string, string>;
 
+/** The values that the expressions of one execution can read. */
+export type ModuleExpressionContext = Parameters<EvaluateEnv>[1];
+
 /** Returns a note for the user about the values that `env` reads, or ''. */
 export type RemarkOnEnv = (
   env: Readonly<Record<string, string>>,

@@ -59,32 +59,46 @@ export function parseOutput(bytes: Uint8Array, values = new Map<string, string>(
   return checkValues(Object.fromEntries(values));
 }
 
-/**
- * Reads and parses a module's SKEIN_OUTPUT file. A missing file has no values. The module may have
- * replaced the file with anything, so this neither blocks on a pipe nor follows a symlink, and
- * accepts only a regular file.
- */
+/** Reads and parses a module's SKEIN_OUTPUT file. A missing file has no values. */
 export function readOutput(path: string, values?: Map<string, string>): ValuesResult {
+  const read = readModuleFile(path, 'SKEIN_OUTPUT');
+  if (!read.ok) return read;
+  return read.bytes.length === 0 ? { ok: true, values: {} } : parseOutput(read.bytes, values);
+}
+
+/**
+ * Reads a file that a module has written. A missing file is empty. The module may have replaced the
+ * file with anything, so this neither blocks on a pipe nor follows a symlink, and accepts only a
+ * regular file.
+ * @param name The file's name in error messages.
+ */
+export function readModuleFile(
+  path: string,
+  name: string,
+):
+  | { readonly ok: true; readonly bytes: Buffer }
+  | { readonly ok: false; readonly message: string } {
   let fd: number;
   try {
     fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { ok: true, values: {} };
-    return { ok: false, message: `SKEIN_OUTPUT cannot be read: ${(error as Error).message}` };
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT')
+      return { ok: true, bytes: Buffer.alloc(0) };
+    return { ok: false, message: `${name} cannot be read: ${(error as Error).message}` };
   }
   try {
     const info = fstatSync(fd);
-    if (!info.isFile()) return { ok: false, message: 'SKEIN_OUTPUT is no longer a regular file' };
-    if (info.size === 0) return { ok: true, values: {} };
+    if (!info.isFile()) return { ok: false, message: `${name} is no longer a regular file` };
+    if (info.size === 0) return { ok: true, bytes: Buffer.alloc(0) };
     if (info.size > OUTPUT_FILE_BYTES_MAX)
       return {
         ok: false,
-        message: `SKEIN_OUTPUT holds ${info.size} bytes; the limit is ${OUTPUT_FILE_BYTES_MAX}`,
+        message: `${name} holds ${info.size} bytes; the limit is ${OUTPUT_FILE_BYTES_MAX}`,
       };
     const bytes = Buffer.alloc(info.size);
-    return parseOutput(bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)), values);
+    return { ok: true, bytes: bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)) };
   } catch (error) {
-    return { ok: false, message: `SKEIN_OUTPUT cannot be read: ${(error as Error).message}` };
+    return { ok: false, message: `${name} cannot be read: ${(error as Error).message}` };
   } finally {
     closeSync(fd);
   }

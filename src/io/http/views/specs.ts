@@ -24,8 +24,10 @@ export const moduleDefinitionSchema = z
   .strictObject({
     runId: z.string(),
     module: z.string(),
-    kind: z.enum(['run', 'bundle', 'registered']),
-    command: z.string().meta({ description: 'The shell command, or the function and its file' }),
+    kind: z.enum(['run', 'bundle', 'registered', 'steps']),
+    command: z
+      .string()
+      .meta({ description: 'The shell command, the steps, or the function and its file' }),
     variables: z
       .array(
         z.strictObject({

@@ -99,7 +99,7 @@ function conditionOf(module: string, text: string, { params, standIns }: GivenPa
   }
 }
 
-function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined {
+export function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined {
   const node = fields.get('if');
   if (node === undefined) return undefined;
   const { span } = node;

@@ -300,7 +300,7 @@ function checkOutputExpressions(
     problems.add(span, `${label} cannot refer to ${quote(other.context)}`, {
       found: quote(pattern),
       allowed: 'expressions over params, matrix, item and git',
-      hint: 'unlike in GitHub Actions, `outputs` lists files; to pass a value, write NAME=VALUE to $SKEIN_OUTPUT',
+      hint: 'unlike in GitHub Actions, `outputs` lists files; to pass a value, write NAME=VALUE to $SKEIN_OUTPUT, or use `output-values` with steps',
     });
   else if (scope.item === 'file' && names.some(isLocalPath))
     problems.add(span, `${label} uses the item's path, which is outside the working directory`, {

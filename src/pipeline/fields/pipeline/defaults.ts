@@ -10,7 +10,10 @@ import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 
 const defaultsType = types.map({
-  run: { type: types.map(runSettingKeys), description: 'The defaults for modules with `run`.' },
+  run: {
+    type: types.map(runSettingKeys),
+    description: 'The defaults for modules with `run` or `steps`.',
+  },
 });
 
 /**

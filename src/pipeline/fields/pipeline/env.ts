@@ -1,11 +1,5 @@
-import {
-  checkEnv,
-  checkEnvValues,
-  envFileKey,
-  envType,
-  type Env,
-  type EnvDraft,
-} from '../module/env.ts';
+import { checkEnv, checkEnvValues, envFileKey, type Env, type EnvDraft } from '../module/env.ts';
+import { envType } from '../module/read-env.ts';
 import { valuesOf } from '../references.ts';
 import { definePipelineField } from './field.ts';
 

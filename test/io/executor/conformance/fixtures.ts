@@ -9,6 +9,7 @@ import {
   command,
   hasLaunchers,
   registered,
+  steps,
   withLaunchers,
   type ExecutionOptions,
 } from '../harness.ts';
@@ -91,6 +92,13 @@ export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>
       name: 'command started by a launcher',
       skip: hasLaunchers ? false : 'needs launchers',
       prepare: (executor) => withLaunchers(executor, 2),
+    },
+  ],
+  steps: [
+    {
+      ...shell,
+      name: 'steps',
+      execution: (behaviour, options) => steps(['true', scripts[behaviour], 'true'], options),
     },
   ],
   bundle: [

@@ -95,8 +95,8 @@ export class CommandJob implements Job {
     this.#services = specs && new Services({ id, specs, graceMs, log: this.#log, tools });
   }
 
-  get serviceGroups(): readonly number[] {
-    return this.#services?.groups ?? [];
+  get otherGroups(): readonly number[] {
+    return [...(this.#services?.groups ?? []), ...(this.#process?.groups ?? [])];
   }
 
   /** The ID of the command's process group, or undefined before it starts and after it ends. */
@@ -346,6 +346,8 @@ export class CommandJob implements Job {
       tail: tailAtEnd(this.#tailOf(process), code, message, began),
       ...memoryOf({ peak: (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0) }),
     };
+    if (process?.failedStep !== undefined && head.tail !== this.#log.tail.text())
+      this.#log.requireFile();
     // Dependents that run after a failure get the values that the command had set by then.
     const body = values ?? (began ? valuesAfterFailure(this.#files.output) : '{}');
     endWithLog(this.id, this.#log, JSON.stringify(head), body, this.#tools.onEnd, taken);

@@ -47,6 +47,8 @@ export interface CommandInit {
    * processes to kill.
    */
   readonly mark: string;
+  /** Whether other shells have the same mark, so that killing this one must not follow the mark. */
+  readonly sharesMark?: boolean;
   readonly log: Pick<OutputLog, 'append' | 'whenDrained'>;
   readonly tools: Pick<CommandTools, 'init' | 'shell' | 'pipes' | 'killer' | 'memory'> & {
     readonly launchers: Pick<Launchers, 'launch'>;
@@ -167,10 +169,7 @@ export interface StepFailure {
 }
 
 /** What a job runs: one shell, or a sequence of steps that behaves like one. */
-export interface CommandProcess extends Omit<
-  ShellProcess,
-  'pid' | 'memory' | 'ended' | 'killDescendants'
-> {
+export interface CommandProcess extends Omit<ShellProcess, 'pid' | 'memory' | 'ended'> {
   readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
   /** The process group of a single shell. */
   readonly pid?: number;
@@ -194,7 +193,8 @@ export class ShellProcess {
     this.pid = pid;
     this.#pipe = pipe;
     this.#progress = new ProgressFile(init.folder.env['SKEIN_PROGRESS'] ?? '');
-    this.#tree = treeOf(pid, init.mark);
+    const tree = treeOf(pid, init.mark);
+    this.#tree = init.sharesMark === true ? { ...tree, owns: () => false } : tree;
     this.#killer = init.tools.killer;
     this.#watch = init.tools.memory;
     this.#memory = this.#watch.begin(pid);
@@ -250,11 +250,6 @@ export class ShellProcess {
   /** Sends SIGKILL to the whole process tree, until no killable process is left. */
   async killTree(): Promise<void> {
     await this.#killer.kill(this.#tree);
-  }
-
-  /** Like `killTree`, but spares the module's processes that do not descend from this shell. */
-  async killDescendants(): Promise<void> {
-    await this.#killer.kill({ ...this.#tree, owns: () => false });
   }
 
   /** Returns the command's progress, or undefined if it has not changed since the last call. */

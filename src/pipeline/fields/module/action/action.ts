@@ -1,20 +1,26 @@
-/** Reads what a module runs: a command, a function in a file, or a registered function. */
+/** Reads what a module runs: a command, steps, a function in a file, or a registered function. */
 import type { ModuleAction } from '../../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../../core/lib/assert.ts';
 import { actionKinds, type ActionKind } from '../../../../records/actions.ts';
 import type { Json } from '../../../../records/json.ts';
+import { templatesOfSteps, withStepTemplates } from '../../../../records/steps.ts';
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { COMMAND_BYTES_MAX, NAME_LENGTH_MAX } from '../../../limits.ts';
-import { bytesOf, type Fields } from '../../../text/map-reader.ts';
+import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
+import type { Fields } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
-import { checkTemplate } from '../../references.ts';
+import { checkTemplate, valuesOf } from '../../references.ts';
 import * as types from '../../value-types.ts';
 import { defineField, type CompileContext } from '../field.ts';
 import { checkCommand, checkExpansion } from './check-command.ts';
+import { checkSteps } from './check-steps.ts';
 import { compileCommand } from './command.ts';
-import type { RunAction } from './run-action.ts';
+import { readCommand } from './read-command.ts';
+import type { RunAction, StepsAction } from './run-action.ts';
 import { checkServices, servicesKey, servicesToJson, type Service } from './services.ts';
 import { checkRunSettings, runKeys, runSettingKeys, type RunSettings } from './shell.ts';
+import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
+import { readSteps, stepsKeys, type StepsDraft } from './steps.ts';
 
 interface UsesAction {
   readonly type: 'uses';
@@ -25,6 +31,7 @@ interface UsesAction {
 
 export type PipelineAction =
   | RunAction
+  | StepsAction
   | UsesAction
   | { readonly type: 'call'; readonly function: string };
 
@@ -33,8 +40,9 @@ export interface Action {
 }
 
 export interface ActionDraft extends Action {
-  /** The position of the value of `run`, `uses` or `call`. */
+  /** The position of the value of `run`, `steps`, `uses` or `call`. */
   readonly actionSpan: Span;
+  readonly stepsDraft?: StepsDraft;
 }
 
 export const actionField = defineField({
@@ -42,9 +50,10 @@ export const actionField = defineField({
     run: {
       type: types.nonEmptyText(COMMAND_BYTES_MAX),
       description:
-        'The shell command to run. Each expression is passed as an environment variable, so its value is never run as code. A module has exactly one of `run`, `uses` and `call`.',
+        'The shell command to run. Each expression is passed as an environment variable, so its value is never run as code. A module has exactly one of `run`, `steps`, `uses` and `call`.',
       expressions: true,
     },
+    ...stepsKeys,
     ...runSettingKeys,
     services: servicesKey,
     uses: {
@@ -56,8 +65,9 @@ export const actionField = defineField({
   draft: (fields, problems, { keySpan, pipeline }): ActionDraft =>
     checkAction(fields, keySpan, pipeline.run, problems),
   read: (_fields, _problems, { action }): Action => ({ action }),
-  check({ action, actionSpan }, { scope, text, problems }) {
-    const command = commandOf(action);
+  check({ action, actionSpan, stepsDraft }, context) {
+    const { scope, text, problems } = context;
+    const command = shellActionOf(action);
     if (command === undefined) return;
     const check = (template: string, key: string): void =>
       checkTemplate(
@@ -67,8 +77,11 @@ export const actionField = defineField({
         { ...scope, label: `${scope.label}: ${key}` },
         problems,
       );
-    check(command.command, '`run`');
-    checkCommand(command, actionSpan, text, `${scope.label}: \`run\``, problems);
+    if (command.type === 'run') {
+      check(command.command, '`run`');
+      checkCommand(command, actionSpan, text, `${scope.label}: \`run\``, problems);
+    }
+    if (stepsDraft !== undefined) checkSteps(stepsDraft, actionSpan, context);
     for (const { name, run, ready } of command.services ?? [])
       for (const each of [run, ready]) {
         const key = `\`services\`: ${quote(name)}`;
@@ -78,7 +91,7 @@ export const actionField = defineField({
     if (command.folder !== undefined) check(command.folder, '`working-directory`');
   },
   rewrite({ action }, rename) {
-    const command = commandOf(action);
+    const command = shellActionOf(action);
     if (command === undefined) return {};
     const { services, folder } = command;
     const renamedService = (service: Service): Service => ({
@@ -88,18 +101,23 @@ export const actionField = defineField({
     });
     return {
       action: {
-        ...command,
-        command: renamedTemplate(command.command, rename),
+        ...(command.type === 'steps'
+          ? renamedSteps(command, rename)
+          : { ...command, command: renamedTemplate(command.command, rename) }),
         ...(services === undefined ? {} : { services: services.map(renamedService) }),
         ...(folder === undefined ? {} : { folder: renamedTemplate(folder, rename) }),
       },
     };
   },
   templates({ action }) {
-    const { command = '', folder = '', services = [] } = commandOf(action) ?? {};
-    return [command, folder, ...services.flatMap(({ run, ready }) => [run, ready])];
+    const { folder = '', services = [] } = shellActionOf(action) ?? {};
+    const own =
+      action.type === 'steps'
+        ? templatesOfSteps(compileSteps(action).spec)
+        : [commandOf(action)?.command ?? ''];
+    return [...own, folder, ...services.flatMap(({ run, ready }) => [run, ready])];
   },
-  compile: ({ action }, { bundles }) => compileAction(action, bundles),
+  compile: ({ action }, context) => compileAction(action, context),
   toJson: ({ action }) => actionToJson(action),
 });
 
@@ -119,6 +137,7 @@ export const callField = defineField({
 
 const kinds = {
   run: actionKinds.run,
+  steps: actionKinds.steps,
   uses: actionKinds.bundle,
   call: actionKinds.registered,
 } satisfies Record<PipelineAction['type'], unknown>;
@@ -136,6 +155,10 @@ export function kindOfAction(
 /** Returns the action if it is a shell command. */
 export function commandOf(action: PipelineAction): RunAction | undefined {
   return action.type === 'run' ? action : undefined;
+}
+
+function shellActionOf(action: PipelineAction): RunAction | StepsAction | undefined {
+  return action.type === 'steps' ? action : commandOf(action);
 }
 
 /** Returns the action if it is a `uses` that refers to a file, and undefined otherwise. */
@@ -161,67 +184,73 @@ function checkAction(
   problems: Problems,
 ): ActionDraft {
   const where = fields.where;
-  const given = ['run', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
+  const given = ['run', 'steps', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
   const [key, second] = given;
   if (key === undefined) {
-    problems.add(keySpan, `${where} has nothing to run`, { allowed: '`run`, `uses` or `call`' });
+    problems.add(keySpan, `${where} has nothing to run`, {
+      allowed: '`run`, `steps`, `uses` or `call`',
+    });
     return { action: NO_ACTION, actionSpan: keySpan };
   }
   if (second !== undefined)
     problems.add(fields.keySpan(second), `${where} has both ${quote(key)} and ${quote(second)}`, {
-      allowed: 'one of `run`, `uses` and `call`',
+      allowed: 'one of `run`, `steps`, `uses` and `call`',
     });
   const actionSpan = fields.get(key)?.span ?? keySpan;
+  if (key === 'steps') return stepsAction(fields, settings, problems);
+  if (fields.get('output-values') !== undefined)
+    problems.add(
+      fields.keySpan('output-values'),
+      `${fields.label('output-values')} can only be used with \`steps\``,
+      { hint: 'a command sets its output values by writing `NAME=value` lines to "$SKEIN_OUTPUT"' },
+    );
   const text = fields.text(key);
   if (text === undefined) return { action: NO_ACTION, actionSpan };
   const own = checkRunSettings(fields);
   const services = checkServices(fields, problems);
   for (const each of key === 'run' ? [] : runKeys)
     if (fields.get(each) !== undefined)
-      problems.add(fields.keySpan(each), `${fields.label(each)} can only be used with \`run\``);
+      problems.add(
+        fields.keySpan(each),
+        `${fields.label(each)} can only be used with \`run\` or \`steps\``,
+      );
   const action =
     key === 'run'
-      ? runAction(text, { ...settings, ...own }, services, fields)
+      ? runAction({ ...settings, ...own }, services, fields)
       : key === 'uses'
         ? usesAction(text, fields)
         : callAction(text, key, fields);
   return { action: action ?? NO_ACTION, actionSpan };
 }
 
+function stepsAction(fields: Fields, defaults: RunSettings, problems: Problems): ActionDraft {
+  const settings = { ...defaults, ...checkRunSettings(fields) };
+  const { folder } = settings;
+  const services = checkServices(fields, problems);
+  const stepsDraft = readSteps(fields, settings, problems);
+  const action: StepsAction = {
+    type: 'steps',
+    steps: stepsDraft.steps.map(({ step }) => step),
+    outputValues: valuesOf(stepsDraft.outputValues),
+    ...(services.length === 0 ? {} : { services, ...(folder === undefined ? {} : { folder }) }),
+  };
+  return { action, actionSpan: fields.keySpan('steps'), stepsDraft };
+}
+
 function runAction(
-  command: string,
   { shell = '', folder }: RunSettings,
   services: readonly Service[],
   fields: Fields,
 ): PipelineAction | undefined {
-  const node = fields.get('run');
-  if (node === undefined) return undefined;
-  if (command.trim() === '')
-    return fields.wrong(node, 'run', 'is empty', { allowed: 'a shell command' });
-  if (command.includes('\0') || !command.isWellFormed())
-    return fields.wrong(node, 'run', 'contains a NUL character or an unpaired surrogate');
-  const bytes = bytesOf(command);
-  if (bytes > COMMAND_BYTES_MAX)
-    return fields.wrong(node, 'run', `is ${bytes} bytes`, {
-      allowed: `at most ${COMMAND_BYTES_MAX} bytes`,
-      hint: 'move the command to a script file',
-    });
+  const command = readCommand(fields);
+  if (command === undefined) return undefined;
   return {
     type: 'run',
-    command: withPlainLineEnds(command),
+    command,
     ...(shell === '' ? {} : { shell }),
     ...(folder === undefined ? {} : { folder }),
     ...(services.length === 0 ? {} : { services }),
   };
-}
-
-/** Removes the `\r` of Windows line endings, which the shell would treat as part of the last word. */
-function withPlainLineEnds(command: string): string {
-  if (!command.includes('\r')) return command;
-  // Ignore carriage returns inside quotes, where they may be intended, as in `printf 'GET /
-  // HTTP/1.0\r\n'`.
-  const outside = command.replaceAll(/'[^']*'|"[^"\\]*(?:\\[^][^"\\]*)*"|\\[^\r]/g, '');
-  return /\r(?:\n|$)/.test(outside) ? command.replaceAll(/\r(?=\n|$)/g, '') : command;
 }
 
 function usesAction(text: string, fields: Fields): PipelineAction | undefined {
@@ -267,12 +296,17 @@ function callAction(name: string, key: string, fields: Fields): PipelineAction |
 
 function compileAction(
   action: PipelineAction,
-  bundles: CompileContext['bundles'],
+  { bundles, numbers }: CompileContext,
 ): { action: ModuleAction; env: Readonly<Record<string, string>> } {
   switch (action.type) {
     case 'run': {
       const { command, env } = compileCommand(action);
       return { action: { type: 'run', command }, env };
+    }
+    case 'steps': {
+      const { spec, env } = compileSteps(action);
+      const written = withStepTemplates(spec, (text) => templateWithWrittenNumbers(text, numbers));
+      return { action: { type: 'steps', ...written }, env };
     }
     case 'call':
       return { action: { type: 'registered', function: action.function }, env: {} };
@@ -291,9 +325,10 @@ function compileAction(
 function actionToJson(action: PipelineAction): Readonly<Record<string, Json>> {
   switch (action.type) {
     case 'run':
+    case 'steps':
       return {
-        run: action.command,
-        ...(action.shell === undefined ? {} : { shell: action.shell }),
+        ...(action.type === 'steps' ? stepsToJson(action) : { run: action.command }),
+        ...('shell' in action ? { shell: action.shell } : {}),
         ...(action.folder === undefined ? {} : { 'working-directory': action.folder }),
         ...(action.services === undefined ? {} : { services: servicesToJson(action.services) }),
       };

@@ -67,10 +67,10 @@ export function servicesToJson(services: readonly Service[]): Json {
 export function checkServices(fields: Fields, problems: Problems): readonly Service[] {
   const map = fields.map('services');
   if (map === undefined) return [];
-  if (fields.get('run') === undefined)
+  if ((fields.get('run') ?? fields.get('steps')) === undefined)
     problems.add(
       fields.keySpan('services'),
-      `${fields.label('services')} can only be used with \`run\``,
+      `${fields.label('services')} can only be used with \`run\` or \`steps\``,
     );
   if (map.entries.length > SERVICES_MAX)
     problems.add(map.span, `${fields.label('services')} has ${map.entries.length} entries`, {

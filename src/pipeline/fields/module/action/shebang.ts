@@ -44,14 +44,26 @@ export function interpreterOf(command: string): string | undefined {
  * @param program A command line with `{0}` in place of the script file.
  */
 export function asScriptFile(command: string, program = '{0}'): string {
+  // PowerShell treats a file with any other extension as a program.
+  const isPowerShell = /^(?:\S*\/)?pwsh(?:\.exe)?\s/.test(program);
+  const script = fromFirstLine(command).replace(/\n$/, '');
   let end = 'SKEIN_SCRIPT';
   while (command.includes(end)) end += '_';
   return [
-    'set -- "${SKEIN_OUTPUT%/*}/script"',
+    `set -- "\${SKEIN_OUTPUT%/*}/script${isPowerShell ? '.ps1' : ''}"`,
     `cat > "$1" <<'${end}'`,
-    fromFirstLine(command).replace(/\n$/, ''),
+    isPowerShell ? asPowerShellScript(script) : script,
     end,
     'chmod 700 "$1"',
     `exec ${program.replaceAll('{0}', '"$1"')}`,
   ].join('\n');
+}
+
+/**
+ * Makes an error end a PowerShell script, and makes the script exit with the code of its last
+ * program, as in GitHub Actions. The first statement shares the script's first line, so that line
+ * numbers in errors match the user's text.
+ */
+function asPowerShellScript(script: string): string {
+  return `$ErrorActionPreference = 'Stop'; ${script}\n\nif (Test-Path variable:LASTEXITCODE) { exit $LASTEXITCODE }`;
 }

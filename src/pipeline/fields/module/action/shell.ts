@@ -18,7 +18,7 @@ const named: Readonly<Record<string, string | undefined>> = {
   bash: undefined,
   sh: 'sh -e {0}',
   python: 'python3 {0}',
-  pwsh: `pwsh -command ". '{0}'"`,
+  pwsh: 'pwsh -NoProfile -NonInteractive -File {0}',
 };
 const FORM =
   'bash, sh, python, pwsh, or a command with {0} in place of the script file, such as `perl -w {0}`';

@@ -1,0 +1,36 @@
+/**
+ * The driver of `steps:` modules. The job is that of a command, with a sequence of shells in place
+ * of the single one.
+ */
+import { decodeServices } from '../../../../records/stored-services.ts';
+import type { JobHead } from '../../shared/messages.ts';
+import { CommandJob } from '../command/command-job.ts';
+import { commandEnvironment, commandToolsOf } from '../command/driver.ts';
+import type { ActionOf, Driver } from '../driver.ts';
+import { StepSequence, type StepsHead } from './step-sequence.ts';
+
+export const stepsDriver: Driver<ActionOf<'steps'>> = {
+  createRunner: ({ nodeName }) => ({
+    start({ execution, action, env, expressionContext, startJob }) {
+      const { services, env: own } = decodeServices({ command: action.services, env });
+      const head: Omit<StepsHead, keyof JobHead> = {
+        command: '',
+        env: commandEnvironment(execution, own, nodeName),
+        ...(services.length === 0 ? {} : { services }),
+        action,
+        context: expressionContext(),
+      };
+      return startJob({ head, body: JSON.stringify(execution.params) });
+    },
+  }),
+
+  createJobFactory(shared) {
+    const tools = commandToolsOf(shared);
+    return {
+      create(id, given) {
+        const head = given as StepsHead;
+        return new CommandJob(id, head, tools, (init) => new StepSequence(head, init, tools));
+      },
+    };
+  },
+};
