@@ -264,6 +264,7 @@ const exceptions = new Set([
   'src/web/new-run/file-upload.ts → src/core/lib/system-files.ts',
   'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
+  'src/web/overview/runs.tsx → src/core/lib/module-counts.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
 ]);
 

@@ -39,6 +39,8 @@ export interface Execution {
   readonly memory?: number;
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
+  /** Whether to keep the working directory if the module fails. */
+  readonly keepFailed?: boolean;
   /** The output values of each dependency, by module name. */
   readonly needs: Readonly<Record<string, Readonly<Record<string, Json>>>>;
   /**

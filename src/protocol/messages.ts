@@ -130,6 +130,7 @@ const clientRequest = union({
      */
     modules: added(0, values(count, LIST_LENGTH_MAX), []),
     by: added(5, actor),
+    keepFailed: added(5, flag),
   }),
   removeRun: struct({ run: count, write }),
   /**

@@ -118,6 +118,8 @@ export const runRest = struct({
    * parameter had its default. Only `skein run --resume` reads them.
    */
   paths: added(5, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
+  /** Whether nodes keep the working directories of failed modules. It is no part of cache keys. */
+  keepFailed: added(5, flag),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -1170,6 +1170,8 @@ export interface NodeApi {
     run: string,
     options?: Pick<SubmitOptions, 'by'> & {
       readonly failedOnly?: boolean;
+      /** Keeps the working directories of failed modules, even if the earlier run did not. */
+      readonly keepFailed?: boolean;
       readonly modules?: readonly string[];
       readonly requestKey?: string;
       readonly signal?: AbortSignal;

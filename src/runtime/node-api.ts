@@ -112,17 +112,25 @@ export class RuntimeNodeApi implements NodeApi {
     run: string,
     options: SubmitOptions & {
       readonly failedOnly?: boolean;
+      readonly keepFailed?: boolean;
       readonly modules?: readonly string[];
     } = {},
   ): Promise<SubmitAnswer> {
     const found = await this.#resolve(run);
-    const { failedOnly = false, modules: names = [], by } = options;
+    const { failedOnly = false, modules: names = [], by, keepFailed } = options;
     const modules = names.length === 0 ? [] : await this.#positions(found.runId, names);
     const requestKey = options.requestKey ?? this.#newKey();
     const answer = await this.#ofRun(found, (number) =>
       promise<{ runId: RunId; duplicate: boolean }>(options.signal, (done) =>
         this.#runtime.rerun(
-          { run: number, failedOnly, modules, requestKey, ...(by && { by }) },
+          {
+            run: number,
+            failedOnly,
+            modules,
+            requestKey,
+            ...(by && { by }),
+            ...(keepFailed === true && { keepFailed }),
+          },
           done,
         ),
       ),

@@ -81,13 +81,16 @@ test('a failed run: exit 1, the end of its output, nothing that steers the termi
     '00:00:00 FetchData started on node1',
     '00:00:00 FetchData requeued: node1 was lost',
     '00:00:00 FetchData started on node2 (attempt 2)',
-    '00:00:00 FetchData failed on node2 (attempt 2): exit code 3',
+    '00:00:00 FetchData failed on node2 (attempt 2)',
     '00:00:00 ProcessData skipped: FetchData failed',
-    'FAILED FetchData on node2: MODULE_EXIT exit code 3',
+    'FAILED FetchData on node2 (attempt 2): MODULE_EXIT exit code 3',
     '   | line one',
     '   | line two',
   ]);
-  assert.match(stdout, /Status: Failed\n.*\n {3}Modules: 4\n {3}Reason: FetchData failed\n/);
+  assert.match(
+    stdout,
+    /Status: Failed\n.*\n {3}Modules: 4 \(1 failed, 1 skipped, .*\)\n {3}Retry: /,
+  );
   const folded = await bed.run(['runs', 'watch', '7f01'], { env: { GITHUB_ACTIONS: 'true' } });
   assert.match(folded.stdout, /::group::output of FetchData\nline one\nline two\n::endgroup::/);
 });

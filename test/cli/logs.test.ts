@@ -194,7 +194,10 @@ test('run --logs shows what modules print between what becomes of them, then the
       stdout,
       /00:00:00 split started on node1\n[^]*split {2}\| hello\nsplit {2}\| half\n/,
     );
-    assert.match(stdout, /\nFAILED split on node1: MODULE_EXIT exit code 3\n\nPipeline Summary\n/);
+    assert.match(
+      stdout,
+      /\nFAILED split on node1: MODULE_EXIT exit code 3\n {3}Full log: .*\n\nPipeline Summary\n/,
+    );
     assert.equal(stdout.split('hello').length, 2);
   }
 });
@@ -353,4 +356,35 @@ test('lines that are written over are seen while they move, and their ends once'
   assert.deepEqual(print('unpacking … '), []);
   assert.deepEqual(after(1000), ['get | unpacking … \n']);
   assert.deepEqual(print('done\n'), ['get | done\n']);
+});
+
+test('--timestamps prefixes lines, steps are notes, and a log without times says so', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  const [begin, output] = printed(8, 1, 'node1', 'one\n--- step forged\n');
+  const step = { type: 'step', fence: 8, attempt: 1, name: 'make' } as const;
+  const times = [
+    { offset: 0, at: 1000 },
+    { offset: 4, at: 2500 },
+  ];
+  api.printed.set('split', [
+    begin!,
+    { ...step, number: 0, offset: 0, at: 0 },
+    // A stream that resumes repeats the boundaries at its position.
+    { ...step, number: 0, offset: 0, at: 0 },
+    { ...(output as Extract<LogEvent, { type: 'output' }>), times },
+    { ...step, number: 1, offset: 20, at: 3000, result: 'failure', exitCode: 2, durationMs: 3000 },
+  ]);
+  assert.deepEqual(await cli.run(['logs', runId, 'split']), {
+    code: 0,
+    stdout: 'one\n--- step forged\n',
+    stderr: '--- step make\n--- step make failed with exit code 2 after 3.0s\n',
+  });
+  assert.equal(
+    (await cli.run(['logs', runId, 'split', '--timestamps'])).stdout,
+    '1970-01-01T00:00:01.000Z one\n1970-01-01T00:00:02.500Z --- step forged\n',
+  );
+  api.printed.set('encode', printed(9, 1, 'node1', 'old\n', 'log\n'));
+  const old = await cli.run(['logs', runId, 'encode', '--timestamps']);
+  assert.equal(old.stdout, 'old\nlog\n');
+  assert.match(old.stderr, /^--- the log of attempt 1 has no timestamps: .*\n$/);
 });

@@ -153,7 +153,8 @@ scenario('foreach', { size: 3, slots: 2 }, async (cluster, step) => {
       assert.match(cli.stdout, /each started: 4 items/);
       assert.match(cli.stdout, /each \(1\) failed on /);
       assert.match(cli.stdout, /each \(3\) cancelled: each \(1\) failed \(fail-fast\)/);
-      assert.match(cli.stdout, /Reason: each \(1\) failed: MODULE_EXIT/);
+      assert.match(cli.stdout, /FAILED each \(1\) on \S+: MODULE_EXIT exit code/);
+      assert.equal(cli.stdout.split('FAILED').length, 2, 'the failure is reported once');
       const { runs } = await contact!.get<{ runs: readonly RunJson[] }>(
         '/api/v1/runs?consistency=strong',
       );

@@ -12,7 +12,11 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { memberId, nodeId } from '../../src/core/lib/ids.ts';
 import { decodeHello } from '../../src/io/libp2p/channels/hello.ts';
-import { commandAtLevel0, commandAtLevel } from '../../src/protocol/downgrade.ts';
+import {
+  commandAtLevel0,
+  commandAtLevel,
+  withoutLogDetails,
+} from '../../src/protocol/downgrade.ts';
 import { decodeBlob, encodeBlob } from '../../src/protocol/blob-codec.ts';
 import {
   decodeBeacon,
@@ -137,7 +141,7 @@ test('below level 3 nothing is said of the memory that executions take', () => {
   );
   assert.ok(told.length > 0);
   for (const command of told) {
-    assert.equal(commandAtLevel(command, 3), command);
+    assert.deepEqual(commandAtLevel(command, 3), withoutLogDetails(command));
     for (const level of [0, 1, 2])
       assert.doesNotMatch(JSON.stringify(commandAtLevel(command, level)), telling);
   }
@@ -150,10 +154,20 @@ test('below level 3 nothing is said of the memory that executions take', () => {
     'results',
   ]);
   for (const message of messages) {
-    assert.deepEqual(decodeWork(encodeWork(message, 3)), message);
+    assert.deepEqual(decodeWork(encodeWork(message, 3)), withoutLogDetails(message));
     for (const level of [0, 1, 2])
       assert.doesNotMatch(JSON.stringify(decodeWork(encodeWork(message, level))), telling);
   }
+});
+
+test('below level 5 results have no log index, failed step or kept directory', () => {
+  const details = /"(?:logIndex|index|step|keptDirectory)":/g;
+  const results = [...commands, ...workMessages].filter(({ type }) => type === 'results');
+  assert.equal(new Set(JSON.stringify(results).match(details)).size, 4);
+  for (const command of commands.filter(({ type }) => type === 'results'))
+    assert.doesNotMatch(JSON.stringify(commandAtLevel(command, 4)), details);
+  for (const message of workMessages.filter(({ type }) => type === 'results'))
+    assert.doesNotMatch(JSON.stringify(decodeWork(encodeWork(message, 4))), details);
 });
 
 test('from level 3 on messages of Raft leave out the nodes, which the receiver knows by the connection', () => {

@@ -16,6 +16,7 @@ import { LogFollower } from '../../src/runtime/logs/follower.ts';
 import type { ExecutionLog } from '../../src/runtime/logs/view.ts';
 import { partOfTail, placeInBlob, wholeCharacters } from '../../src/runtime/logs/stored.ts';
 import { SERVICE_VARIABLE, type Behaviour } from '../../sim/workload/behaviour.ts';
+import { INDEXED_VARIABLE } from '../../sim/ports/executor.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 import { FakeContext } from './fake-context.ts';
@@ -270,6 +271,35 @@ test("a service's log is copied with the module's, and outlives the node that wr
   assert.equal(reader.error, undefined);
   assert.match(reader.texts().join(''), /^db served \d+\n$/);
 });
+
+for (const [stored, durationMs] of [
+  ['in the result', 5000],
+  ['in a blob', 25_000],
+] as const)
+  test(`times and steps are the same live and from an index ${stored}`, () => {
+    const lab = new Lab('times', 3);
+    const worker = lab.begin({ kind: 'ok', durationMs }, { [INDEXED_VARIABLE]: '1' });
+    const [watcher, other] = lab.others(worker);
+    const read = (node: SimNode, options: LogOptions): LogEvent[] => {
+      const reader = new Reader(lab, node, lab.module, options);
+      lab.until('the end', () => reader.ended, 60_000, 50);
+      expectedLines(reader.texts()[0]!);
+      return reader.events;
+    };
+    const marksOf = (events: readonly LogEvent[]): unknown[] =>
+      events.flatMap<unknown>((event) =>
+        event.type === 'step' ? [event] : event.type === 'output' ? (event.times ?? []) : [],
+      );
+    const details = { timestamps: true, steps: true };
+    const live = marksOf(read(watcher!, { ...details, follow: true }));
+    assert.ok(live.length > durationMs / 200, `${live.length} marks`);
+    assert.partialDeepStrictEqual(live[0], { type: 'step', name: 'print', offset: 0 });
+    assert.deepEqual(marksOf(read(other!, details)), live);
+    assert.deepEqual(marksOf(read(other!, {})), []);
+    const [run] = lab.replica(lab.leader).state.runs.values();
+    const { log } = run!.modules[Number(lab.module.slice(1))]!.outcome!;
+    assert.equal(log?.index !== undefined, stored === 'in a blob');
+  });
 
 test('after a cut between reader and worker the reader goes on at its place', () => {
   const lab = new Lab('cut', 3);

@@ -3,6 +3,7 @@
  * ahead to the current state, so the tracker compares each event with its own state and reports
  * only changes.
  */
+import { isCounted } from '../../core/lib/module-counts.ts';
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
 import { timeOf, titleOf } from '../output/format.ts';
@@ -101,8 +102,9 @@ export class RunTracker {
   #expand(known: TrackedModule, items: number): void {
     if (this.#expanded.has(known.name)) return;
     this.#expanded.add(known.name);
-    if (items > 0) this.#count(known.phase, -1);
-    if (items > 0) this.#hidden.add(known.name);
+    if (isCounted({ items })) return;
+    this.#count(known.phase, -1);
+    this.#hidden.add(known.name);
     for (let item = 0; item < items; item++) this.#add(`${known.name}[${item}]`, 'ready');
   }
 

@@ -12,7 +12,7 @@ import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
-import { printDetached } from './run.ts';
+import { KEEP_FAILED_HELP, printDetached } from './run.ts';
 import { action, clientFor, collect, duration, withNode, type CommandContext } from '../command.ts';
 import { sendWrite } from '../client/write.ts';
 
@@ -22,6 +22,7 @@ interface RerunFlags extends EndpointFlags, ParamFlags {
   readonly detach?: boolean;
   readonly logs?: boolean;
   readonly out?: string;
+  readonly keepFailed?: boolean;
   readonly output: Format;
   readonly timeout?: number;
   readonly placeTimeout?: number;
@@ -65,6 +66,7 @@ export function addRerun(runs: DocumentedCommand, context: CommandContext): void
     .option('-d, --detach', 'Print the run ID and exit without following the run')
     .option('--logs', 'Stream the output of the modules')
     .option('--out <dir>', 'Download the final artifacts to this directory')
+    .option('--keep-failed', KEEP_FAILED_HELP)
     .addOption(outputOption())
     .addOption(
       new Option(
@@ -99,6 +101,7 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
     {
       body: {
         failedOnly: flags.failed === true,
+        ...(flags.keepFailed === true && { keepFailed: true }),
         ...(flags.module === undefined ? {} : { modules: flags.module }),
         ...(params === undefined ? {} : { params }),
       },

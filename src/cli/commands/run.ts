@@ -51,6 +51,9 @@ interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides, ResumeFla
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
 
+export const KEEP_FAILED_HELP =
+  'Keep the working directories of failed modules on their nodes, and print where they are';
+
 export const addRun: AddCommand = (program, context) => {
   const command = program
     .command('run <file>')
@@ -97,6 +100,7 @@ export const addRun: AddCommand = (program, context) => {
     )
     .option('-d, --detach', 'Print the run ID and exit without following the run')
     .option('--logs', 'Stream the output of the modules')
+    .option('--keep-failed', KEEP_FAILED_HELP)
     .option('--out <dir>', 'Download the final artifacts to this directory')
     .addOption(outputOption())
     .addOption(

@@ -5,6 +5,7 @@
 import { Option, type Command } from 'commander';
 import { paramText } from '../../core/cell/spec/param-text.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
+import { finishedCount } from '../../core/lib/module-counts.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RunExplanationJson, RunPausedJson } from '../../io/http/views/queue.ts';
 import { PAGE_LIMIT_MAX } from '../../io/http/limits.ts';
@@ -26,7 +27,6 @@ import { outputOption, printData, printList, printOne, type Format } from '../ou
 import {
   durationOf,
   explainedBlocks,
-  failureBlocks,
   memoryBlock,
   policyLine,
   summaryBlock,
@@ -44,6 +44,7 @@ import {
   type CommandContext,
 } from '../command.ts';
 import { sendWrite, withAdvice, withWrite, type WriteFlags } from '../client/write.ts';
+import { failureBlocks } from '../output/failures.ts';
 import { waitForRun } from './wait.ts';
 
 /** The default of `--limit`. */
@@ -195,7 +196,9 @@ export const addRuns: AddCommand = (program, context) => {
       .command('wait <run>')
       .document({
         summary: 'Wait for a run to finish',
-        details: ['The exit code is 0 if the run succeeded, and 1 if it failed or was cancelled.'],
+        details: [
+          'The exit code is 0 if the run succeeded, and 1 if it failed or was cancelled. The failures of a failed run are reported on stderr.',
+        ],
         examples: [
           ['Wait for up to an hour', 'skein runs wait 7f01 --timeout 1h'],
           ['Check whether a run has finished', 'skein runs wait 7f01 --no-wait'],
@@ -281,8 +284,7 @@ function runColumns(
     { head: 'PHASE', cell: (run) => run.phase },
     {
       head: 'MODULES',
-      cell: ({ modules }) =>
-        `${modules.succeeded + modules.failed + modules.cancelled + modules.skipped}/${modules.total}`,
+      cell: ({ modules }) => `${finishedCount(modules)}/${modules.total}`,
     },
     {
       head: 'DURATION',
@@ -537,8 +539,12 @@ async function wait(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCode>
     wait: flags.wait !== false,
     timeoutMs: flags.timeout,
   });
-  printOne(io, flags.output, found, `${found.shortId} ${found.phase}`, () =>
-    summaryBlock(found, io.now(), painter(hasColour(io, io.stdout))),
-  );
+  const report = (output: CliIo['stdout']): string => {
+    const paint = painter(hasColour(io, output));
+    return [...failureBlocks(found, paint), summaryBlock(found, io.now(), paint)].join('\n\n');
+  };
+  // Scripts read the one line on stdout, so the reasons for a failure go to stderr.
+  if (flags.output === 'name' && found.phase === 'failed') line(io.stderr, report(io.stderr));
+  printOne(io, flags.output, found, `${found.shortId} ${found.phase}`, () => report(io.stdout));
   return ending;
 }

@@ -3,22 +3,13 @@
  * summary.
  */
 import { memoryAdvice, memoryText } from '../../core/lib/memory-text.ts';
+import { countsText, isCounted } from '../../core/lib/module-counts.ts';
 import { secondsText } from '../../core/lib/seconds-text.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../../io/http/views/queue.ts';
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
-import { sanitize } from '../../terminal/sanitize.ts';
-import {
-  afterLastReturn,
-  clock,
-  estimate,
-  oneLine,
-  pausedText,
-  timeOf,
-  titleOf,
-  type Colour,
-} from './format.ts';
+import { clock, estimate, oneLine, pausedText, timeOf, type Colour } from './format.ts';
 import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
@@ -29,10 +20,7 @@ export type Paint = (colour: Colour, text: string) => string;
 const BLOCK_ROWS_MAX = 12;
 /** The maximum number of names shown for modules that are waiting for the same reason. */
 const GROUP_NAMES_SHOWN_MAX = 3;
-/** The maximum number of failed modules whose output is shown at the end of a run. */
-const FAILURES_SHOWN_MAX = 10;
 const ADVICE_SHOWN_MAX = 5;
-const TAIL_LINES_MAX = 20;
 const BAR_WIDTH = 10;
 
 /**
@@ -79,7 +67,8 @@ function transitionWords(
       // The note also starts with "cached", so drop the repetition.
       return `${paint('green', 'cached')}${why.replace(/^: cached(?=:)/, '')}`;
     case 'failed':
-      return `${paint('red', 'failed')}${on}${attempt}${why}`;
+      // The error is reported once, at the end of the run.
+      return `${paint('red', 'failed')}${on}${attempt}`;
     case 'cancelled':
       return `${paint('yellow', 'cancelled')}${why}`;
     case 'skipped':
@@ -192,14 +181,26 @@ export function durationOf(
 export function summaryBlock(run: RunJson, now: number, paint: Paint): string {
   const colour: Colour =
     run.phase === 'succeeded' ? 'green' : run.phase === 'failed' ? 'red' : 'yellow';
+  const cached = run.moduleList.filter((module) => module.phase === 'cached' && isCounted(module));
   const lines = [
     'Pipeline Summary',
     `   Status: ${paint(colour, words[run.phase])}`,
     `   Duration: ${clock(durationOf(run, now))}`,
-    `   Modules: ${run.modules.total}`,
+    `   Modules: ${countsText(run.modules, cached.length)}`,
   ];
-  if (run.reason !== '' && run.phase !== 'succeeded')
+  // The reason of a run that a module failed would repeat the report of that module.
+  const isExplained =
+    run.phase === 'failed' &&
+    run.moduleList.some(
+      ({ phase, continueOnError }) => phase === 'failed' && continueOnError !== true,
+    );
+  if (run.reason !== '' && run.phase !== 'succeeded' && !isExplained)
     lines.push(`   Reason: ${oneLine(run.reason)}`);
+  if (run.phase === 'failed')
+    lines.push(
+      `   Retry: skein runs rerun ${run.shortId} --failed`,
+      `   Retry with changed files: skein run FILE --resume ${run.shortId}`,
+    );
   return lines.join('\n');
 }
 
@@ -285,41 +286,4 @@ export function explainedBlocks({ groups }: RunExplanationJson): string[] {
       ...placementLines(group.placement),
     ].join('\n'),
   );
-}
-
-/**
- * Returns a block for each failed module, with the last lines of its output unless `tails` is
- * false.
- * @param groups Whether to fold the output with the `::group::` commands of GitHub Actions.
- */
-export function failureBlocks(
-  run: RunJson,
-  paint: Paint,
-  { groups = false, tails = true } = {},
-): string[] {
-  // Modules that failed the run come before those with `continue-on-error`.
-  const failed = run.moduleList
-    .filter((module) => module.phase === 'failed')
-    .toSorted((a, b) => Number(a.continueOnError ?? false) - Number(b.continueOnError ?? false));
-  const blocks = failed.slice(0, FAILURES_SHOWN_MAX).map((module) => {
-    const error =
-      module.error === null ? '' : `: ${module.error.code} ${oneLine(module.error.message)}`;
-    const title = `${paint('red', 'FAILED')} ${oneLine(titleOf(module))}${module.node === '' ? '' : ` on ${oneLine(module.node)}`}${error}${module.continueOnError === true ? ' (continue-on-error)' : ''}`;
-    const tail = tails
-      ? module.tail
-          .split('\n')
-          .map((text) => sanitize(afterLastReturn(text)).trimEnd())
-          .filter((text) => text !== '')
-          .slice(-TAIL_LINES_MAX)
-      : [];
-    if (tail.length === 0) return title;
-    return groups
-      ? [title, `::group::output of ${oneLine(titleOf(module))}`, ...tail, '::endgroup::'].join(
-          '\n',
-        )
-      : [title, ...tail.map((text) => `   | ${text}`)].join('\n');
-  });
-  if (failed.length > FAILURES_SHOWN_MAX)
-    blocks.push(`… and ${failed.length - FAILURES_SHOWN_MAX} more failed`);
-  return blocks;
 }

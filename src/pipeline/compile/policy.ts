@@ -3,15 +3,18 @@ import { runPolicy } from '../../core/cell/spec/policy.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { compileRunPolicy } from '../fields/pipeline/policy.ts';
 
-/** The values of `--priority` and `--max-parallel`. */
+/** The values of `--priority`, `--max-parallel` and `--keep-failed`. */
 export interface PolicyOverrides {
   readonly priority?: number | undefined;
   /** 0 removes any limit that the pipeline file sets. */
   readonly maxParallel?: number | undefined;
+  readonly keepFailed?: boolean | undefined;
 }
 
 /** Returns the run with the overrides applied to its policy. */
-export function withOverrides(spec: RunSpec, { priority, maxParallel }: PolicyOverrides): RunSpec {
+export function withOverrides(given: RunSpec, overrides: PolicyOverrides): RunSpec {
+  const { priority, maxParallel, keepFailed } = overrides;
+  const spec = keepFailed === true ? { ...given, keepFailed } : given;
   if (priority === undefined && maxParallel === undefined) return spec;
   const before = runPolicy(spec);
   const { policy: _policy, ...rest } = spec;

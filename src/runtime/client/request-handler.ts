@@ -214,6 +214,7 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
 export function levelOf(request: ClientRequest): number {
   if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
     return TABLES_LEVEL;
+  if (request.type === 'rerun' && request.keepFailed === true) return TABLES_LEVEL;
   if (isOfCells(request)) return 3;
   return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
     ? 1

@@ -38,6 +38,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     memory: item.memory ?? requiresOfClaim(template, item).memory,
     params: declaredParams(seenParams(spec, templateOf(item))),
     env: spec.env,
+    ...(spec.keepFailed === true && { keepFailed: true }),
     needs,
     ...(item.needEnds === undefined
       ? {}

@@ -1,4 +1,5 @@
 /** The Runs page: the recent history of each pipeline and a searchable list of all runs. */
+import { finishedCount } from '../../core/lib/module-counts.ts';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { now } from '../api/cluster.ts';
@@ -102,7 +103,7 @@ function Filters({ filter, found }: { filter: RunFilter; found: FoundRuns | unde
 function Row({ run, index }: { run: RunSummaryJson; index: number }) {
   const { shortId, name, modules, submittedAt, finishedAt } = run;
   const end = finishedAt === null ? now.value : Date.parse(finishedAt);
-  const done = modules.succeeded + modules.skipped;
+  const done = finishedCount(modules);
   return (
     <tr aria-rowindex={index + 2}>
       <td>

@@ -311,7 +311,7 @@ export class RunModel {
       const alike = withoutItem(words, this.titles[failure.module]!).replaceAll(/\d+/g, '0');
       const reason = failure.error?.message ?? failure.note;
       const mayFail = this.termsOf(failure.module)?.continueOnError === true;
-      const key = `${mayFail} ${failure.error?.code ?? ''} ${failure.exitCode ?? ''} ${alike}`;
+      const key = `${mayFail} ${failure.error?.code ?? ''} ${failure.exitCode ?? ''} ${failure.error?.step ?? ''} ${alike}`;
       const group = groups.get(key);
       if (group === undefined)
         groups.set(key, { first: failure, reason, words, mayFail, modules: [failure.module] });

@@ -412,9 +412,16 @@ function FailureOf({ model, group }: { model: RunModel; group: FailureGroup }) {
         {machines.length === 0 ? '' : ` on ${machines.join(', ')}`}
       </h2>
       <p>
+        {first.error?.step === undefined ? null : `In step "${first.error.step}": `}
         {reason}
         {mayFail ? <span class="soft"> · allowed to fail</span> : null}
       </p>
+      {first.error?.keptDirectory === undefined ? null : (
+        <p class="soft">
+          Working directory on {model.nodeOf(first.module)}:{' '}
+          <code>{first.error.keptDirectory}</code>
+        </p>
+      )}
       {first.tail === '' ? null : <Lines lines={linesOf(first.tail).slice(-FAILURE_LINES)} />}
     </article>
   );

@@ -353,6 +353,40 @@ test('modules that are named are executed again with all that need them, the res
   assert.equal(cell.refusal({ ...more, requestKey: 'k4' }), 'MODULE_NOT_FOUND');
 });
 
+test('keepFailed is set by a rerun, and does not change cache keys', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const run = done(cell, session, 'x');
+  const command = { type: 'rerun', run, failedOnly: false, modules: [], keepFailed: true } as const;
+  const reply = cell.apply({ ...command, requestKey: 'again' });
+  assert.ok(reply.type === 'run');
+  assert.equal(cell.state.runs.get(reply.run)!.spec.keepFailed, true);
+  cell.result(reply.run, 0, cell.claim(reply.run, 0, session), succeeded({ seed: 'x' }));
+  assert.equal(cell.claim(reply.run, 1, session), 0);
+  assert.equal(cell.module(reply.run, 1).reusedFrom, run);
+});
+
+test('the log index and the failed step of every attempt survive a snapshot', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const run = cell.submit([module('flaky', [], { retry: { attempts: 2, backoffMs: 0 } })]);
+  const error = { code: 'MODULE_EXIT', message: 'no', step: 'make', keptDirectory: '/kept' };
+  const blob = { cid: 'b' as Cid, size: 9 };
+  const log = { ...blob, cut: 0, cutAt: 0, index: blob };
+  cell.result(run, 0, cell.claim(run, 0, session), { ...failed(), log, logIndex: '0 1\n' });
+  cell.result(run, 0, cell.claim(run, 0, session), { ...failed(), error, logIndex: '0 2\n' });
+  const { header, runs } = toSections(cell.state);
+  const restored = fromSections(
+    header,
+    runs.map(({ encode }) => encode()),
+    hooks,
+  ).runs.get(run)!;
+  const { outcome, executions } = restored.modules[0]!;
+  assert.deepEqual(outcome, { ...failed(), error, logIndex: '0 2\n' });
+  assert.deepEqual([executions[0]?.log, executions[0]?.logIndex], [log, '0 1\n']);
+  assert.equal(restored.tailsLength, cell.state.runs.get(run)!.tailsLength);
+});
+
 test('with failedOnly what succeeded is taken over, and told', () => {
   const cell = new TestCell();
   const session = cell.open('a');

@@ -7,10 +7,12 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import * as fc from 'fast-check';
+import { LogIndexReader, type LogMark } from '../../../src/core/lib/log-index.ts';
 import { truncationMarker } from '../../../src/core/lib/truncation-marker.ts';
 import { wholeCharacters } from '../../../src/runtime/logs/stored.ts';
 import {
   OutputLog,
+  readIndexedLog,
   readLog,
   type LiveLog,
   type LogSizes,
@@ -165,6 +167,62 @@ test('a disk that does not take it ends the log, not the output', async (t) => {
   assert.equal(await log.finish(), undefined);
   assert.match(log.problem, /ENOENT/);
   assert.ok(log.tail.text().endsWith('line\n'));
+});
+
+function marksIn(index: string): LogMark[] {
+  const reader = new LogIndexReader();
+  reader.add(index);
+  return reader.marks;
+}
+
+test('steps add nothing to the output, and a short index needs no file', (t) => {
+  const { log, folder } = bed(t);
+  const end = { result: 'failure', exitCode: 2, durationMs: 5 } as const;
+  const forged = '0 0 ["forged"]\n';
+  log.beginStep('make');
+  log.append(Buffer.from(forged));
+  log.endStep('make', end);
+  assert.ok(log.endWithoutFile());
+  assert.deepEqual([log.tail.text(), readdirSync(folder)], [forged, []]);
+  assert.deepEqual(
+    marksIn(log.shortIndex).flatMap(({ offset, step }) => (step ? [[offset, step]] : [])),
+    [
+      [0, { name: 'make' }],
+      [forged.length, { name: 'make', end }],
+    ],
+  );
+});
+
+test('a long index is a file that can be read live, and counts the output before truncation', async (t) => {
+  const { log, live } = bed(t);
+  log.beginStep('silent');
+  const liveIndex = async (): Promise<string> =>
+    live() === undefined ? '' : (await readIndexedLog(live()!, 0, 100, 0)).index!;
+  while ((await liveIndex()) === '') await new Promise((resolve) => setTimeout(resolve, 20));
+  for (let at = 0; at < 100; at++) {
+    await write(log, Buffer.from(`${'x'.repeat(199)}\n`), 200);
+    log.beginStep(`step ${at}`);
+  }
+  const kept = await log.finish();
+  assert.ok(kept!.cut > 0 && log.shortIndex === '');
+  assert.deepEqual(
+    marksIn(readFileSync(kept!.indexPath!, 'utf8')).flatMap(({ offset, step }) =>
+      step ? [offset] : [],
+    ),
+    Array.from({ length: 101 }, (_, at) => 200 * at),
+  );
+});
+
+test('the result of a command has its times, and Python is unbuffered unless the module says otherwise', async (t) => {
+  const { run } = bench(t);
+  const before = Date.now();
+  const { tail, logIndex } = await run(command('echo "[$PYTHONUNBUFFERED]"'));
+  assert.equal(tail, `[${process.env['PYTHONUNBUFFERED'] ?? '1'}]\n`);
+  const [{ at } = { at: 0 }] = marksIn(logIndex!);
+  assert.ok(at >= before && at <= Date.now());
+  const env = { PYTHONUNBUFFERED: '' };
+  assert.equal((await run(command('echo "[$PYTHONUNBUFFERED]"', { env }))).tail, '[]\n');
+  assert.equal((await run(command('true'))).logIndex, undefined);
 });
 
 class Shelf implements BlobFileStore {

@@ -64,7 +64,7 @@ export function* prepareRerun(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec: withoutResumes(spec),
+      spec: withoutResumes(command.keepFailed === true ? { ...spec, keepFailed: true } : spec),
       requestKey: command.requestKey,
       at: timeAfter(state, command.now),
       revision: index,

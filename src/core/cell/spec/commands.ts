@@ -250,6 +250,8 @@ export function commandShape(parts: CommandParts) {
       modules: added(0, values(count, MODULES_PER_RUN_MAX), []),
       legacyKeys,
       by,
+      /** Sets `keepFailed` in the spec of the new run. */
+      keepFailed: added(5, flag),
     }),
     /** Records copies of files that were created or lost after their result was recorded. */
     holders: struct({ now: time, items: list(holderItem, ITEMS_PER_ENTRY_MAX) }),

@@ -31,6 +31,7 @@
  *    - Runs record the git checkout that they were submitted from.
  *    - Services have their own logs, and fail a module with MODULE_SERVICE.
  *    - Runs may resume an earlier run. Outputs may contain expressions, and list exact paths.
+ *    - Results have a log index and name the failed step, and runs have `keepFailed`.
  */
 export const LEVEL = 5;
 

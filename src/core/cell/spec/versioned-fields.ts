@@ -94,6 +94,11 @@ const features: readonly VersionedFeature[] = [
       foreach?.source.type === 'value' ? foreach.source.matrix : undefined,
     ),
   },
+  {
+    since: 5,
+    name: '`--keep-failed`',
+    usage: ({ keepFailed }) => (keepFailed === true ? true : undefined),
+  },
   ...executionFeatures.map(({ name, usage }) => ({ since: 3, name, usage: ofModules(usage) })),
   {
     since: 5,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { assert } from '../../../core/lib/assert.ts';
 import type { Hook, HookTools, Variables } from '../hooks/hook.ts';
 import { hookFactories } from '../hooks/registry.ts';
-import type { JobHead, StagedFile } from '../shared/messages.ts';
+import type { EndHead, JobHead, StagedFile } from '../shared/messages.ts';
 import {
   executionDirectoryPath,
   makeExecutionDirectory,
@@ -14,9 +14,13 @@ import {
 /** All executions share this abort reason, because capturing a stack trace is expensive. */
 const ENDED = new DOMException('the execution has ended', 'AbortError');
 
+/** The codes of executions that were stopped without having failed. */
+const STOPPED_CODES: ReadonlySet<string> = new Set(['MODULE_CANCELLED', 'MODULE_FENCED']);
+
 export class JobFiles {
   readonly #id: number;
   readonly #tools: HookTools;
+  readonly #keepAs: string | undefined;
   readonly #hooks: Hook[] = [];
   #folder: ExecutionDirectory | undefined;
   #preparing: AbortController | undefined;
@@ -27,6 +31,7 @@ export class JobFiles {
   constructor(id: number, head: JobHead, tools: HookTools, factories = hookFactories) {
     this.#id = id;
     this.#tools = tools;
+    this.#keepAs = head.keepAs;
     for (const create of factories) {
       const hook = create(head, id, tools);
       if (hook !== undefined) this.#hooks.push(hook);
@@ -132,6 +137,25 @@ export class JobFiles {
   /** Makes the hooks abandon optional work, such as packing caches. */
   hurry(): void {
     for (const hook of this.#hooks) hook.hurry?.();
+  }
+
+  /**
+   * With `--keep-failed`, moves the working directory of a failed module out of the execution's
+   * directory. A success deletes what an earlier attempt left. Call it before `end`.
+   * @param code The execution's error code, or '' on success.
+   */
+  keepIfFailed(code: string): Pick<EndHead, 'keptDirectory'> {
+    const [name, folder, { kept }] = [this.#keepAs, this.#folder, this.#tools];
+    if (name === undefined || folder === undefined || kept === undefined || this.#busy) return {};
+    try {
+      if (code === '') kept.discard(name);
+      if (!code.startsWith('MODULE_') || STOPPED_CODES.has(code)) return {};
+      const keptDirectory = kept.keep(folder.work, name);
+      return keptDirectory === undefined ? {} : { keptDirectory };
+    } catch {
+      // The module may have deleted its working directory. Its own error is the one to report.
+      return {};
+    }
   }
 
   /**

@@ -4,6 +4,7 @@
  */
 import type { ErrorCode } from '../../../errors.ts';
 import type { CachedHead, CheckpointTaken, JobHead, StagedFile } from '../shared/messages.ts';
+import type { KeptDirectories } from '../workdir/kept-directories.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 
 /** Environment variables that a hook adds to an execution. */
@@ -38,6 +39,8 @@ export interface Hook {
 
 /** The services that the supervisor offers to hooks. */
 export interface HookTools {
+  /** The working directories of failed modules. Without it, none is kept. */
+  readonly kept?: KeptDirectories;
   /** The supervisor's directory, in which hooks stage files for the node. */
   readonly folder: string;
   /** Reports to the node that a cache was packed, or that packing or unpacking failed. */

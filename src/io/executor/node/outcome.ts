@@ -3,6 +3,7 @@
  * so every field is checked.
  */
 import { errorCodes } from '../../../errors.ts';
+import { moduleError } from '../../../core/cell/spec/module-error.ts';
 import type { Outcome } from '../../../core/cell/spec/types.ts';
 import { ERROR_MESSAGE_BYTES_MAX, STEP_NAME_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
@@ -43,9 +44,9 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
     const message = typeof head.message === 'string' ? head.message : '';
     const values = checked.ok ? checked.values : {};
     const outcome = { ...failed(code, message, exitCode, tail, own), values };
-    return typeof head.step === 'string' && head.step !== ''
-      ? { ...outcome, error: { ...outcome.error!, step: clipText(head.step, STEP_NAME_BYTES_MAX) } }
-      : outcome;
+    const step = textOf(head.step, STEP_NAME_BYTES_MAX);
+    const keptDirectory = textOf(head.keptDirectory, ERROR_MESSAGE_BYTES_MAX);
+    return { ...outcome, error: moduleError(code, outcome.error!.message, step, keptDirectory) };
   }
   if (!checked.ok) return failed('MODULE_OUTPUT', checked.message, exitCode, tail, own);
   return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
@@ -61,6 +62,10 @@ export function withRemark(outcome: Outcome, remark: string): Outcome {
   if (error === null) return { ...outcome, remark };
   const message = clipText(`${error.message} (${remark})`, ERROR_MESSAGE_BYTES_MAX);
   return error.code.startsWith('MODULE_') ? { ...outcome, error: { ...error, message } } : outcome;
+}
+
+function textOf(reported: unknown, bytesMax: number): string {
+  return typeof reported === 'string' ? clipText(reported, bytesMax) : '';
 }
 
 function memoryOf(reported: unknown): Pick<Outcome, 'memoryUsed'> {

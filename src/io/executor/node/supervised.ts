@@ -14,6 +14,7 @@ import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './ac
 import type { ExecutorInit } from './executor-init.ts';
 import { recordAll, recordCaches, type BlobFileStore } from './files.ts';
 import { directorySize } from '../workdir/directory-size.ts';
+import { keptName } from '../workdir/kept-directories.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { storeCheckpoint } from './store-checkpoint.ts';
 import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE } from '../shared/limits.ts';
@@ -124,6 +125,9 @@ export class SupervisedExecutions {
         ...request.head,
         ...headOf(execution.spec),
         ...(active.outputs === undefined ? {} : { outputs: active.outputs }),
+        ...(execution.keepFailed === true && {
+          keepAs: keptName(execution.runId, execution.spec.name, execution.module),
+        }),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
       };

@@ -107,3 +107,12 @@ export const LOG_TIME_GAP_MS = 10;
 export const LOG_TIMES_PER_GAP = 16_384;
 /** A longer step name is truncated in logs and errors. */
 export const STEP_NAME_BYTES_MAX = 200;
+
+/** Working directories that `--keep-failed` keeps on one node; the oldest is deleted. @limit results */
+export const KEPT_DIRECTORIES_MAX = 100;
+/** Working directories that `--keep-failed` keeps for one run on one node. @limit results */
+export const KEPT_DIRECTORIES_PER_RUN_MAX = 20;
+/** How long `--keep-failed` keeps a working directory. @limit results */
+export const KEPT_DIRECTORY_AGE_MS_MAX = 7 * 24 * 60 * 60 * 1000;
+/** How often kept directories are checked against their limits and the free disk space. */
+export const KEPT_DIRECTORIES_CHECK_MS = 10_000;

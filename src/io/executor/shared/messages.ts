@@ -53,6 +53,8 @@ export interface JobHead {
   readonly outputs: readonly ResolvedOutput[];
   /** Whether outputs are also collected when the module fails. */
   readonly outputsOnFailure?: boolean;
+  /** The name under which the working directory is kept if the module fails. */
+  readonly keepAs?: string;
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
 }
@@ -182,6 +184,8 @@ export interface EndHead {
   readonly memory?: number;
   /** The name of the step that failed, if the module has steps. */
   readonly step?: string;
+  /** The path to which the working directory of a failed module was moved. */
+  readonly keptDirectory?: string;
 }
 
 /**

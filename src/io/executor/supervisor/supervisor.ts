@@ -23,6 +23,7 @@ import type { Job, JobEnd, JobFactory, JobTools } from '../drivers/job.ts';
 import { forEachDriver, sweepDrivers } from '../drivers/registry.ts';
 import {
   FILES_PER_LINE,
+  KEPT_DIRECTORIES_CHECK_MS,
   LINE_LENGTH_MAX,
   PROGRESS_READ_MS,
   TIMER_MS_MAX,
@@ -45,6 +46,7 @@ import { PipePool } from '../process/output-pipe.ts';
 import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
 import { StopSignals } from '../process/stop-signals.ts';
+import { KeptDirectories } from '../workdir/kept-directories.ts';
 import { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
 import { supervisorDirectoryPath } from '../workdir/working-directory.ts';
 
@@ -72,7 +74,10 @@ class Supervisor {
       (kind: string) =>
       (id: number, head: object = {}): void =>
         writer.send(kind, id, JSON.stringify(head));
+    const kept = new KeptDirectories(init.workDir);
+    setInterval(() => void kept.prune(), KEPT_DIRECTORIES_CHECK_MS).unref();
     this.#tools = {
+      kept,
       init,
       folder,
       root,

@@ -30,6 +30,7 @@ export async function rerunSubmission(
   blobs: NodeBlobs,
   run: string,
   params: Readonly<Record<string, Json>>,
+  keepFailed = false,
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { runId, shortId, phase } = await api.summary(run);
   if (!isFinalPhase(phase))
@@ -52,6 +53,7 @@ export async function rerunSubmission(
     from: runId,
     priority,
     maxParallel: parallelMax,
+    keepFailed: keepFailed || spec.keepFailed === true,
   };
   return new Uint8Array(Buffer.from(JSON.stringify(body)));
 }

@@ -202,6 +202,11 @@ export const runSpecSchema = z
 export const CID_EXAMPLE = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
 const textExample = { pipeline: 'modules: { hello: { run: echo hello } }' };
 
+const keepFailedSchema = z
+  .boolean()
+  .exactOptional()
+  .meta({ description: 'Keep the working directories of failed modules on their nodes' });
+
 /** A submission that consists only of the text of a pipeline file. */
 export const pipelineBodySchema = z
   .strictObject({
@@ -228,6 +233,7 @@ export const pipelineBodySchema = z
       .max(PARALLEL_MAX)
       .optional()
       .meta({ description: 'Overrides the limit in the pipeline file; 0 means no limit' }),
+    keepFailed: keepFailedSchema,
   })
   .meta({ examples: [textExample] });
 
@@ -266,8 +272,9 @@ export const rerunBodySchema = z
     }),
     params: record(json, pipeline.PARAMS_MAX).exactOptional().meta({
       description:
-        'Rerun everything with these parameter values. Cannot be combined with the other fields',
+        'Rerun everything with these parameter values. Cannot be combined with `failedOnly` or `modules`',
     }),
+    keepFailed: keepFailedSchema,
   })
   .nullish()
   .meta({ examples: [{ failedOnly: true }] });

@@ -157,8 +157,8 @@ export function buildServer(init: HttpInit): FastifyInstance {
     api: init.api,
     streams,
     httpUrl,
-    again: async (run, params) =>
-      readSubmission(await rerunSubmission(init.api, init.blobs, run, params), init),
+    again: async (run, params, keepFailed) =>
+      readSubmission(await rerunSubmission(init.api, init.blobs, run, params, keepFailed), init),
   });
   void app.register(async (scope) =>
     submitRoutes(scope, {

@@ -24,7 +24,7 @@ import {
   LIMITS_SHOWN_MAX,
   RUNS_IN_QUEUE_SHOWN_MAX,
 } from '../../limits.ts';
-import { nodeName } from './views.ts';
+import { nodeName, shownCount } from './views.ts';
 
 /**
  * Returns the queue summary.
@@ -33,7 +33,7 @@ import { nodeName } from './views.ts';
 export function queueView(state: CellState, now: number): QueueView {
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
-    runs.reduce((sum, run) => sum + countOf(run, phase), 0);
+    runs.reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
   const waitingRuns = runs.flatMap((run): WaitingRun[] =>
     groupReason(state, run).map(({ text }) => {
@@ -77,7 +77,7 @@ function priorities(runs: readonly RunRecord[]): PriorityView[] {
   for (const run of runs) {
     if (!hasOwnPriorities(run.spec))
       for (const phase of ['waiting', 'ready', 'claimed'] as const)
-        add(runPolicy(run.spec).priority, phase, countOf(run, phase));
+        add(runPolicy(run.spec).priority, phase, shownCount(run, phase));
     else
       for (const module of run.modules)
         if (module.phase === 'waiting' || module.phase === 'ready' || module.phase === 'claimed')

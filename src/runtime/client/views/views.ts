@@ -74,9 +74,13 @@ export function shownPhase(phase: ModulePhase, record?: ModuleRecord): ModulePha
   return phase === 'claimed' || phase === 'expanded' ? 'running' : phase;
 }
 
+/** Counts the modules in a phase. A `foreach` module is not counted in addition to its items. */
+export function shownCount(run: RunRecord, phase: ModulePhase): number {
+  return countOf(run, phase) - hiddenIn(run, phase);
+}
+
 export function runSummary(state: CellState, run: RunRecord): RunSummary {
-  // A `foreach` module is not counted in addition to its items.
-  const count = (phase: ModulePhase): number => countOf(run, phase) - hiddenIn(run, phase);
+  const count = (phase: ModulePhase): number => shownCount(run, phase);
   return {
     runId: run.runId,
     shortId: run.shortId,

@@ -345,6 +345,7 @@ export class CommandJob implements Job {
       durationMs: performance.now() - this.#startedAt,
       tail: tailAtEnd(this.#tailOf(process), code, message, began),
       ...memoryOf({ peak: (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0) }),
+      ...this.#files.keepIfFailed(code),
     };
     if (process?.failedStep !== undefined && head.tail !== this.#log.tail.text())
       this.#log.requireFile();

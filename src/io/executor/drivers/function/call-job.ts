@@ -294,8 +294,11 @@ export class CallJob implements Job {
 
   #end(head: string, values: string, taken?: readonly StagedFile[]): void {
     this.#become({ name: 'ended' }, 'waiting', 'running', 'stopping', 'taking');
-    const memory = memoryOf(this.#memory);
-    const told = memory.memory === undefined ? head : withChange(head, memory);
+    const more = {
+      ...memoryOf(this.#memory),
+      ...this.#files?.keepIfFailed(String(endOf(head).code)),
+    };
+    const told = Object.keys(more).length === 0 ? head : withChange(head, more);
     this.#queue.forget(this);
     endWithLog(this.id, this.log, told, values, this.#tools.onEnd, taken);
     this.#files?.end();

@@ -1,0 +1,110 @@
+/** Formats the failures of a run: each one once, with what is needed to investigate it. */
+import { isCounted } from '../../core/lib/module-counts.ts';
+import { shellQuote } from '../../core/lib/shell-quote.ts';
+import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import { sanitize } from '../../terminal/sanitize.ts';
+import { afterLastReturn, oneLine, titleOf } from './format.ts';
+import { groupNames, type Paint } from './render.ts';
+
+/** The maximum number of different failures that are shown. */
+const FAILURES_SHOWN_MAX = 10;
+const TAIL_LINES_MAX = 20;
+/** Failures count as alike only if this many of their last lines are alike. */
+const COMPARED_LINES = 3;
+
+export interface FailureOptions {
+  /** Whether to fold the output with the `::group::` commands of GitHub Actions. */
+  readonly groups?: boolean;
+  /** Whether to show the last lines of the output. */
+  readonly tails?: boolean;
+}
+
+/** Returns a block for each failure. Items of one module that failed alike share a block. */
+export function failureBlocks(run: RunJson, paint: Paint, options: FailureOptions = {}): string[] {
+  // Modules that failed the run come before those with `continue-on-error`.
+  const failures = [...Map.groupBy(failedModules(run), likeness).values()].toSorted(
+    ([a], [b]) => Number(a!.continueOnError ?? false) - Number(b!.continueOnError ?? false),
+  );
+  const blocks = failures
+    .slice(0, FAILURES_SHOWN_MAX)
+    .map((alike) => failureBlock(run, alike, paint, options));
+  const more = failures.slice(FAILURES_SHOWN_MAX).flat().length;
+  if (more > 0) blocks.push(`… and ${more} more failed: skein runs view ${run.shortId}`);
+  return blocks;
+}
+
+/** Omits a `foreach` module that failed only because its items did. */
+function failedModules({ moduleList }: RunJson): ModuleJson[] {
+  const failed = moduleList.filter(({ phase }) => phase === 'failed');
+  const explained = new Set(failed.map(({ item }) => item?.of));
+  return failed.filter((module) => isCounted(module) || !explained.has(module.name));
+}
+
+/** Returns a key that is equal for items whose failures differ only in numbers and item names. */
+function likeness(module: ModuleJson): string {
+  const { name, item, error, exitCode, continueOnError } = module;
+  if (item === null) return name;
+  const own = new Set(wordsOf(item.name ?? ''));
+  const words = wordsOf([error?.message, ...lastLines(module).slice(-COMPARED_LINES)].join('\n'))
+    .filter((word) => !own.has(word))
+    .map((word) => word.replaceAll(/\d+/g, '0'))
+    .filter((word) => word !== '0');
+  return JSON.stringify([item.of, error?.code, error?.step, exitCode, continueOnError, words]);
+}
+
+function wordsOf(text: string): string[] {
+  return text.match(/[\p{L}\p{N}]+/gu) ?? [];
+}
+
+function lastLines({ tail }: ModuleJson): string[] {
+  return tail
+    .split('\n')
+    .map((text) => sanitize(afterLastReturn(text)).trimEnd())
+    .filter((text) => text !== '')
+    .slice(-TAIL_LINES_MAX);
+}
+
+function failureBlock(
+  { shortId }: RunJson,
+  alike: readonly ModuleJson[],
+  paint: Paint,
+  { groups = false, tails = true }: FailureOptions,
+): string {
+  // Prefer an item whose working directory can be inspected.
+  const module = alike.find(({ error }) => error?.keptDirectory !== undefined) ?? alike[0]!;
+  const others = alike.filter((other) => other !== module).map(titleOf);
+  const { name, node, tail, log, error, earlierExecutions } = module;
+  const lines = [headline(module, paint)];
+  const output = tails ? lastLines(module) : [];
+  if (groups && output.length > 0)
+    lines.push(`::group::output of ${oneLine(titleOf(module))}`, ...output, '::endgroup::');
+  else lines.push(...output.map((text) => `   | ${text}`));
+  if (others.length > 0)
+    lines.push(
+      `   ${others.length} more failed the same way: ${groupNames({ modules: others, count: others.length })}`,
+    );
+  if (error?.keptDirectory !== undefined)
+    lines.push(
+      `   Working directory on ${oneLine(node)}: ${sanitize(error.keptDirectory).replaceAll('\n', ' ')}`,
+    );
+  const hasLog = tail !== '' || log !== null || earlierExecutions > 0 || error?.step !== undefined;
+  if (hasLog) lines.push(`   Full log: skein logs ${shortId} ${shellQuote(oneLine(name))}`);
+  return lines.join('\n');
+}
+
+/** Formats `FAILED build on node1 in step "link" (attempt 2): MODULE_EXIT exit code 3`. */
+function headline(module: ModuleJson, paint: Paint): string {
+  const { node, item, error, attempt, note, continueOnError } = module;
+  // The error of an item begins with the item's name, which the title already shows.
+  const named = `${item?.name ?? ''}: `;
+  const message = error?.message.slice(error.message.startsWith(named) ? named.length : 0);
+  const why = error === null ? note : `${error.code} ${message}`;
+  return [
+    `${paint('red', 'FAILED')} ${oneLine(titleOf(module))}`,
+    node === '' ? '' : ` on ${oneLine(node)}`,
+    error?.step === undefined ? '' : ` in step "${oneLine(error.step)}"`,
+    attempt > 1 ? ` (attempt ${attempt})` : '',
+    why === '' ? '' : `: ${oneLine(why)}`,
+    continueOnError === true ? ' (continue-on-error)' : '',
+  ].join('');
+}
