@@ -109,7 +109,7 @@ test('a readiness check that hangs is killed at the timeout [full]', async (t) =
 for (const exitCode of [0, 1])
   test(`a service that dies is reported, and the command decides with exit code ${exitCode}`, async (t) => {
     const { ended, executor, fence, written } = await lab(t, {
-      services: { db: waiting('db', 'echo corrupt page; exit 7') },
+      services: { db: waiting('db', 'seq 50; echo corrupt page; exit 7') },
       run: `trap 'exit ${exitCode}' USR1; echo $$ > "$D/command"; kill "$(cat "$D/db")"; sleep 600 & wait`,
     });
     const message = 'service db exited with code 7 while it was in use';
@@ -126,7 +126,7 @@ for (const exitCode of [0, 1])
     assert.ok(await until(poll, 60_000));
     process.kill(Number(await written('command')), 'SIGUSR1');
     const { error, remark, tail } = await ended;
-    assert.equal(tail, `[db] corrupt page\n${message}\n`);
+    assert.equal(tail, `[db] 48\n[db] 49\n[db] 50\n[db] corrupt page\n${message}\n`);
     assert.equal(error?.message ?? remark, exitCode === 0 ? message : `exit code 1 (${message})`);
   });
 
@@ -148,7 +148,7 @@ for (const [when, file, run, ready] of [
   ['in use', 'up', 'echo > "$D/up"; sleep 600', 'test -s "$D/db"'],
   ['stopping', 'term', 'true', 'test -s "$D/db"'],
 ] as const)
-  test(`the fence deadline kills a service that is ${when}`, async (t) => {
+  test(`the fence deadline kills a service that is ${when} [full]`, async (t) => {
     const { ended, executor, read, written } = await lab(t, {
       effectful: true,
       grace: '10m',
@@ -194,7 +194,7 @@ for (const daemonize of ['no', 'yes']) {
   const services = { redis: redis(`--daemonize ${daemonize}`) };
 
   test(
-    `Redis with daemonize ${daemonize} saves its data when it is stopped`,
+    `Redis with daemonize ${daemonize} saves its data when it is stopped [full]`,
     { skip },
     async (t) => {
       const { ended, read } = await lab(t, { services, grace: '1m', run: SET });

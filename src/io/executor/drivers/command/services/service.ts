@@ -26,8 +26,8 @@ export interface ServiceInit extends Pick<ServiceProcessInit, 'folder' | 'env' |
 export interface ServiceFailure {
   /** One line that names the service and says what happened. */
   readonly message: string;
-  /** The end of the service's output, as text for the module's log. */
-  readonly lastLines: string;
+  /** The end of the service's output, as lines for the module's log. */
+  readonly lastLines: readonly string[];
 }
 
 export class Service {
@@ -140,10 +140,10 @@ export class Service {
 
   #failure(what: string, withCheck = false): ServiceFailure {
     const { spec, log } = this.#init;
-    const check = withCheck ? lastLinesOf(this.#checkOutput, `${spec.name}: ready`) : '';
+    const check = withCheck ? lastLinesOf(this.#checkOutput, `${spec.name}: ready`) : [];
     return {
       message: `service ${spec.name}${what}`,
-      lastLines: lastLinesOf(log.tail, spec.name) + check,
+      lastLines: [...lastLinesOf(log.tail, spec.name), ...check],
     };
   }
 
@@ -170,9 +170,9 @@ function endText({ code, signal }: CommandEnd): string {
   return `exited with code ${code}${name === undefined ? '' : ` (${name})`}`;
 }
 
-function lastLinesOf(tail: Tail, label: string): string {
+function lastLinesOf(tail: Tail, label: string): string[] {
   const text = tail.text().trimEnd();
-  if (text === '') return '';
+  if (text === '') return [];
   const lines = text.split('\n').slice(-LAST_LINES);
-  return lines.map((line) => `[${label}] ${line}\n`).join('');
+  return lines.map((line) => `[${label}] ${line}`);
 }

@@ -7,10 +7,18 @@ import { SkeinError } from '../../../../../errors.ts';
 import type { ServiceSpec } from '../../../../../records/stored-services.ts';
 import type { Variables } from '../../../hooks/hook.ts';
 import { OutputLog } from '../../../process/output-log.ts';
+import { clipText } from '../../../shared/tail.ts';
 import type { ExecutionDirectory } from '../../../workdir/working-directory.ts';
 import type { CommandTools } from '../command-process.ts';
 import { reservePort, type ReservedPort } from './ports.ts';
 import { Service, type ServiceFailure } from './service.ts';
+
+/**
+ * A service that dies while the command runs gets only this much of the module's log, so that it
+ * cannot push the command's own error out of the last lines.
+ */
+const DEATH_LINES = 4;
+const DEATH_LINE_BYTES_MAX = 200;
 
 export interface ServicesInit {
   /** The ID of the job. */
@@ -106,14 +114,16 @@ export class Services {
 
   /** Reports the death of a service. The command continues, because it may have caused the death. */
   #onDied(name: string, { message, lastLines }: ServiceFailure): void {
-    const { id, log, tools } = this.#init;
-    const newline = /[^\n]$/.test(log.tail.text()) ? '\n' : '';
-    this.#print(`${newline}${lastLines}${message}\n`);
+    const { id, tools } = this.#init;
+    const lines = lastLines.slice(-DEATH_LINES).map((line) => clipText(line, DEATH_LINE_BYTES_MAX));
+    this.#print([...lines, message]);
     tools.onService(id, { name, remark: message });
   }
 
-  #print(text: string): void {
-    this.#init.log.append(Buffer.from(text));
+  #print(lines: readonly string[]): void {
+    const { log } = this.#init;
+    const newline = /[^\n]$/.test(log.tail.text()) ? '\n' : '';
+    log.append(Buffer.from(newline + lines.map((line) => `${line}\n`).join('')));
   }
 
   /** Stops the services, and hands their logs to the node. Further calls return the same promise. */
