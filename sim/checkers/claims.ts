@@ -498,6 +498,9 @@ export class ClaimChecker implements Checker {
 
   /** Returns the recorded output values of a module. */
   #values(cell: CellId, run: RunRecord, module: number): Followed['values'] {
+    // A cancelled module gets its values without an event, when its execution has stopped.
+    if (run.modules[module]?.phase === 'cancelled')
+      return run.modules[module].outcome?.values ?? {};
     return (
       this.#modules.get(`${cell} ${run.number}/${module}`)?.values ??
       run.modules[module]?.outcome?.values ??
@@ -527,7 +530,9 @@ export class ClaimChecker implements Checker {
     const hasGiven = ({ phase, generation, index }: ModuleRecord): boolean =>
       phase === 'succeeded' ||
       (generation > 1 && !isFinal(phase)) ||
-      (of === 'values' && phase === 'failed' && 'sum' in this.#values(cell, run, index));
+      (of === 'values' &&
+        (phase === 'failed' || phase === 'cancelled') &&
+        'sum' in this.#values(cell, run, index));
     return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
   }
 

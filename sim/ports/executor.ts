@@ -474,7 +474,7 @@ export class SimExecutor implements Executor {
     const tail = cut === 0 ? printed : `[${cut} bytes cut]\n${printed.slice(cut)}`;
     this.#tell(running, {
       ok: false,
-      values: {},
+      values: failedValues(running.execution.fence),
       error: { code: running.stopping, message: 'stopped' },
       exitCode: null,
       tail,

@@ -227,7 +227,8 @@ function addConditions(random: Prng, modules: ModuleSpec[]): void {
     const condition = random.chance(0.4) ? compileCondition(random.pick(texts), {}) : undefined;
     modules[index] = {
       ...module,
-      ...(condition === undefined ? {} : { condition }),
+      // Simulated modules read all outputs of their dependencies.
+      ...(condition === undefined ? {} : { condition: { ...condition, awaitsStop: true } }),
       ...(random.chance(0.2) ? { continueOnError: true } : {}),
       ...(random.chance(0.15) ? { together: [random.pick(['one', 'other'])] } : {}),
       ...(needs.length > 1 && random.chance(0.2) ? { after: module.needs.slice(1) } : {}),

@@ -287,6 +287,11 @@ const condition = struct({
    * from a reusable pipeline whose `text` differs from the original.
    */
   written: added(3, text(limits.CONDITION_LENGTH_MAX)),
+  /**
+   * Whether the module waits until its cancelled dependencies have stopped, because it reads the
+   * output values that they report then.
+   */
+  awaitsStop: added(5, flag),
 });
 
 /**

@@ -1,6 +1,6 @@
 /** Clean-up after a failure and after a cancel, with the leader killed in between. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from './support/cluster.ts';
 import { readLedger } from './support/ledger.ts';
@@ -49,12 +49,17 @@ scenario('clean-up', { size: 3 }, async (cluster, step) => {
     await cluster.ready();
     const leader = await cluster.leader();
     const gate = join(cluster.root, 'clean');
+    const rented = join(cluster.root, 'rented');
     const modules = {
-      long: { run: working(600) },
-      tidy: { run: waitingFor(gate), needs: ['long'], if: 'always()' },
+      long: { run: `echo machine=vm-8 >> "$SKEIN_OUTPUT"; touch ${rented}; ${working(600)}` },
+      tidy: {
+        run: `test "\${{ needs.long.outputs.machine }}" = vm-8; ${waitingFor(gate)}`,
+        needs: ['long'],
+        if: 'always()',
+      },
     };
     const runId = await cluster.submit(leader, { ledger, modules }, 'cancelled');
-    await cluster.run(runId, 'has begun', (run) => run.modules.claimed > 0);
+    await cluster.run(runId, 'has begun', () => existsSync(rented));
     const { status } = await leader.ask('POST', `/api/v1/runs/${runId}:cancel`, {});
     assert.equal(status, 200);
     await cluster.run(runId, 'cleans up', ({ moduleList }) => moduleList[1]!.phase === 'running');

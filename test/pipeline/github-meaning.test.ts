@@ -160,3 +160,18 @@ test('after a cancel, a reusable pipeline cleans up only if it had started', asy
     assert.deepEqual(cleansUp, [false, false, true], rollout);
   }
 });
+
+test('only a clean-up that reads outputs waits for a cancelled dependency to stop', async () => {
+  for (const [tidy, waits] of [
+    [{ if: 'always()', run: 'echo ${{ needs.a.outputs.id }}' }, true],
+    [{ if: 'failure()', run: 'echo ${{ toJSON(needs) }}' }, true],
+    [{ if: "cancelled() && needs.a.outputs.id != ''", run: 'x' }, true],
+    [{ if: 'always()', foreach: '${{ needs.a.outputs.ids }}', run: 'x' }, true],
+    [{ if: 'always()', run: 'echo ${{ needs.a.result }}' }, undefined],
+    [{ if: "needs.a.outputs.id != ''", run: 'x' }, undefined],
+  ] as const) {
+    const text = JSON.stringify({ modules: { a: { run: 'x' }, tidy: { needs: 'a', ...tidy } } });
+    const { modules } = await compileRun(await load(text), {});
+    assert.equal(modules[1]!.condition!.awaitsStop, waits, text);
+  }
+});

@@ -10,6 +10,7 @@ import { SkeinError } from '../../errors.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
+import { withAwaitedStop } from '../fields/module/condition.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import { bundleWithin, type Bundle } from '../files/bundle.ts';
@@ -149,7 +150,7 @@ function compileModule(module: PipelineModule, context: CompileContext): ModuleS
   const spec: Partial<ModuleSpec> = {};
   for (const field of compileOrder)
     if (field.compile !== undefined) Object.assign(spec, field.compile(module, context, spec));
-  return spec as ModuleSpec;
+  return withAwaitedStop(spec as ModuleSpec);
 }
 
 /** Returns the file paths in each parameter that a `foreach` iterates over. */

@@ -11,6 +11,7 @@ import { itemFileOf } from '../../core/lib/item-file.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, LISTED_NAMES_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';
+import { awaitsStop } from '../../core/cell/state/permits.ts';
 import { seenParams } from '../../core/cell/spec/visible-params.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
@@ -56,6 +57,8 @@ export class Conditions {
    */
   readonly #slice: Slice;
   #timer: Timer | undefined;
+  /** The modules whose evaluation waits for a cancelled dependency to stop. */
+  readonly #held = new Set<ModuleRecord>();
 
   constructor(init: ConditionsInit) {
     this.#init = init;
@@ -73,6 +76,12 @@ export class Conditions {
   }
 
   onEvents(events: readonly CellEvent[]): void {
+    // The end of a stopping execution has no event of its own.
+    for (const module of this.#held) {
+      if (awaitsStop(this.#init.state(), module)) continue;
+      this.#held.delete(module);
+      this.#add(module);
+    }
     for (const event of events) {
       if (event.type !== 'module' || event.phase !== 'waiting') continue;
       const module = moduleAt(this.#init.state(), event.run, event.module);
@@ -84,6 +93,7 @@ export class Conditions {
   stop(): void {
     this.#timer?.cancel();
     this.#pending.clear();
+    this.#held.clear();
   }
 
   /**
@@ -125,7 +135,8 @@ export class Conditions {
       if (this.#slice.over) return;
       // The run may have been cancelled or replaced since the last turn.
       const module = moduleAt(this.#init.state(), run, index);
-      if (module !== undefined && awaitsCondition(module)) {
+      if (module !== undefined && awaitsStop(this.#init.state(), module)) this.#held.add(module);
+      else if (module !== undefined && awaitsCondition(module)) {
         const evaluation =
           started?.module === module ? started : { module, work: this.#decide(module) };
         const next = evaluation.work.next();

@@ -198,7 +198,7 @@ export class Leader {
   }
 
   applied(_index: LogIndex, events: readonly CellEvent[]): void {
-    if (events.length === 0) return;
+    if (events.length === 0) return this.#conditions.onEvents(events);
     for (const event of events) this.#onEvent(event);
     this.#reuse.onEvents(this.#state, events);
     this.#conditions.onEvents(events);

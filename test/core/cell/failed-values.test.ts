@@ -6,6 +6,7 @@ import { ALL_STATUSES_MASK, VALUE_BYTES_MAX } from '../../../src/core/cell/spec/
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { itemSource, valuesOfNeed } from '../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { awaitsStop } from '../../../src/core/cell/state/permits.ts';
 import { failed, module, succeeded, TestCell } from './cells.ts';
 import { over } from './foreach-cells.ts';
 import { copyOf } from './halves.ts';
@@ -24,7 +25,7 @@ function started(modules: readonly ModuleSpec[], level = LEVEL) {
     assert.equal(cell.result(run, index, cell.claim(run, index, session), outcome), 'accepted');
   };
   const values = (from = cell): Outcome['values'] => valuesOfNeed(from.state.runs.get(run)!, 0);
-  return { cell, run, end, values };
+  return { cell, run, session, end, values };
 }
 
 const rentAndTidy = [module('rent', [], { ...once, cache: true }), module('tidy', [0], always)];
@@ -90,4 +91,38 @@ test('failed items that set values are in aligned lists, and become items only w
     { type: 'value', value: 'a' },
     { type: 'value', value: 'd' },
   ]);
+});
+
+const awaiting = { condition: { ...always.condition, awaitsStop: true } };
+
+test('a clean-up waits until a cancelled dependency has stopped, and gets its values', () => {
+  const { cell, run, session, values } = started([module('rent'), module('tidy', [0], awaiting)]);
+  const fence = cell.claim(run, 0, session);
+  cell.apply({ type: 'cancel', run, reason: '' });
+  const before = inputsHashOf(cell.state, run, 1);
+  for (const each of [copyOf(cell), cell]) {
+    const tidy = each.module(run, 1);
+    assert.deepEqual([tidy.phase, awaitsStop(each.state, tidy)], ['waiting', true]);
+    const stopped = { ...failed('MODULE_CANCELLED'), values: { machine: 'vm-7' } };
+    each.result(run, 0, fence, stopped);
+    each.result(run, 0, fence, stopped);
+    assert.deepEqual([values(each), awaitsStop(each.state, tidy)], [{ machine: 'vm-7' }, false]);
+    assert.notEqual(inputsHashOf(each.state, run, 1), before);
+    assert.equal(
+      each.state.runs.get(run)!.valuesBytes,
+      copyOf(each).state.runs.get(run)!.valuesBytes,
+    );
+  }
+});
+
+test('the repeated result of an earlier attempt gives a cancelled module no values', () => {
+  const { cell, run, session, values } = started([
+    module('rent', [], { retry: { attempts: 2 } }),
+    module('tidy', [0], awaiting),
+  ]);
+  const fence = cell.claim(run, 0, session);
+  cell.result(run, 0, fence, failedWith({ a: 1 }));
+  cell.apply({ type: 'cancel', run, reason: '' });
+  cell.result(run, 0, fence, failedWith({ a: 1 }));
+  assert.deepEqual([values(), awaitsStop(cell.state, cell.module(run, 1))], [{}, false]);
 });

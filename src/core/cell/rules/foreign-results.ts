@@ -6,7 +6,7 @@
 import { logOf } from '../state/execution-log.ts';
 import type { Fence, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { specOf } from '../state/accessors.ts';
+import { childrenOf, specOf } from '../state/accessors.ts';
 import { countUnmet } from '../state/conditions.ts';
 import { appendItems, expansionOf, forgetGathered, itemsOf } from '../state/foreach.ts';
 import {
@@ -109,11 +109,6 @@ function mayChange({ run, template, phase }: ModuleRecord): boolean {
   });
 }
 
-function childrenOf(run: RunRecord, template: number): ModuleRecord[] {
-  const positions = run.childList.subarray(run.childStart[template], run.childStart[template + 1]);
-  return Array.from(positions, (position) => run.modules[position]!);
-}
-
 /**
  * Returns the local module that a result belongs to, or undefined if the two `foreach` lists differ
  * in length.
@@ -206,7 +201,7 @@ function replaceOutcome(state: CellState, module: ModuleRecord, outcome: Outcome
  * Resets the fields that were derived from a module's previous outcome, so that the state matches
  * one restored from a snapshot.
  */
-function forgetDerived(state: CellState, module: ModuleRecord): void {
+export function forgetDerived(state: CellState, module: ModuleRecord): void {
   const { run } = module;
   const template = run.modules[module.template]!;
   (module as Writable<ModuleRecord>).valuesDigest = null;

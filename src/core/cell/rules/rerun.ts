@@ -7,7 +7,7 @@ import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { specOf } from '../state/accessors.ts';
-import { SUCCESS } from '../state/conditions.ts';
+import { needsDecision, SUCCESS } from '../state/conditions.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { isOutdated } from './foreign-results.ts';
 import { valuesBytes } from './summary.ts';
@@ -205,7 +205,7 @@ function takeItems(
   // Copy the condition's result from the previous run, because the leader does not evaluate the
   // condition of an expanded module. The dependencies are the same, so the result is too.
   const { condition } = run.spec.modules[template]!;
-  const isAnswered = condition?.open === true && state.level >= ANSWERS_KEPT_LEVEL;
+  const isAnswered = needsDecision(condition) && state.level >= ANSWERS_KEPT_LEVEL;
   if (isAnswered) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;

@@ -25,6 +25,7 @@ import { clip, dropClaim, editModule, keepPast, setOutcome } from '../state/muta
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import { isNeverRetried } from './retry.ts';
+import { keepStoppedValues } from './stopped-values.ts';
 import { endingIsOver } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
@@ -60,7 +61,7 @@ function result(
   jitter: number,
   events: CellEvent[],
 ): ResultVerdict {
-  if (isFinal(module.phase)) return endedBefore(state, module, item);
+  if (isFinal(module.phase)) return endedBefore(state, module, item, events);
   if (item.generation !== module.generation || item.fence <= module.staleFence) return 'stale';
   if (
     (item.fence !== 0 && item.fence === module.fence) ||
@@ -72,16 +73,24 @@ function result(
 }
 
 /**
- * Handles a result for a module that has already ended. The result is ignored, but the log of an
- * execution that was stopped by a cancel or by fail-fast is kept.
+ * Handles a result for a module that has already ended. The result is ignored, but the log and the
+ * output values of an execution that was stopped by a cancel or by fail-fast are kept.
  */
-function endedBefore(state: CellState, module: ModuleRecord, item: ResultItem): ResultVerdict {
+function endedBefore(
+  state: CellState,
+  module: ModuleRecord,
+  item: ResultItem,
+  events: CellEvent[],
+): ResultVerdict {
   const stopped =
     module.acceptedFence === 0 &&
     item.generation === module.generation &&
     item.fence !== 0 &&
     item.fence === module.fence;
-  if (stopped) keepExecutionLog(state, module, item.fence, item.outcome);
+  if (stopped) {
+    keepExecutionLog(state, module, item.fence, item.outcome);
+    keepStoppedValues(state, module, item, events);
+  }
   return recordAgain(state, module, item) ? 'accepted' : 'duplicate';
 }
 

@@ -112,3 +112,9 @@ export function hasEffects(run: RunRecord, { modules }: RunRecord['spec'] = run.
       modules[template]?.effectful === true && fence + acceptedFence !== 0,
   );
 }
+
+/** Returns the modules that depend directly on the module at a position of the spec. */
+export function childrenOf(run: RunRecord, template: number): ModuleRecord[] {
+  const positions = run.childList.subarray(run.childStart[template], run.childStart[template + 1]);
+  return Array.from(positions, (position) => run.modules[position]!);
+}

@@ -141,6 +141,14 @@ export function statusOfEnded(module: ModuleRecord, flow: Flow): number {
   return ownSuccess || above === FAILURE ? above : SKIPPED;
 }
 
+/**
+ * Whether a module waits for the leader's decision. The leader evaluates an open condition, and
+ * delays its decision on one with `awaitsStop` while a cancelled dependency is still stopping.
+ */
+export function needsDecision(condition: Condition | undefined): condition is Condition {
+  return condition?.open === true || condition?.awaitsStop === true;
+}
+
 const ordinary: Pick<Condition, 'under' | 'open'> = { under: SUCCESS, open: false };
 
 /**
@@ -151,11 +159,12 @@ const ordinary: Pick<Condition, 'under' | 'open'> = { under: SUCCESS, open: fals
 export function judge(module: ModuleRecord): 'run' | 'skip' | 'ask' {
   const { run, index, template } = module;
   if (run.flow === null) return 'run';
-  const { under, open } = specOf(module).condition ?? ordinary;
+  const { condition } = specOf(module);
+  const { under, open } = condition ?? ordinary;
   const standing = statusOfNeeds(module);
   const answer = run.flow.answers.get(index) ?? run.flow.answers.get(template);
   if ((under & standing) === 0) return 'skip';
-  if (open && answer === undefined) return 'ask';
+  if (needsDecision(condition) && answer === undefined) return 'ask';
   return open && (answer! & standing) === 0 ? 'skip' : 'run';
 }
 
@@ -166,7 +175,7 @@ export function judge(module: ModuleRecord): 'run' | 'skip' | 'ask' {
 export function isUnanswered({ run, template }: ModuleRecord): boolean {
   return (
     run.flow !== null &&
-    run.spec.modules[template]!.condition?.open === true &&
+    needsDecision(run.spec.modules[template]!.condition) &&
     !run.flow.answers.has(template)
   );
 }

@@ -88,7 +88,7 @@ function mayContribute({ phase }: ModuleRecord): boolean {
   return phase === 'succeeded' || !isFinal(phase);
 }
 
-function hasValues({ outcome }: ModuleRecord): boolean {
+export function hasValues({ outcome }: ModuleRecord): boolean {
   return Object.keys(outcome?.values ?? {}).length > 0;
 }
 

@@ -5,15 +5,15 @@
  * reports that it has stopped, or the node's session ends.
  */
 import { assert } from '../../lib/assert.ts';
-import { specOf } from './accessors.ts';
+import { childrenOf, specOf } from './accessors.ts';
 import { parallelLimits } from './foreach.ts';
 import { announceTurn } from './groups.ts';
 import type { Fence, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ENDING_CLAIMS_MAX } from '../spec/limits.ts';
-import { modulePolicy, isOwnKey } from '../spec/policy.ts';
+import { modulePolicy, isOwnKey, ownKey } from '../spec/policy.ts';
 import { REMOTE_KEY, hasExclusiveDivergedCell } from './remote-executions.ts';
-import type { CellState, EndingClaim, ModuleRecord, Permit } from './state.ts';
+import type { CellState, EndingClaim, ModuleRecord, Permit, RunRecord } from './state.ts';
 import type { CellEvent, Limit, RunningClaim } from '../spec/types.ts';
 
 /**
@@ -114,7 +114,35 @@ function keptKeys({ hooks }: CellState, module: ModuleRecord): string[] {
   return [
     ...named.map(({ key }) => key),
     ...(group === null || mutant(hooks, 'group-released-early') ? [] : [group.key]),
+    ...(isAwaitedWhileStopping(module) ? [stoppingKey(module.run, module.template)] : []),
   ];
+}
+
+/** An internal key that is held by the stopping executions of a module or of its items. */
+function stoppingKey({ number }: RunRecord, template: number): string {
+  return ownKey(`${number}/${template}/stopping`);
+}
+
+/** Whether a dependant reads the values that a cancelled execution of this module reports. */
+export function isAwaitedWhileStopping({ run, template }: ModuleRecord): boolean {
+  return (
+    run.flow !== null &&
+    childrenOf(run, template).some((child) => specOf(child).condition?.awaitsStop === true)
+  );
+}
+
+/** Whether a module is waiting for a cancelled dependency to stop and report its values. */
+export function awaitsStop(state: CellState, module: ModuleRecord): boolean {
+  const { run } = module;
+  const spec = specOf(module);
+  return (
+    spec.condition?.awaitsStop === true &&
+    spec.needs.some((need) =>
+      holdersOf(state, stoppingKey(run, need)).some(
+        (holder) => run.modules[holder.module]?.phase === 'cancelled',
+      ),
+    )
+  );
 }
 
 /**

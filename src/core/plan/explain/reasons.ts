@@ -17,7 +17,7 @@ import { runPolicy, isOwnKey } from '../../cell/spec/policy.ts';
 import { publicIdOf } from '../../cell/state/lineage.ts';
 import { parseRunId } from '../../cell/spec/run-id.ts';
 import { absentNodes } from '../../cell/rules/diverged-cells.ts';
-import { holdersOf, limitsOf } from '../../cell/state/permits.ts';
+import { awaitsStop, holdersOf, limitsOf } from '../../cell/state/permits.ts';
 import {
   moduleAt,
   type CellState,
@@ -72,6 +72,10 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
   const open = specOf(module)
     .needs.map((need) => run.modules[need]!)
     .filter((need) => !isMet(need));
+  if (open.length === 0 && awaitsStop(state, module))
+    return [
+      { code: 'needs', text: 'waiting for a cancelled dependency to stop and report its outputs' },
+    ];
   if (open.length === 0)
     return awaitsCondition(module)
       ? [{ code: 'needs', text: 'evaluating its `if` condition' }]

@@ -1,8 +1,9 @@
 /** Reads `if` and `continue-on-error` of a module. */
 import { CONDITION_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
-import type { Condition } from '../../../core/cell/spec/types.ts';
+import type { Condition, ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { SUCCESS } from '../../../core/cell/state/conditions.ts';
 import { SkeinError } from '../../../errors.ts';
+import { scriptOf } from '../../../records/actions.ts';
 import { compileCondition } from '../../expressions/condition.ts';
 import { renamed } from '../../expressions/renaming.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressions/syntax.ts';
@@ -62,6 +63,25 @@ export const conditionField = defineField({
   },
   toJson: ({ condition }) => (condition === null ? {} : { if: condition }),
 });
+
+/**
+ * Makes a clean-up module wait for its cancelled dependencies to stop, if it may read their output
+ * values. A function gets all of them. Other clean-up modules start at once.
+ */
+export function withAwaitedStop(module: ModuleSpec): ModuleSpec {
+  const { condition, action, env, foreach, needs } = module;
+  if (condition === undefined || (condition.under & ~SUCCESS) === 0 || needs.length === 0)
+    return module;
+  const texts = JSON.stringify([condition.text, env, action]);
+  const mayRead =
+    scriptOf(action) === undefined ||
+    foreach?.source.type === 'value' ||
+    // `needs` counts unless it is followed by a module's name and another property.
+    /\bneeds\b(?!(?:\.[\w*-]+|\['[^']*'\])\.(?:result|outcome|failures|neverStarted)\b)/i.test(
+      texts,
+    );
+  return mayRead ? { ...module, condition: { ...condition, awaitsStop: true } } : module;
+}
 
 export interface ContinueOnError {
   /** Whether the run and the dependent modules continue if this module fails. */
