@@ -5,6 +5,7 @@ import test from 'node:test';
 import { seesItsPlace } from '../../src/core/cell/rules/cache.ts';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
+import { runSpecSchema } from '../../src/io/http/server/schemas.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
@@ -62,14 +63,15 @@ params: { n: { type: number, default: 1 } }
 defaults: { run: { shell: sh, working-directory: web } }
 modules:
   a:${reading('params.n')}
-  b: { steps: [{ id: s, run: make }, { run: make, shell: bash, working-directory: . }] }`);
+  b: { steps: [{ id: s, run: make }, { run: 'make \${{ 1 }}', shell: bash, working-directory: . }] }`);
   const spec = await compileRun(pipeline);
   const again = await compileRun(await load(JSON.stringify(pipelineToJson(pipeline))));
   assert.deepEqual(again.modules, spec.modules);
   assert.deepEqual(decodeSpec(encodeSpec(spec)).modules, spec.modules);
+  assert.equal(runSpecSchema.safeParse(JSON.parse(JSON.stringify(spec))).error, undefined);
   const [inherited, own] = stepsOf(spec.modules[1]).steps;
   assert.match(inherited!.command, /^cd -- "web"; [^]*exec sh -e/);
-  assert.equal(own!.command, 'cd -- "."; make');
+  assert.deepEqual([own!.name, own!.command], ['make …', 'cd -- "."; make ${SKEIN_EXPR_1}']);
   assert.deepEqual([unknownAt(4, spec), unknownAt(5, spec)], ['`steps`', undefined]);
   assert.ok('skein:steps' in spec.modules[0]!.requires.tools);
 });
@@ -98,6 +100,6 @@ test('every key of a step is part of the cache key', async () => {
   ]);
   const identities = modules.map(({ action }) => kindOf(action).identity(action));
   assert.equal(new Set(identities).size, modules.length);
-  assert.equal(seesItsPlace(modules[0]!), false);
+  assert.equal(seesItsPlace(modules[0]), false);
   assert.equal(seesItsPlace(await moduleWith({ if: 'item.index == 0' })), true);
 });

@@ -37,6 +37,7 @@ import {
   RERUN_MODULES_MAX,
 } from '../limits.ts';
 import { bundleHashOf } from '../../../records/actions.ts';
+import { stepsAction } from '../../../records/steps.ts';
 
 // oxlint-disable-next-line no-control-regex -- a control character in a name would garble terminals and logs
 const printable = /^[^\u0000-\u001f\u007f]*$/;
@@ -86,6 +87,7 @@ const action = z.discriminatedUnion('type', [
     sourceName: text(1024),
   }),
   z.strictObject({ type: z.literal('registered'), function: key }),
+  z.strictObject({ type: z.literal('steps'), ...fieldSchemas(stepsAction, json) }),
 ]);
 
 const priority = z.int().min(PRIORITY_MIN).max(PRIORITY_MAX);

@@ -57,12 +57,14 @@ function compileStep(step: PipelineStep): StepSpec {
   };
 }
 
-/** Returns the first line of a command that is not a comment. Its expressions stay as written. */
+/** Returns the first line of a command that is not a comment. Its expressions become `…`. */
 function defaultName(command: string): string {
   const lines = command.trim().split('\n');
-  const line = (lines.find((each) => /^\s*[^\s#]/.test(each)) ?? lines[0]!).trim();
+  const line = (lines.find((each) => /^\s*[^\s#]/.test(each)) ?? lines[0]!)
+    .trim()
+    .replaceAll(/\$\{\{.*?(?:\}\}|$)/gs, '…');
   const start = line.slice(0, DEFAULT_NAME_LENGTH_MAX).toWellFormed();
-  return asTemplate(start.length < line.length ? `${start}…` : line);
+  return start.length < line.length ? `${start}…` : line;
 }
 
 export function stepsToJson({ steps, outputValues }: StepsAction): Readonly<Record<string, Json>> {
