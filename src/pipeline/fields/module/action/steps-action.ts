@@ -1,12 +1,7 @@
 /** Renames, compiles and prints the action of a module with `steps`. */
 import type { Json } from '../../../../records/json.ts';
 import type { StepSpec, StepsSpec } from '../../../../records/steps.ts';
-import {
-  asTemplate,
-  renamed,
-  renamedTemplate,
-  type Rename,
-} from '../../../expressions/renaming.ts';
+import { renamed, renamedTemplate, type Rename } from '../../../expressions/renaming.ts';
 import { compileCommand } from './command.ts';
 import type { PipelineStep, StepsAction } from './run-action.ts';
 
