@@ -20,7 +20,12 @@ import type {
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
-import { itemsOfList, outputOf, VARIES_VARIABLE } from '../workload/behaviour.ts';
+import {
+  itemsOfList,
+  outputOf,
+  ITEM_ONLY_VARIABLE,
+  VARIES_VARIABLE,
+} from '../workload/behaviour.ts';
 import { cidsOf } from '../workload/files.ts';
 import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
@@ -442,7 +447,7 @@ export class ClaimChecker implements Checker {
       module.outcome?.values ?? {};
     const recorded = this.#values(applied.cell, run, event.module)['sum'];
     const needs = Object.fromEntries(
-      spec.needs.map((need) => [
+      (spec.env[ITEM_ONLY_VARIABLE] === undefined ? spec.needs : []).map((need) => [
         run.spec.modules[need]?.name ?? '',
         spec.after?.includes(need) === true ? {} : this.#seen(applied.cell, run, need, spec),
       ]),

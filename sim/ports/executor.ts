@@ -2,6 +2,7 @@
  * The simulated Executor port. Modules run in their own processes, so they continue while the node
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
+import { ALL_UNREAD } from '../../src/core/cell/cache/scope.ts';
 import { LOG_INDEX_INLINE_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
@@ -17,6 +18,7 @@ import {
   MEMORY_VARIABLE,
   outputOf,
   SERVICE_VARIABLE,
+  ITEM_ONLY_VARIABLE,
   VARIES_VARIABLE,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
@@ -431,6 +433,7 @@ export class SimExecutor implements Executor {
       error,
       exitCode: ok ? 0 : 1,
       ...(Object.keys(files).length > 0 ? { files } : {}),
+      ...(ok && spec.cache === true ? { unread: sum % (ALL_UNREAD + 1) } : {}),
       ...this.#leaveLog(running),
     });
   }
@@ -522,7 +525,7 @@ function cancelTimers({ timer, keeping, timeout }: Running): void {
 function sumOf({ spec, needs, item, generation }: Execution): number {
   return outputOf(
     spec.name,
-    needs,
+    spec.env[ITEM_ONLY_VARIABLE] === undefined ? needs : {},
     item === undefined ? undefined : (item.file?.cid ?? item.value),
     spec.env[VARIES_VARIABLE] === undefined ? 1 : generation,
   );

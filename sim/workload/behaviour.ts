@@ -69,6 +69,9 @@ export function outputOf(
 /** Environment variable that makes a module produce a different output each time it is rebuilt. */
 export const VARIES_VARIABLE = 'VARIES';
 
+/** Environment variable that makes an item's output depend on its item alone. */
+export const ITEM_ONLY_VARIABLE = 'ITEM_ONLY';
+
 /** Strips the item index from a name: `m3[7]` becomes `m3`. */
 export function ownName(name: string): string {
   return name.replace(/\[\d+\]$/, '');

@@ -6,6 +6,7 @@ import type { ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { Cluster } from '../cluster.ts';
 import type { KnownRun, SimClient } from '../history/sim-client.ts';
 import type { Prng } from '../kernel/prng.ts';
+import { ITEM_ONLY_VARIABLE } from './behaviour.ts';
 
 export interface RepeatMix {
   /** Probability that an eligible module is cached. */
@@ -19,6 +20,8 @@ export interface RepeatMix {
 
 /** The pipeline or run to repeat is picked from this many most recent ones. */
 const AMONG = 6;
+/** Probability that a repeated pipeline has longer lists. */
+const GROWN_RATE = 0.5;
 
 /**
  * Draws the settings for repeated submits and reruns. For most seeds it returns undefined, which
@@ -38,6 +41,7 @@ export class Repeating {
   readonly #cluster: Cluster;
   readonly #mix: RepeatMix;
   readonly #random: Prng;
+  readonly #lists: Prng;
   readonly #recent: RunSpec[] = [];
   #stopped = false;
   reruns = 0;
@@ -46,12 +50,13 @@ export class Repeating {
     this.#cluster = cluster;
     this.#mix = mix;
     this.#random = random;
+    this.#lists = random.fork('lists');
   }
 
-  /** Returns the pipeline to submit: a recent one, or `drawn` with some modules cached. */
+  /** Returns the pipeline to submit: a recent one, perhaps with longer lists, or `drawn` with some modules cached. */
   instead(drawn: RunSpec): RunSpec {
     if (this.#recent.length > 0 && this.#random.chance(this.#mix.againRate))
-      return this.#random.pick(this.#recent);
+      return this.#maybeGrown(this.#random.pick(this.#recent));
     const spec = { ...drawn, modules: drawn.modules.map((module) => this.#maybeCached(module)) };
     this.#recent.push(spec);
     if (this.#recent.length > AMONG) this.#recent.shift();
@@ -60,12 +65,31 @@ export class Repeating {
 
   /**
    * Randomly enables caching for a module. A simulated module's output depends on its name, so the
-   * name is added to its environment to make it part of the cache key.
+   * name is added to its environment to make it part of the cache key. It also depends on the values
+   * of its dependencies, which a real command would have to refer to, unless it uses only its item.
    */
   #maybeCached(module: ModuleSpec): ModuleSpec {
-    return module.effectful || !this.#random.chance(this.#mix.cacheRate)
-      ? module
-      : { ...module, cache: true, env: { ...module.env, NAME: module.name } };
+    if (module.effectful || !this.#random.chance(this.#mix.cacheRate)) return module;
+    const isItemOnly = module.foreach !== undefined && this.#lists.chance(0.5);
+    const reads = isItemOnly ? { [ITEM_ONLY_VARIABLE]: '1' } : { READS: 'toJSON(needs)' };
+    return { ...module, cache: true, env: { ...module.env, NAME: module.name, ...reads } };
+  }
+
+  /** Randomly inserts a new value into each literal list, which moves the items after it. */
+  #maybeGrown(spec: RunSpec): RunSpec {
+    if (!this.#lists.chance(GROWN_RATE)) return spec;
+    const modules = spec.modules.map((module): ModuleSpec => {
+      const { foreach, excusedItems } = module;
+      if (foreach?.source.type !== 'list' || excusedItems !== undefined) return module;
+      const { values } = foreach.source;
+      const grown = values.toSpliced(
+        this.#lists.int(0, values.length),
+        0,
+        this.#lists.int(100, 102),
+      );
+      return { ...module, foreach: { ...foreach, source: { type: 'list', values: grown } } };
+    });
+    return { ...spec, modules };
   }
 
   /**

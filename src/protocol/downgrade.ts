@@ -24,7 +24,10 @@ function withoutWriteId(command: Command): Command {
   return rest;
 }
 
-/** Removes what level 5 added to results: the log index, the failed step and the kept directory. */
+/**
+ * Removes what level 5 added to results: the log index, the failed step, the kept directory and the
+ * unread files.
+ */
 export function withoutLogDetails<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
   const items = changed(changed(message.items, resultWithoutServices), resultWithoutLogDetails);
@@ -44,8 +47,9 @@ function resultWithoutServices(item: ResultItem): ResultItem {
 }
 
 function resultWithoutLogDetails(item: ResultItem): ResultItem {
-  const { logIndex, log, error, ...rest } = item.outcome;
-  if ((logIndex ?? log?.index ?? error?.step ?? error?.keptDirectory) === undefined) return item;
+  const { logIndex, unread, log, error, ...rest } = item.outcome;
+  if ((logIndex ?? unread ?? log?.index ?? error?.step ?? error?.keptDirectory) === undefined)
+    return item;
   const outcome = {
     ...rest,
     error: error && { code: error.code, message: error.message },

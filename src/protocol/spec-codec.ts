@@ -189,7 +189,7 @@ function readModule(fields: Reader, templates: readonly ModuleTemplate[]): Modul
 /** Encodes an outcome. Most small modules report only success, which takes about eight bytes. */
 export function outcomeFields(outcome: Outcome): unknown[] {
   const { ok, values, error, exitCode, tail, startedAt, durationMs } = outcome;
-  const { files, log, digests, beginning, names, remark, memoryUsed, logIndex } = outcome;
+  const { files, log, digests, beginning, names, remark, memoryUsed, logIndex, unread } = outcome;
   const hasValues = Object.keys(values).length > 0;
   const fields: unknown[] = [
     ok,
@@ -200,7 +200,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     hasValues ? flat(values) : null,
     error === null ? null : errorFields(error),
   ];
-  const more = [files, log, digests, beginning, names, remark, memoryUsed, logIndex];
+  const more = [files, log, digests, beginning, names, remark, memoryUsed, logIndex, unread];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
   if (last >= 2) fields.push(encodeLogRef(log));
@@ -210,7 +210,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 5) fields.push(flat(names ?? {}));
   if (last >= 6) fields.push(remark ?? '');
   if (last >= 7) fields.push(memoryUsed ?? null);
-  if (last >= 8) fields.push(logIndex!);
+  if (last >= 8) fields.push(logIndex ?? '');
+  if (last >= 9) fields.push(unread!);
   return fields;
 }
 
@@ -239,6 +240,7 @@ export function readOutcome(reader: Reader): Outcome {
   const remark = reader.remaining === 0 ? '' : reader.string(VALUE_BYTES_MAX);
   const memoryUsed = reader.remaining === 0 ? null : reader.intOrNull();
   const logIndex = reader.remaining === 0 ? '' : reader.string(LOG_INDEX_INLINE_LENGTH_MAX);
+  const unread = reader.remaining === 0 ? 0 : reader.int();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -251,6 +253,7 @@ export function readOutcome(reader: Reader): Outcome {
     ...(remark === '' ? {} : { remark }),
     ...(memoryUsed === null ? {} : { memoryUsed }),
     ...(logIndex === '' ? {} : { logIndex }),
+    ...(unread === 0 ? {} : { unread }),
   };
 }
 

@@ -307,6 +307,24 @@ const itemNames = added(2, values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FORE
 const excusedItems = added(3, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX));
 
 /**
+ * What the compiler found out about a cached module's files, which the reducer cannot read
+ * (`core/cell/cache/scope.ts`).
+ */
+const cacheHints = struct({
+  /**
+   * What the module's source files or function may read: the parameters, the index of its item, its
+   * own name, or the file parameter that it iterates over.
+   */
+  reads: values(choice('params', 'index', 'name', 'list'), 4),
+  /** The path of the pipeline file among the module's source files, or '' if it is not one. */
+  pipelineFile: text(limits.PATTERN_LENGTH_MAX),
+  /** The digest of the source files without the content of `pipelineFile`. */
+  sourceDigest: text(limits.NAME_LENGTH_MAX),
+  /** For a `foreach` over a file parameter, 32 hex digits for each file. Otherwise ''. */
+  itemDigests: text(32 * limits.FOREACH_ITEMS_MAX),
+});
+
+/**
  * All fields of a module except its name and dependencies. Modules that differ only in name and
  * dependencies share one template.
  */
@@ -386,6 +404,7 @@ export const moduleTemplate = struct({
   together: added(3, values(name, limits.ENTRIES_PER_RECORD_MAX)),
   caches: added(3, list(keyedCache, limits.CACHES_PER_MODULE_MAX)),
   excusedItems,
+  cacheHints: added(5, cacheHints),
 });
 
 export type ModuleAction = Infer<typeof action>;
@@ -399,6 +418,7 @@ export type OutputSpec = Infer<typeof output>;
 export type ModuleFiles = Infer<typeof moduleFiles>;
 export type KeyedCache = Infer<typeof keyedCache>;
 export type CheckpointSpec = Infer<typeof checkpoint>;
+export type CacheHints = Infer<typeof cacheHints>;
 export type Condition = Infer<typeof condition>;
 export type ForeachSource = Infer<typeof foreachSource>;
 export type ForeachSpec = Infer<typeof foreach>;

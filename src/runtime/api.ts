@@ -25,6 +25,7 @@ import type {
 import type { ExplainedGroup, Explanation } from '../core/plan/explain/explain.ts';
 import type { Health } from '../core/plan/explain/health.ts';
 import type { LeadLoss } from '../core/plan/explain/loss-text.ts';
+import type { CacheExplanation } from '../core/plan/explain/cache.ts';
 import type { WorkLoss } from '../core/plan/explain/loss.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 
@@ -255,6 +256,11 @@ export interface ModuleExplanation extends Explanation {
    */
   readonly title?: string;
   readonly phase: ModulePhaseShown;
+  /**
+   * Why the module did or did not reuse a cached result. Absent until it is ready, and if an older
+   * node answered.
+   */
+  readonly cache?: CacheExplanation;
 }
 
 /** Explains why the ready modules of a run have not started, grouped by reason. */

@@ -53,6 +53,7 @@ import type {
   WriteOptions,
 } from './api.ts';
 import { cacheViews } from './caches/view.ts';
+import { withChangedFiles } from './client/views/changed-files.ts';
 import { withoutLeader, withGossip } from './client/views/explanations.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 import { healthView, isOffline } from './client/views/health-view.ts';
@@ -330,7 +331,12 @@ export class RuntimeNodeApi implements NodeApi {
 
   async explain(run: string, module: string, signal?: AbortSignal): Promise<ModuleExplanation> {
     const { json, led } = await this.#explained('explainModule', { run, module }, signal);
-    const whole = withGossip(json as unknown as ModuleExplanation, this.nodes());
+    const found = json as unknown as ModuleExplanation;
+    const { context, blobs } = this.#runtime;
+    const named = await promise<ModuleExplanation>(signal, (done) =>
+      withChangedFiles(context, blobs, found, (result) => done(undefined, result)),
+    );
+    const whole = withGossip(named, this.nodes());
     return led ? whole : withoutLeader(whole);
   }
 

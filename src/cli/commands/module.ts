@@ -55,9 +55,9 @@ export const addModule: AddCommand = (program, context) => {
     module
       .command('explain <run> [module]')
       .document({
-        summary: 'Explain why a module is not running',
+        summary: 'Explain why a module is not running, or was not cached',
         details: [
-          'The first line gives the reason, and one line for each node follows. Without a module name, all ready modules of the run are explained.',
+          'The first line gives the reason, and one line for each node follows. For a module with `cache: true`, it also lists what changed since its latest cached result. Without a module name, all ready modules of the run are explained.',
         ],
         examples: [
           ['Explain one module', 'skein module explain 7f01 deploy'],
@@ -237,6 +237,17 @@ async function explainRun(io: CliIo, run: string, flags: ModuleFlags): Promise<E
   return exitCodes.ok;
 }
 
+/** Returns the verdict of the result cache, then one line for each change and changed file. */
+function cacheLines(cache: ModuleExplanationJson['cache']): string[] {
+  if (cache === undefined) return [];
+  const changes = cache.changes.flatMap(({ text, files = [], moreFiles = 0 }) => [
+    `    ${oneLine(text)}`,
+    ...files.map(({ path, change }) => `      ${change}: ${oneLine(path)}`),
+    ...(moreFiles === 0 ? [] : [`      and ${moreFiles} more`]),
+  ]);
+  return [`  cache: ${oneLine(cache.text)}`, ...changes];
+}
+
 async function explain(
   io: CliIo,
   run: string,
@@ -256,6 +267,7 @@ async function explain(
     return [
       `${oneLine(found.title ?? found.module)} (${found.phase}): ${oneLine(found.summary)}`,
       ...far,
+      ...cacheLines(found.cache),
       ...explainedLines(found.nodes),
       ...placementLines(found.placement),
     ].join('\n');

@@ -102,3 +102,8 @@ export const SEARCH_STEPS_MAX = 2_000_000;
  * This keeps its cost to a few percent of the possible gain.
  */
 export const SEARCH_STEPS_PER_MS = 500;
+
+/** Earlier runs that `module explain` searches for a cached result to compare with. */
+export const CACHE_RUNS_COMPARED_MAX = 10;
+/** Changes that `module explain` lists for a cache miss, and files that it lists for each change. */
+export const CACHE_CHANGES_MAX = 20;

@@ -37,6 +37,7 @@ import { suggest } from '../text/suggest.ts';
 import { WorkLimit } from '../work-limit.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
 import { withItemFiles } from './item-files.ts';
+import { cacheHintsOf } from './cache-hints.ts';
 import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
@@ -103,10 +104,11 @@ export async function compileRun(
   );
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
+  const bundled = beside === undefined ? (early ?? (await bundleFiles(expanded))) : undefined;
   const { bundles, sources } =
     beside === undefined
       ? {
-          bundles: await putBundles(early ?? (await bundleFiles(expanded)), files.place),
+          bundles: await putBundles(bundled!, files.place),
           sources: await putSource(expanded, source, files.place, files.onSource),
         }
       : takenFrom(beside, expanded);
@@ -124,6 +126,14 @@ export async function compileRun(
     isArtifact: (position, output) =>
       expanded.modules[position]!.files.outputs.some(({ name }) => name === output),
   };
+  const hints = await cacheHintsOf(expanded, {
+    params: { ...params, ...sources },
+    wanted,
+    source,
+    bundles: bundled,
+    earlier: beside?.cacheHints,
+    place: files.place,
+  });
   const items = selectedItems(expanded, only);
   const spec: RunSpec = {
     name: expanded.name,
@@ -131,9 +141,11 @@ export async function compileRun(
     env: withWrittenNumbers(expanded.env, context.numbers),
     modules: new WorkLimit().run(expanded.origin.file, () =>
       withItemFiles(
-        expanded.modules.map((module) =>
-          withOnlyItems(compileModule(module, context), module, items.get(module.name), standIns),
-        ),
+        expanded.modules.map((module) => {
+          const cacheHints = hints.get(module.name);
+          const compiled = { ...compileModule(module, context), ...(cacheHints && { cacheHints }) };
+          return withOnlyItems(compiled, module, items.get(module.name), standIns);
+        }),
         paths,
       ).map(withBuiltinTools),
     ),

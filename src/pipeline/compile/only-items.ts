@@ -2,7 +2,7 @@
  * Selects items of a list or combinations of a matrix, as in `skein run FILE --only 'test (linux,
  * 22)'`.
  */
-import { seesItsPlace } from '../../core/cell/rules/cache.ts';
+import { seesItsPlace } from '../../core/cell/cache/legacy-key.ts';
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
@@ -120,7 +120,10 @@ function withIndexes(
   };
   // The command text is part of the result cache key. Leave a cached module's command unchanged
   // unless the module uses its item index.
-  const isPlaceless = module.cache === true && !seesItsPlace(module);
+  const isPlaceless =
+    module.cache === true &&
+    !seesItsPlace(module) &&
+    module.cacheHints?.reads.includes('index') !== true;
   const inText = (template: string): string => renamedTemplate(template, rename);
   const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
   return {

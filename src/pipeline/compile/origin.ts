@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 import path from 'node:path';
 import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
+import type { CacheHints } from '../../records/module.ts';
 import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { pipelineToJson } from '../print/to-json.ts';
@@ -23,6 +24,8 @@ export interface AttachedFiles {
   readonly sources: Readonly<Record<string, Json>>;
   /** The checkout that the files came from. */
   readonly git?: RunSpec['git'];
+  /** What was found out about these files for cached modules, by module name. */
+  readonly cacheHints?: Readonly<Record<string, CacheHints>>;
 }
 
 export async function withOrigin(
@@ -80,9 +83,13 @@ export function attachedFilesOf({ modules, bundles, params, git }: RunSpec): Att
       : [],
   );
   const sources = Object.entries(params).filter(([param]) => isSourceParam(param));
+  const hints = modules.flatMap(({ name, cacheHints }) =>
+    cacheHints === undefined ? [] : [[name, cacheHints] as const],
+  );
   return {
     bundles: Object.fromEntries(used),
     sources: Object.fromEntries(sources),
     ...(git && { git }),
+    ...(hints.length === 0 ? {} : { cacheHints: Object.fromEntries(hints) }),
   };
 }

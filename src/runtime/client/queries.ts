@@ -11,6 +11,7 @@ import {
 import { itemByLegacyTitle, moduleTitle } from '../../core/cell/state/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
+import { explainCache } from '../../core/plan/explain/cache.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import type { Json, RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
@@ -106,12 +107,15 @@ function* explainModule(
 ): Generator<undefined, Json | SkeinError> {
   const module = withModule(state, argument, (found) => found);
   if (module instanceof SkeinError) return module;
+  const cache = yield* explainCache(state, module, slice);
+  const answer = (by: Explainer): Json =>
+    plain({ ...moduleExplanation(module, by), ...(cache && { cache }) });
   const known = context();
   const explainer = new Explainer(state, known);
-  if (!explainer.isStopping(module)) return plain(moduleExplanation(module, explainer));
+  if (!explainer.isStopping(module)) return answer(explainer);
   const whole = yield* keptSpec(state, module.run, slice);
   const spec = whole instanceof SkeinError ? undefined : whole.modules[module.template];
-  return plain(moduleExplanation(module, new Explainer(state, { ...known, keptSpec: () => spec })));
+  return answer(new Explainer(state, { ...known, keptSpec: () => spec }));
 }
 
 /** Returns the specification that a run was submitted with, even if the run has finished. */

@@ -14,8 +14,7 @@ import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
-import { seenParams } from '../../core/cell/spec/visible-params.ts';
-import { declaredParams } from '../../core/cell/spec/source.ts';
+import { visibleParams } from '../../core/cell/cache/scope.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 
@@ -36,7 +35,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     generation: item.generation,
     attempt: item.attempt,
     memory: item.memory ?? requiresOfClaim(template, item).memory,
-    params: declaredParams(seenParams(spec, templateOf(item))),
+    params: visibleParams(spec, templateOf(item)),
     env: spec.env,
     ...(spec.keepFailed === true && { keepFailed: true }),
     needs,

@@ -3,6 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import {
@@ -81,7 +82,12 @@ function inputs(state: CellState): string[] {
 }
 
 /** Beside the cell goes one that was restored a while ago: it answers alike, and comes to the same. */
-function follow(list: readonly Step[], count: (what: string) => void, conditions: boolean): void {
+function follow(
+  list: readonly Step[],
+  count: (what: string) => void,
+  conditions: boolean,
+  level: number,
+): void {
   const state = createCell(hooks);
   apply(state, 1, {
     type: 'genesis',
@@ -90,14 +96,15 @@ function follow(list: readonly Step[], count: (what: string) => void, conditions
     createdAt: start,
     founder: nodeId('a'),
   });
+  apply(state, 2, { type: 'level', now: start, level });
   let other = restored(state);
   const log = new RandomLog(true, true, true, conditions);
   const invariants = new Invariants();
   for (const [i, step] of list.entries()) {
     const command = log.next(state, step);
-    const answer = apply(state, i + 2, command);
+    const answer = apply(state, i + 3, command);
     assert.equal(
-      JSON.stringify(apply(other, i + 2, command)),
+      JSON.stringify(apply(other, i + 3, command)),
       JSON.stringify(answer),
       JSON.stringify(command),
     );
@@ -124,12 +131,16 @@ function follow(list: readonly Step[], count: (what: string) => void, conditions
   }
 }
 
-for (const conditions of [false, true])
-  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${conditions ? ', with conditions' : ' [full]'}`, () => {
+for (const [conditions, level, title] of [
+  [false, 0, ' [full]'],
+  [true, 0, ', with conditions'],
+  [true, LEVEL, ', with conditions and per-item cache keys [full]'],
+] as const)
+  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${title}`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(
-      fc.property(steps(200), (list) => follow(list, count, conditions)),
+      fc.property(steps(200), (list) => follow(list, count, conditions, level)),
       { numRuns: 120, seed: 3 },
     );
     const rare = [

@@ -1,5 +1,5 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
-import { seesItsPlace } from '../../../core/cell/rules/cache.ts';
+import { seesItsPlace } from '../../../core/cell/cache/legacy-key.ts';
 import { contentText, filesOf, filesOfParam } from '../../../core/cell/spec/files.ts';
 import { declaredParams, isSourceParam } from '../../../core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
@@ -189,6 +189,7 @@ const schedulingFields: ReadonlySet<string> = new Set<keyof ModuleSpec>([
   'after',
   'cache',
   'caches',
+  'cacheHints',
   'checkpoint',
   'condition',
   'continueOnError',

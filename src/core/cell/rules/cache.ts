@@ -1,147 +1,171 @@
 /**
  * Result caching. A module with `cache` succeeds without running if any run in this cell has
- * already done the same work. The cache key is a hash of everything that the work can depend on. It
- * is stored with the module's result, so an entry lasts as long as its run is retained. On a cache
- * hit, the key moves to the module that reused the result.
+ * already done the same work. The cache key is a hash of everything that the work can depend on
+ * (`cache/parts.ts`). It is stored with the module's result, so an entry lasts as long as its
+ * run is retained. On a cache hit, the key moves to the module that reused the result.
+ *
+ * An execution that never read the parameters file or the pipeline file cannot depend on them. Its
+ * key leaves them out, and begins with the digit of `Outcome.unread`. A lookup tries every digit.
  */
 import { Hasher } from '../../lib/hash.ts';
-import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { sessionOf, specOf } from '../state/accessors.ts';
-import { countingNeeds } from '../state/conditions.ts';
+import { ALL_UNREAD, cacheScope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/scope.ts';
 import type { Requirement } from '../spec/matching.ts';
-import { paramsThatCount } from '../spec/files.ts';
+import type { Capabilities, ClaimItem, ModuleSpec } from '../spec/types.ts';
+import { sessionOf, specOf } from '../state/accessors.ts';
+import { itemParts, sharedParts, type CachePart } from '../cache/parts.ts';
+import { countingNeeds } from '../state/conditions.ts';
+import { valuesOfNeed } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
+import { legacyKeyOn } from '../cache/legacy-key.ts';
 import { editModule } from '../state/mutate.ts';
 import { sessionFits } from '../state/node-capacity.ts';
-import { seenParams } from '../spec/visible-params.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
-import type { Capabilities, ClaimItem, ModuleSpec, RunSpec } from '../spec/types.ts';
-import { kindOf, scriptOf } from '../../../records/actions.ts';
 
 /** Whether a module has result caching enabled. */
 export function isCached({ cache }: ModuleSpec): boolean {
   return cache === true;
 }
 
-const workDigests = new WeakMap<RunSpec, Map<number, readonly number[]>>();
-const paramsDigests = new WeakMap<RunSpec['params'], readonly number[]>();
-
-/**
- * Returns the digest of the parts of a cache key that do not depend on the module's item or inputs.
- */
-function workDigest(spec: RunSpec, template: number): readonly number[] {
-  const known = workDigests.get(spec)?.get(template);
-  if (known !== undefined) return known;
-  const own = spec.modules[template]!;
-  const hasher = new Hasher()
-    .text(own.action.type)
-    .text(kindOf(own.action).identity(own.action))
-    .text(jsonText(own.env))
-    .text(filesText(spec, own))
-    .text(jsonText(countingNeeds(own).map((need) => spec.modules[need]!.name)));
-  for (const word of paramsDigest(seenParams(spec, template))) hasher.word(word);
-  const digest = hasher.text(jsonText(spec.env)).digest();
-  workDigests.set(
-    spec,
-    (workDigests.get(spec) ?? new Map<number, readonly number[]>()).set(template, digest),
-  );
-  return digest;
-}
-
-/**
- * Returns the digest of the parameters. It is memoised, because most modules of a run see the same
- * parameters.
- */
-function paramsDigest(params: RunSpec['params']): readonly number[] {
-  const known = paramsDigests.get(params);
-  if (known !== undefined) return known;
-  const digest = new Hasher().text(jsonText(paramsThatCount(params))).digest();
-  paramsDigests.set(params, digest);
-  return digest;
-}
-
 /**
  * Describes a node's OS, architecture and required tool versions. Programs are assumed to behave
  * the same on nodes with the same description.
  */
-function platformText({ os, arch, tools }: Capabilities, { requires }: Requirement): string {
+export function platformText(
+  { os, arch, tools }: Capabilities,
+  { requires }: Pick<Requirement, 'requires'>,
+): string {
   const versions = Object.keys(requires.tools)
     .sort()
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   return `${os}/${arch}${versions.join('')}`;
 }
 
-/**
- * Describes a module's inputs and outputs for the cache key. Dependencies are identified by name
- * rather than by position.
- */
-function filesText(spec: RunSpec, { files }: ModuleSpec): string {
-  if (files === undefined) return '';
-  const inputs = files.inputs.map((input) => [
-    input.variable,
-    ...('param' in input ? [input.param] : [spec.modules[input.module]?.name ?? '', input.output]),
-  ]);
-  return jsonText([
-    inputs,
-    files.outputs.map(({ name, pattern, optional }) => [
-      name,
-      pattern,
-      ...(optional === true ? [optional] : []),
-    ]),
-  ]);
+/** The number of hex digits in a hash. A legacy key has no other characters. */
+const HASH_LENGTH = 32;
+
+/** Returns the `Outcome.unread` that a key was stored with, or undefined if it has none. */
+export function unreadOfKey(key: string): number | undefined {
+  return key.length > HASH_LENGTH ? Number(key[0]) : undefined;
+}
+
+interface Shared {
+  /** The inputs hash that the digests were computed for. */
+  readonly inputsHash: string;
+  /** The digest of the shared parts for each value of `Outcome.unread`. */
+  readonly digests: readonly string[];
+  /** Whether a legacy key covers the module's fields and the values that it receives. */
+  readonly fitsLegacy: boolean;
+}
+
+/** Memoises what all items of a module share, so that each item costs constant time. */
+const sharedByTemplate = new WeakMap<ModuleRecord, Shared>();
+
+function sharedOf(state: CellState, { run, template }: ModuleRecord): Shared {
+  const record = run.modules[template]!;
+  const inputsHash = inputsHashOfModule(state, record);
+  const known = sharedByTemplate.get(record);
+  if (known?.inputsHash === inputsHash) return known;
+  const parts = sharedParts(state, record);
+  const hash = (unless: (bit: number) => boolean): string =>
+    hashParts(
+      state,
+      new Hasher(),
+      parts.filter((part) => unless(part.unless)),
+    ).hex();
+  const always = hash((bit) => bit === 0);
+  const digests = Array.from(
+    { length: ALL_UNREAD + 1 },
+    (_, unread) => always + hash((bit) => (bit & ~unread) !== 0),
+  );
+  const hasFailureValues = countingNeeds(specOf(record)).some(
+    (need) =>
+      run.modules[need]!.phase !== 'succeeded' && Object.keys(valuesOfNeed(run, need)).length > 0,
+  );
+  const fitsLegacy = !hasFailureValues && !hasNewerFields(run.spec, template);
+  const shared = { inputsHash, digests, fitsLegacy };
+  sharedByTemplate.set(record, shared);
+  return shared;
+}
+
+function hashParts(state: CellState, hasher: Hasher, parts: readonly CachePart[]): Hasher {
+  const ignored = mutant(state.hooks, 'cache-ignores-inputs')
+    ? ['input', 'dependency', 'item']
+    : [];
+  for (const { kind, name, text } of parts)
+    if (!ignored.includes(kind)) hasher.text(kind).text(name).text(text);
+  return hasher;
 }
 
 /**
- * Whether an item's index in its list may affect its work. If not, the item can reuse the result of
- * an equal item at another index.
+ * Returns a module's cache keys on a platform, indexed by `Outcome.unread`. There are none while a
+ * dependency is unfinished.
  */
-export function seesItsPlace({ action, env }: ModuleSpec): boolean {
-  const script = scriptOf(action);
-  if (script === undefined) return true;
-  return [script, ...Object.values(env)].some((text) =>
-    /\bitem\b[^}]*\bindex\b|SKEIN_ITEM_INDEX|SKEIN_MODULE/.test(text),
+function keysOn(state: CellState, module: ModuleRecord, platform: string): string[] {
+  if (inputsHashOfModule(state, module) === '') return [];
+  const own = hashParts(state, new Hasher().text(platform), itemParts(module)).hex();
+  return sharedOf(state, module).digests.map(
+    (shared, unread) => `${unread}${new Hasher().text(shared).text(own).hex()}`,
   );
 }
 
-/**
- * Returns a module's cache key on a platform as 32 hex digits, or '' while a dependency has not
- * succeeded.
- */
-function keyOn(state: CellState, module: ModuleRecord, platform: string): string {
-  const inputsHash = inputsHashOfModule(state, module);
-  if (inputsHash === '') return '';
-  const hasher = new Hasher();
-  for (const word of workDigest(module.run.spec, module.template)) hasher.word(word);
-  if (module.item !== -1 && seesItsPlace(specOf(module))) hasher.word(module.item);
-  return hasher
-    .text(mutant(state.hooks, 'cache-ignores-inputs') ? '' : inputsHash)
-    .text(platform)
-    .hex();
+/** A cached result, and the key that a module which reuses it takes over. */
+export interface CacheHit {
+  readonly source: ModuleRecord;
+  readonly key: string;
 }
 
-/**
- * Returns the module whose cached result `module` could reuse on this session's node, or undefined.
- */
-export function cachedFor(
+function hitsOn(state: CellState, module: ModuleRecord, platform: string): CacheHit[] {
+  const found = (key: string): CacheHit[] => {
+    const source = state.cache.get(key);
+    return source === undefined ? [] : [{ source, key }];
+  };
+  if (state.level < ITEM_KEYS_LEVEL) return found(legacyKeyOn(state, module, platform));
+  const keys = keysOn(state, module, platform);
+  if (keys.length === 0) return [];
+  // Nothing is known about what a legacy result read, so it continues under the widest key.
+  const legacy = found(legacyKeyOn(state, module, platform))
+    .filter(({ source }) => isSameAsLegacy(state, module, source))
+    .map(({ source }) => ({ source, key: keys[0]! }));
+  return [...keys.toReversed().flatMap(found), ...legacy];
+}
+
+/** Checks what a legacy key leaves out against the module that has the result. */
+function isSameAsLegacy(state: CellState, module: ModuleRecord, source: ModuleRecord): boolean {
+  const { usesIndex, usesName, usesRunName } = cacheScope(module.run.spec, module.template);
+  return (
+    sharedOf(state, module).fitsLegacy &&
+    (!usesIndex || source.item === module.item) &&
+    (!usesName || specOf(source).name === specOf(module).name) &&
+    (!usesRunName || source.run.spec.name === module.run.spec.name)
+  );
+}
+
+/** Returns the cached results that `module` could reuse on this session's node, best first. */
+export function cacheHits(
   state: CellState,
   module: ModuleRecord,
   { capabilities }: SessionRecord,
-): ModuleRecord | undefined {
-  if (state.cache.size === 0) return undefined;
-  return state.cache.get(keyOn(state, module, platformText(capabilities, module.requirement)));
+): CacheHit[] {
+  if (state.cache.size === 0) return [];
+  return hitsOn(state, module, platformText(capabilities, module.requirement));
 }
 
 /**
  * Adds a succeeded module's result to the cache. Does nothing if the node has left, because its
  * platform is then unknown. Also does nothing while an input is being rebuilt, because the new
  * input may differ from the one that the module used.
+ * @param unread The files that the execution never read (`Outcome.unread`).
  */
-export function rememberResult(state: CellState, module: ModuleRecord): void {
+export function rememberResult(state: CellState, module: ModuleRecord, unread = 0): void {
   const own = specOf(module);
   const session = module.nodeId === '' ? undefined : sessionOf(state, module.nodeId);
   if (!isCached(own) || session === undefined) return;
-  const key = keyOn(state, module, platformText(session.capabilities, module.requirement));
+  const platform = platformText(session.capabilities, module.requirement);
+  const key =
+    state.level < ITEM_KEYS_LEVEL
+      ? legacyKeyOn(state, module, platform)
+      : (keysOn(state, module, platform)[unread & ALL_UNREAD] ?? '');
   if (key !== '') giveKey(state, module, key);
 }
 
@@ -180,7 +204,7 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
     let sessions = platforms.get(key);
     if (sessions === undefined) platforms.set(key, (sessions = platformsFor(state, module)));
     for (const [platform, session] of sessions) {
-      if (!state.cache.has(keyOn(state, module, platform))) continue;
+      if (hitsOn(state, module, platform).length === 0) continue;
       found.push({ run: module.run.number, module: module.index, session: session.id });
       break;
     }

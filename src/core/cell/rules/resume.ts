@@ -13,7 +13,7 @@ import { findRun, specOf } from '../state/accessors.ts';
 import { isOnlyList, itemKey, itemKeysOf, producersOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { seesItsPlace } from './cache.ts';
+import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isOutdated } from './foreign-results.ts';
 
 /**

@@ -2,7 +2,7 @@
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
-import { cachedFor, giveKey, isCached } from './cache.ts';
+import { cacheHits, giveKey, isCached } from './cache.ts';
 import { presentHolders } from '../state/copies.ts';
 import { endModule, maybeEndRun } from './finish.ts';
 import { aheadOf } from '../state/groups.ts';
@@ -32,8 +32,8 @@ export function takeCached(
   if (module.phase !== 'ready' || openNeeds(module) !== 0) return false;
   if (aheadOf(state, run) !== undefined) return false;
   if (takeEarlier(state, module, events)) return true;
-  const source = isCached(spec) ? cachedFor(state, module, session) : undefined;
-  return source !== undefined && takeResult(state, module, source, source.cacheKey, events);
+  const hits = isCached(spec) ? cacheHits(state, module, session) : [];
+  return hits.some(({ source, key }) => takeResult(state, module, source, key, events));
 }
 
 /**

@@ -28,6 +28,7 @@
  *    - A merge keeps every success, orders concurrency groups and carries runs of any size.
  *    - Idempotency keys are derived from the request.
  *    - Tokens are a replicated table, runs record who started them, and the log may contain `audit`.
+ *    - Cache keys are per item. Modules have `cacheHints`, and results report `unread` files.
  *    - Runs record the git checkout that they were submitted from.
  *    - Services have their own logs, and fail a module with MODULE_SERVICE.
  *    - Runs may resume an earlier run. Outputs may contain expressions, and list exact paths.

@@ -213,6 +213,12 @@ export interface Outcome {
    * `memoryUsed`.
    */
   readonly memoryAsked?: number;
+  /**
+   * The files that a cached module provably never read, as bits (`cache/scope.ts`). They are left
+   * out of its cache key.
+   * @default it may have read all of them
+   */
+  readonly unread?: number;
 }
 
 /** The peak and the reserved memory of an execution, in bytes. Either both are set or neither. */

@@ -17,7 +17,8 @@ import type { ModuleSpec, Outcome } from '../spec/types.ts';
 const emptyDigest = new Hasher().text('').digest();
 const noInputs = new Hasher().word(0).hex();
 
-function valuesDigestOf(state: CellState, module: ModuleRecord): readonly number[] {
+/** Returns the digest of a module's output values and artifacts, or those of all its items. */
+export function valuesDigestOf(state: CellState, module: ModuleRecord): readonly number[] {
   if (module.valuesDigest !== null) return module.valuesDigest;
   const expansion = module.run.expansions.get(module.index);
   const digest =

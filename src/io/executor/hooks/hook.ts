@@ -3,8 +3,14 @@
  * before an execution starts or after it exits. The same hooks serve every driver that has files.
  */
 import type { ErrorCode } from '../../../errors.ts';
-import type { CachedHead, CheckpointTaken, JobHead, StagedFile } from '../shared/messages.ts';
 import type { KeptDirectories } from '../workdir/kept-directories.ts';
+import type {
+  CachedHead,
+  CheckpointTaken,
+  JobHead,
+  StagedFile,
+  UnreadHead,
+} from '../shared/messages.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 
 /** Environment variables that a hook adds to an execution. */
@@ -45,6 +51,8 @@ export interface HookTools {
   readonly folder: string;
   /** Reports to the node that a cache was packed, or that packing or unpacking failed. */
   readonly onCached: (id: number, cached: CachedHead) => void;
+  /** Reports to the node which files a cached module never read. */
+  readonly onUnread?: (id: number, head: UnreadHead) => void;
   /** Reports to the node that a checkpoint was copied, or that copying failed. */
   readonly onCheckpoint: (id: number, taken: CheckpointTaken) => void;
 }

@@ -4,12 +4,14 @@ import type { HookFactory } from './hook.ts';
 import { inputsHook } from './inputs.ts';
 import { outputsHook } from './outputs.ts';
 import { sourceHook } from './source.ts';
+import { unreadHook } from './unread.ts';
 
 /**
  * All hooks, in the order in which they are called.
  *
  * A hook that writes to the working directory belongs after `cachesHook`, which resets that
- * directory if an archive is damaged. `outputsHook` is last because it moves files away.
+ * directory if an archive is damaged. `outputsHook` moves files away, so only `unreadHook` follows
+ * it, which must see those moves.
  */
 export const hookFactories: readonly HookFactory[] = [
   inputsHook,
@@ -17,4 +19,5 @@ export const hookFactories: readonly HookFactory[] = [
   cachesHook,
   checkpointHook,
   outputsHook,
+  unreadHook,
 ];

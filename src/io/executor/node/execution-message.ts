@@ -115,7 +115,14 @@ export function lostFilesOf({ needEnds = {} }: Execution): string[] {
 
 type CommonHead = Pick<
   JobHead,
-  'driver' | 'timeoutMs' | 'graceMs' | 'exclusive' | 'effectful' | 'outputs' | 'outputsOnFailure'
+  | 'driver'
+  | 'timeoutMs'
+  | 'graceMs'
+  | 'exclusive'
+  | 'effectful'
+  | 'outputs'
+  | 'outputsOnFailure'
+  | 'watch'
 >;
 
 /** Returns the fields of `JobHead` that come from the module's spec. */
@@ -129,5 +136,6 @@ export function headOf(spec: ModuleSpec): CommonHead {
     effectful,
     outputs: filesOf(spec).outputs,
     ...(outputsOnFailure === true ? { outputsOnFailure } : {}),
+    ...(spec.cache === true && { watch: { pipelineFile: spec.cacheHints?.pipelineFile ?? '' } }),
   };
 }

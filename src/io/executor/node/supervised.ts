@@ -29,6 +29,7 @@ import type {
   JobHead,
   ServiceHead,
   TakenHead,
+  UnreadHead,
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
@@ -285,6 +286,7 @@ export class SupervisedExecutions {
     else if (line.kind === 'taken')
       active.taken.push(...(JSON.parse(line.head) as TakenHead).files);
     else if (line.kind === 'cached') active.cached.push(JSON.parse(line.head) as CachedHead);
+    else if (line.kind === 'unread') active.unread = JSON.parse(line.head) as UnreadHead;
     else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
     else if (line.kind === 'index') active.logIndex = JSON.parse(line.head) as string;
     else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
@@ -312,7 +314,7 @@ export class SupervisedExecutions {
   #onEnd(active: ActiveExecution, line: Line): void {
     const { clock, observer } = this.#init;
     const { logIndex } = active;
-    const reported = outcomeOfLine(line, timesOf(active, clock));
+    const reported = { ...outcomeOfLine(line, timesOf(active, clock)), ...active.unread };
     const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
     const { kept, cached, services } = active;

@@ -4,7 +4,7 @@
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, absent, end
+ *                         service, unread, absent, end
  */
 import type { FileMarks, ModuleAction } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
@@ -57,6 +57,13 @@ export interface JobHead {
   readonly keepAs?: string;
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
+  /** Set for a cached module: the path of the pipeline file in its working directory, or ''. */
+  readonly watch?: { readonly pipelineFile: string };
+}
+
+/** The header of the `unread` message, which precedes `end`. See `Outcome.unread`. */
+export interface UnreadHead {
+  readonly unread: number;
 }
 
 /** An execution's checkpoint directory, and the files to restore into it. */

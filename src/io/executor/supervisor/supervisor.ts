@@ -94,6 +94,7 @@ class Supervisor {
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),
+      onUnread: sender('unread'),
       onAbsent: sender('absent'),
     };
     setInterval(() => void this.#readProgress(), PROGRESS_READ_MS).unref();

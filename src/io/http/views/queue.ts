@@ -26,6 +26,7 @@ import {
   timeText,
   warningShape,
 } from './common.ts';
+import { cacheExplanationSchema, presentCacheExplanation } from './cache-explanation.ts';
 
 const reasonCodes = [
   'needs',
@@ -133,6 +134,7 @@ export const moduleExplanationSchema = z
     title: itemTitle,
     phase: modulePhase,
     ...explanationShape,
+    cache: cacheExplanationSchema.exactOptional(),
   })
   .meta({ id: 'ModuleExplanation' });
 export const runExplanationSchema = z
@@ -308,8 +310,15 @@ export function presentRunPaused(run: Paused<RunSummary>): RunSummaryJson & { ch
   return { ...presentSummary(run), changed: run.changed };
 }
 
-export function presentModuleExplanation(explanation: ModuleExplanation): ModuleExplanationJson {
-  return { ...explanation, ...presentExplained(explanation) };
+export function presentModuleExplanation({
+  cache,
+  ...explanation
+}: ModuleExplanation): ModuleExplanationJson {
+  return {
+    ...explanation,
+    ...presentExplained(explanation),
+    ...(cache && { cache: presentCacheExplanation(cache) }),
+  };
 }
 
 export function presentRunExplanation(explanation: RunExplanation): RunExplanationJson {

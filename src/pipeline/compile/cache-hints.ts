@@ -1,0 +1,159 @@
+/**
+ * Tells the cluster what it cannot see in the files of a cached module: the digest of each file that
+ * it iterates over, which of its source files is the pipeline file, and which facts about the run
+ * its code mentions. See `core/cell/cache/scope.ts`.
+ */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { digestsOfFiles, filesOfParam } from '../../core/cell/spec/files.ts';
+import { sourceParam } from '../../core/cell/spec/source.ts';
+import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
+import { Hasher } from '../../core/lib/hash.ts';
+import { own } from '../../core/lib/own.ts';
+import { FOREACH_ITEMS_MAX, PATTERN_LENGTH_MAX } from '../../records/limits.ts';
+import type { CacheHints } from '../../records/module.ts';
+import { fileActionOf } from '../fields/module/action/action.ts';
+import { fileParam } from '../fields/module/items/foreach.ts';
+import type { Bundle } from '../files/bundle.ts';
+import type { FoundSource } from '../files/find-source.ts';
+import type { BlobPlace } from '../files/param-files.ts';
+import { isIn } from '../files/source-tree.ts';
+import type { ParamFiles } from '../files/submit-files.ts';
+import type { Pipeline, PipelineModule } from '../model.ts';
+
+/** Larger source files are taken for data, and are not searched for the names of variables. */
+const SEARCHED_BYTES_MAX = 1024 * 1024;
+/** The number of source files that are read at the same time. */
+const SEARCHED_AT_ONCE = 32;
+
+type Reads = CacheHints['reads'];
+type CodeHints = Omit<CacheHints, 'itemDigests'>;
+
+/** What a source file may read if it contains the name of a variable. */
+const variableReads: readonly (readonly [string, Reads])[] = [
+  ['SKEIN_PARAMS_FILE', ['params', 'list']],
+  ['SKEIN_ITEM_INDEX', ['index']],
+  ['SKEIN_MODULE', ['index', 'name']],
+];
+
+const noCode: CodeHints = { reads: [], pipelineFile: '', sourceDigest: '' };
+
+export interface HintSources {
+  /** The uploaded parameters, including the source directories. */
+  readonly params: RunSpec['params'];
+  readonly wanted: readonly ParamFiles[];
+  readonly source: FoundSource | undefined;
+  /** The bundles, by their path as written in `uses`. */
+  readonly bundles: ReadonlyMap<string, Bundle> | undefined;
+  /** The hints of an earlier run whose bundles and source files are reused, by module name. */
+  readonly earlier: Readonly<Record<string, CacheHints>> | undefined;
+  readonly place: BlobPlace | undefined;
+}
+
+/** Returns the hints by module name. A module that has nothing to report has no entry. */
+export async function cacheHintsOf(
+  { modules, origin }: Pipeline,
+  sources: HintSources,
+): Promise<ReadonlyMap<string, CacheHints>> {
+  const file = path.resolve(origin.directory ?? '', path.basename(origin.file));
+  const ofFolder = once((folder) => sourceHints(folder, file, sources));
+  const ofList = once((param) => itemDigestsOf(param, sources));
+  const all = new Map<string, CacheHints>();
+  for (const module of modules) {
+    if (module.cache !== true) continue;
+    const list = listParam(module, sources);
+    const action = fileActionOf(module.action);
+    if (module.source === null && list === undefined && action === undefined) continue;
+    const files = module.source === null ? noCode : await ofFolder(module.source);
+    const bundle = action && sources.bundles?.get(action.file);
+    const reads = action === undefined ? files.reads : functionReads(bundle?.source, list);
+    all.set(module.name, {
+      ...(own(sources.earlier, module.name) ?? { ...files, reads }),
+      itemDigests: list === undefined ? '' : await ofList(list),
+    });
+  }
+  return all;
+}
+
+function once<T>(compute: (key: string) => T): (key: string) => T {
+  const known = new Map<string, T>();
+  return (key) => known.get(key) ?? known.set(key, compute(key)).get(key)!;
+}
+
+/** Returns the file parameter that a module iterates over, if any. */
+function listParam({ foreach }: PipelineModule, { params }: HintSources): string | undefined {
+  const name = foreach?.source.type === 'expression' ? fileParam(foreach.source.text) : undefined;
+  return name !== undefined && filesOfParam(params, name) !== undefined ? name : undefined;
+}
+
+/**
+ * Returns which members of its context a function's code mentions, or all if it is not at hand or
+ * imports more code when it runs.
+ */
+function functionReads(code: string | undefined, list: string | undefined): Reads {
+  if (code === undefined || /\bimport\s*\((?!\s*['"]node:)/.test(code))
+    return ['params', 'index', 'name', 'list'];
+  const mentioned: Readonly<Record<Reads[number], boolean>> = {
+    params: /\bparams\b/.test(code),
+    index: /\bitemIndex\b/.test(code),
+    name: /\brunName\b|\.module\b|[{,'"]\s*module\s*[,}:='"]/.test(code),
+    list: list !== undefined && code.includes(list),
+  };
+  return (Object.keys(mentioned) as Reads).filter((what) => mentioned[what]);
+}
+
+async function sourceHints(
+  folder: string,
+  pipelineFile: string,
+  { params, source, place }: HintSources,
+): Promise<CodeHints> {
+  const tree = filesOfParam(params, sourceParam(folder));
+  if (source === undefined || tree === undefined || place === undefined) return noCode;
+  const files = [...source.files.values()].filter((file) => isIn(file.path, folder));
+  const searched = files.filter(
+    ({ file, size }) =>
+      file !== pipelineFile && size <= SEARCHED_BYTES_MAX && !file.endsWith('.md'),
+  );
+  const reads = await variablesMentioned(searched.map(({ file }) => file));
+  const found = files.find(({ file }) => file === pipelineFile);
+  const where = found?.path.slice(folder === '' ? 0 : folder.length + 1) ?? '';
+  if (where === '' || where.length > PATTERN_LENGTH_MAX) return { ...noCode, reads };
+  const hasher = new Hasher().text(tree.details?.digest ?? '');
+  for (const { path: name, cid, executable } of await place.files(tree.cid))
+    hasher
+      .text(name)
+      .text(name === where ? '' : cid)
+      .word(executable ? 1 : 0);
+  return { reads, pipelineFile: where, sourceDigest: hasher.hex() };
+}
+
+async function variablesMentioned(files: readonly string[]): Promise<Reads> {
+  const found = new Set<Reads[number]>();
+  const search = async (file: string): Promise<void> => {
+    // A file that can no longer be read might have mentioned anything.
+    const bytes = await readFile(file).catch(() => undefined);
+    for (const [variable, reads] of variableReads)
+      if (bytes?.includes(variable) ?? true) for (const what of reads) found.add(what);
+  };
+  for (let at = 0; at < files.length; at += SEARCHED_AT_ONCE)
+    await Promise.all(files.slice(at, at + SEARCHED_AT_ONCE).map(search));
+  return [...found].sort();
+}
+
+/** Returns the digests of a parameter's files in list order, or '' if they cannot be known. */
+async function itemDigestsOf(
+  param: string,
+  { params, wanted, place }: HintSources,
+): Promise<string> {
+  const tree: FilesRef = filesOfParam(params, param)!;
+  if (tree.kind !== 'tree' || tree.count > FOREACH_ITEMS_MAX) return '';
+  const given = wanted.find((files) => files.param === param)?.given;
+  // The file list has no modes. Only local files say which of them has a special one.
+  if (given?.from !== 'found' && (tree.details?.digest ?? '') !== '') return '';
+  const local = given?.from === 'found' ? given.found.files : [];
+  const marks = new Map(local.map((file) => [file.path, { marks: file.marks }]));
+  // Without the list, each item depends on the whole parameter, which is merely slower.
+  const files = (await place?.files(tree.cid).catch(() => undefined)) ?? [];
+  const digests = digestsOfFiles(files.map((file) => ({ ...file, ...marks.get(file.path) })));
+  return Buffer.from(digests).toString('hex');
+}
