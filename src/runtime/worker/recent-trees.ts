@@ -1,0 +1,83 @@
+/**
+ * Remembers the file lists that executions have just used. The modules of a run usually share one
+ * source, and decoding its list and checking each of its blobs would cost more than running a short
+ * module. The executor still checks every blob that it copies.
+ */
+import type { FilesRef, FileTree } from '../../core/cell/spec/types.ts';
+import type { Timer } from '../../ports/clock.ts';
+import type { LocalBlobs } from '../blobs/local-blobs.ts';
+import type { NodeContext } from '../context.ts';
+
+/** Shorter lists are cheap to read and check. */
+export const RECENT_TREE_FILES_MIN = 100;
+const TREES_MAX = 4;
+/** The lists are dropped when none has been used for this long. */
+const IDLE_MS = 10_000;
+/** The blobs of a list are checked again after this long, which also records their use. */
+export const RECENT_TREE_CHECK_MS = 5_000;
+
+interface Check {
+  readonly run: string;
+  readonly at: number;
+  /** The store's count of removed blobs when the check began. */
+  readonly removals: number;
+}
+
+export class RecentTrees {
+  readonly #context: Pick<NodeContext, 'now' | 'after'>;
+  readonly #blobs: Pick<LocalBlobs, 'removals'>;
+  /** The lists by their CIDs, least recently used first. */
+  readonly #trees = new Map<string, FileTree>();
+  #checks = new WeakMap<FileTree, Check>();
+  #timer: Timer | undefined;
+
+  constructor(context: Pick<NodeContext, 'now' | 'after'>, blobs: Pick<LocalBlobs, 'removals'>) {
+    this.#context = context;
+    this.#blobs = blobs;
+  }
+
+  get(ref: FilesRef): FileTree | undefined {
+    return ref.kind === 'tree' ? this.#trees.get(keyOf(ref)) : undefined;
+  }
+
+  /** Remembers a list, and returns the instance that all executions should share. */
+  add(ref: FilesRef, decoded: FileTree): FileTree {
+    if (decoded.files.length < RECENT_TREE_FILES_MIN) return decoded;
+    const key = keyOf(ref);
+    const tree = this.#trees.get(key) ?? decoded;
+    this.#trees.delete(key);
+    this.#trees.set(key, tree);
+    if (this.#trees.size > TREES_MAX) this.#trees.delete(this.#trees.keys().next().value!);
+    this.#timer?.cancel();
+    this.#timer = this.#context.after(IDLE_MS, () => this.#trees.clear());
+    return tree;
+  }
+
+  /** Whether all blobs of the list were found intact for this run a moment ago. */
+  isChecked(tree: FileTree, run: string): boolean {
+    const check = this.#checks.get(tree);
+    return (
+      check?.run === run &&
+      check.removals === this.#blobs.removals &&
+      this.#context.now() - check.at < RECENT_TREE_CHECK_MS
+    );
+  }
+
+  /** Begins a check of the lists' blobs. Call the result once all of them have been fetched. */
+  beginCheck(trees: readonly FileTree[], run: string): () => void {
+    const check = { run, at: this.#context.now(), removals: this.#blobs.removals };
+    const checks = this.#checks;
+    return () => {
+      for (const tree of trees) checks.set(tree, check);
+    };
+  }
+
+  /** Forgets all checks, because the executor has found a blob missing or modified. */
+  distrust(): void {
+    this.#checks = new WeakMap();
+  }
+}
+
+function keyOf({ cid, details }: FilesRef): string {
+  return `${cid} ${details?.cid ?? ''}`;
+}
