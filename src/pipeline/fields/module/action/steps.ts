@@ -68,7 +68,7 @@ const stepKeys = types.keyNames(stepType);
 const inBackground =
   'start the program with `&`, which keeps it running until the module ends, or use `services`';
 const foreignStepKeys: Readonly<Record<string, string>> = {
-  uses: 'steps cannot use actions: write the commands in `run`, or convert the workflow with `skein import`',
+  uses: 'steps cannot use actions: write the commands in `run`, or convert the workflow with `skein pipeline import`',
   with: 'steps cannot use actions: pass values with `env`',
   background: inBackground,
   wait: inBackground,
