@@ -112,8 +112,12 @@ export interface ExecutionCache {
   /**
    * Called once the cache has been archived and stored as a blob on this node, before the execution
    * completes.
+   * @param isSubstitute Whether it stands in for `archive`, which does not work on this node.
    */
-  readonly kept: (archive: { readonly cid: Cid; readonly size: number }) => void;
+  readonly kept: (
+    archive: { readonly cid: Cid; readonly size: number },
+    isSubstitute?: boolean,
+  ) => void;
   /** Called if the cache could not be restored or saved. The execution continues regardless. */
   readonly failed: (why: string) => void;
 }

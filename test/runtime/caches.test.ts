@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { NodeId } from '../../src/core/lib/ids.ts';
-import type { Execution } from '../../src/ports/executor.ts';
+import type { Execution, ExecutionCache } from '../../src/ports/executor.ts';
 import { Caches } from '../../src/runtime/caches/caches.ts';
 import { restoreCaches, type RestoredCaches } from '../../src/runtime/caches/module-caches.ts';
 import { run, wait, type Flow } from '../../src/runtime/flow.ts';
@@ -68,6 +68,37 @@ class Caching extends Lab {
       node.runtime!.caches.find('s', keys, (found) =>
         done(found === undefined ? 'nothing' : `${found.cache.key} on ${found.cache.name}`),
       ),
+    );
+  }
+
+  /** Looks up the key `venv` as an execution does. */
+  restore(node: SimNode): ExecutionCache {
+    const cache = { key: 'venv', restoreKeys: [], paths: ['a'], policy: 'pull-push' };
+    const execution = {
+      spec: { caches: [cache], requires: { tools: {} } },
+    } as unknown as Execution;
+    const { context, caches, blobs } = node.runtime!;
+    const fetch = (blob: File['cid']): Flow<boolean> =>
+      wait((done) => blobs.fetch(blob, (error) => done(error === undefined)));
+    let restored: RestoredCaches | undefined;
+    this.#on(node, () =>
+      run(restoreCaches(context, caches, execution, fetch), {
+        done: (all) => {
+          restored = all;
+        },
+      }),
+    );
+    this.until('a lookup', () => restored !== undefined, 5000, 1);
+    return restored!.caches[0]!;
+  }
+
+  /** Runs a module for a few seconds that saves `archive` under the key `venv`. */
+  save(node: SimNode, archive: File, isSubstitute: boolean): void {
+    const cache = this.restore(node);
+    this.run(3000);
+    this.put(node, archive);
+    this.#on(node, () =>
+      cache.kept({ cid: archive.cid, size: archive.bytes.length }, isSubstitute),
     );
   }
 
@@ -212,4 +243,16 @@ test('one that is larger than all may be together is used and not kept, and no o
 
   keep('third', third);
   assert.deepEqual([...caches.blobs()], [third.cid]);
+});
+
+test('nodes on which a cache does not work keep their own substitutes, until it is saved anew', () => {
+  const { lab, nodes } = caching('substitutes');
+  const archives = [file(1000), file(1001), file(1002)];
+  for (const [at, node] of nodes.entries()) lab.save(node, archives[at]!, at > 0);
+  const restored = (): unknown[] => nodes.map((node) => lab.restore(node).archive);
+  const own = archives.map((archive) => archive.cid);
+  assert.deepEqual([restored(), restored()], [own, own]);
+  const newer = file(1003);
+  lab.save(nodes[0], newer, false);
+  assert.deepEqual(restored(), [newer.cid, newer.cid, newer.cid]);
 });

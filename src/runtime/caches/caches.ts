@@ -58,8 +58,20 @@ export class Caches {
     done: (found: ChosenCache | undefined) => void,
   ): void {
     this.#ask({ type: 'findCaches', scope, keys }, (seen) =>
-      done(chooseCache(keys, seen, this.#context.self)),
+      done(this.#substituted(chooseCache(keys, seen, this.#context.self))),
     );
+  }
+
+  /** Returns this node's substitute for the chosen cache if it has one, or else the chosen cache. */
+  #substituted(chosen: ChosenCache | undefined): ChosenCache | undefined {
+    if (chosen === undefined) return undefined;
+    const { key, scope, cid } = chosen.cache;
+    const own = this.#own().find(
+      (entry) => entry.replaces === cid && entry.key === key && entry.scope === scope,
+    );
+    if (own === undefined) return chosen;
+    const { self, init } = this.#context;
+    return { cache: { ...own, node: self, name: init.name }, hit: chosen.hit, holders: [self] };
   }
 
   /** Lists the caches on all reachable nodes. */

@@ -14,6 +14,7 @@ import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Caches } from './caches.ts';
 import type { ChosenCache } from './choose.ts';
+import { CACHE_QUERY_TIMEOUT_MS } from './limits.ts';
 import type { CacheEntry } from './table.ts';
 
 /** Fetches a cache's blob, and returns whether it is now stored locally. */
@@ -45,6 +46,7 @@ export function* restoreCaches(
   for (const [at, cache] of own.entries()) {
     const key = keys[at]![0]!;
     const { scope, about } = scopeOf(context.capabilities, spec, cache);
+    const askedAt = context.now();
     const found =
       cache.policy === 'push'
         ? undefined
@@ -57,8 +59,12 @@ export function* restoreCaches(
       archive: isHere ? found.cache.cid : undefined,
       hit: isHere && found.hit,
       keep: cache.policy === 'pull' ? undefined : cache.when,
-      kept: (archive) => {
-        const whyNot = caches.keep({ key, scope, about, ...archive, ageMs: 0 });
+      kept: (archive, isSubstitute) => {
+        const role =
+          isSubstitute === true && found !== undefined
+            ? substituteFor(found.cache, context.now() - askedAt)
+            : { ageMs: 0 };
+        const whyNot = caches.keep({ key, scope, about, ...archive, ...role });
         if (whyNot !== '') caches.discard(archive.cid);
         told[at] += `; ${whyNot || `kept, ${sizeText(archive.size)}`}`;
       },
@@ -68,6 +74,18 @@ export function* restoreCaches(
     });
   }
   return { caches: taken, statusLines: () => [...told] };
+}
+
+/**
+ * A substitute counts as older than the cache that it stands in for. Other nodes therefore keep
+ * choosing the original, instead of taking turns at replacing each other's archive.
+ * @param elapsedMs The time since the original was looked up.
+ */
+function substituteFor(
+  { cid, ageMs, replaces = cid }: CacheEntry,
+  elapsedMs: number,
+): Pick<CacheEntry, 'ageMs' | 'replaces'> {
+  return { replaces, ageMs: Math.round(ageMs + elapsedMs) + CACHE_QUERY_TIMEOUT_MS };
 }
 
 function foundText(

@@ -25,6 +25,11 @@ export interface CacheEntry {
   readonly size: number;
   /** The time since the cache was saved. */
   readonly ageMs: number;
+  /**
+   * The cache with the same key that this one stands in for, because its files refer to a path that
+   * this node does not have. Other nodes do not receive this field.
+   */
+  readonly replaces?: Cid;
 }
 
 export interface RemovedKey {

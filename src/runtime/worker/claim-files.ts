@@ -72,7 +72,7 @@ export function inputsFrom(
   const byVariable = Map.groupBy(
     inputs.map((input, position) => {
       const refs = given.inputs[position]!;
-      const own = lists.slice(at, (at += refs.length)).map(withoutLinked);
+      const own = lists.slice(at, (at += refs.length)).map(placedPartOf);
       const isGathered = 'module' in input && given.gathered.has(input.module);
       return { variable: input.variable, isGathered, refs, own };
     }),
@@ -84,6 +84,15 @@ export function inputsFrom(
       ? { variable, single: false, ...numbered(all.flatMap((each) => each.own)) }
       : { variable, single: refs[0]?.kind !== 'tree', ...(own[0] ?? EMPTY_TREE) };
   });
+}
+
+const placedParts = new WeakMap<FileTree, FileTree>();
+
+/** Memoises `withoutLinked`, because the executor recognises a shared list by its identity. */
+function placedPartOf(tree: FileTree): FileTree {
+  const part = placedParts.get(tree) ?? withoutLinked(tree);
+  placedParts.set(tree, part);
+  return part;
 }
 
 /**

@@ -28,6 +28,7 @@ import {
   type ClaimFiles,
 } from './claim-files.ts';
 import { namingItem } from './named-item.ts';
+import { RecentTrees } from './recent-trees.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -69,12 +70,14 @@ export class InputGate {
   readonly #context: NodeContext;
   readonly #blobs: Blobs;
   readonly #caches: Caches;
+  readonly #recent: RecentTrees;
   readonly #gathering = new Map<Fence, Gathering>();
 
   constructor(context: NodeContext, blobs: Blobs, caches: Caches) {
     this.#context = context;
     this.#blobs = blobs;
     this.#caches = caches;
+    this.#recent = new RecentTrees(context, blobs);
   }
 
   /** Starts an execution on the executor once all its files are available locally. */
@@ -195,9 +198,12 @@ export class InputGate {
       );
       return this.#fail(gathering, { error });
     }
-    const files = [...lists.flatMap((list) => list.files), ...(file === null ? [] : [file])];
+    const unchecked = lists.filter((list) => !this.#recent.isChecked(list, execution.runId));
+    const endCheck = this.#recent.beginCheck(unchecked, execution.runId);
+    const files = [...unchecked.flatMap((list) => list.files), ...(file === null ? [] : [file])];
     const missing = yield* this.#fetch(gathering, cidsOf(files));
     if (missing !== undefined) return this.#fail(gathering, missing);
+    endCheck();
     const checkpoint = yield* this.#fetchCheckpoint(gathering);
     const { spec, item: own } = execution;
     const complete: Execution = {
@@ -265,8 +271,11 @@ export class InputGate {
     yield* wait((done) => this.#context.defer(done));
   }
 
-  #lookInto(ref: FilesRef): Flow<FileTree | Error> {
-    return attempt((done) => readFiles(this.#context, this.#blobs, ref, done));
+  *#lookInto(ref: FilesRef): Flow<FileTree | Error> {
+    const tree =
+      this.#recent.get(ref) ??
+      (yield* attempt<FileTree>((done) => readFiles(this.#context, this.#blobs, ref, done)));
+    return tree instanceof Error ? tree : this.#recent.add(ref, tree);
   }
 
   /** Fetches the checkpoint to resume from. If that fails, the module starts from the beginning. */
@@ -312,6 +321,7 @@ export class InputGate {
         // The time between this call and the start of the module. It is capped at the elapsed
         // monotonic time, because the wall clock may have been changed.
         const idleMs = Math.min(outcome.startedAt - wall, clock.now() - now);
+        if (outcome.error?.code === 'INPUT_MISSING') this.#recent.distrust();
         const named = namingItem(outcome, execution);
         done({ ...named, ...beginningOf(filesMs, filesMs + Math.max(0, idleMs)) });
       },

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { assert } from '../../../core/lib/assert.ts';
 import type { Hook, HookTools, Variables } from '../hooks/hook.ts';
 import { hookFactories } from '../hooks/registry.ts';
+import type { OutputLog } from '../process/output-log.ts';
 import type { EndHead, JobHead, StagedFile } from '../shared/messages.ts';
 import {
   executionDirectoryPath,
@@ -27,6 +28,9 @@ export class JobFiles {
   /** Whether a hook is running. The directory is not removed until it returns. */
   #busy = false;
   #ended = false;
+  #succeeded = false;
+  /** The path that was claimed from `HookTools.stablePaths`, if any. */
+  #stablePath: string | undefined;
 
   constructor(id: number, head: JobHead, tools: HookTools, factories = hookFactories) {
     this.#id = id;
@@ -77,22 +81,27 @@ export class JobFiles {
    * @param params The run's parameters as JSON text.
    */
   make(params: string): ExecutionDirectory {
+    const preferred = this.#hooks.find((hook) => 'preferredPaths' in hook)?.preferredPaths?.();
+    this.#stablePath = preferred && this.#tools.stablePaths?.claim(preferred, this.#id);
     this.#folder = makeExecutionDirectory(
-      executionDirectoryPath(this.#tools.folder, this.#id),
+      this.#stablePath ?? executionDirectoryPath(this.#tools.folder, this.#id),
       params,
     );
     return this.#folder;
   }
 
   /** Returns the hooks' environment variables. Rejects if a hook throws or the execution ends first. */
-  beforeStart(): Promise<Variables> {
+  beforeStart(log?: Pick<OutputLog, 'append'>): Promise<Variables> {
     this.#preparing = new AbortController();
     const over = this.#preparing.signal;
+    const print = (line: string): void => {
+      if (!over.aborted) log?.append(Buffer.from(`skein: ${line}\n`));
+    };
     return this.#during(async (folder) => {
       const variables = {};
       for (const hook of this.#hooks) {
         over.throwIfAborted();
-        Object.assign(variables, await hook.beforeStart?.(folder, over));
+        Object.assign(variables, await hook.beforeStart?.(folder, over, print));
       }
       return variables;
     });
@@ -107,6 +116,7 @@ export class JobFiles {
       const failure = hook.verify?.();
       if (failure !== undefined) return failure;
     }
+    this.#succeeded = true;
     return undefined;
   }
 
@@ -123,6 +133,7 @@ export class JobFiles {
   #afterExit(succeeded: boolean): Promise<readonly StagedFile[]> {
     return this.#during(async (folder) => {
       let taken: readonly StagedFile[] = [];
+      this.#succeeded = false;
       for (const hook of this.#hooks) {
         try {
           taken = taken.concat((await hook.afterExit?.(folder, succeeded)) ?? []);
@@ -130,6 +141,7 @@ export class JobFiles {
           if (succeeded) throw error;
         }
       }
+      this.#succeeded = succeeded;
       return taken;
     });
   }
@@ -166,8 +178,16 @@ export class JobFiles {
     this.#ended = true;
     this.#preparing?.abort(ENDED);
     for (const hook of this.#hooks) hook.close?.();
-    if (this.#folder !== undefined && !this.#busy)
-      removeExecutionDirectory(this.#folder.path, isAbandoned && !this.hasBeforeStart);
+    if (!this.#busy) this.#remove(isAbandoned && !this.hasBeforeStart);
+  }
+
+  #remove(isAbandoned: boolean): void {
+    if (this.#succeeded) for (const hook of this.#hooks) hook.recycle?.();
+    const path =
+      this.#stablePath === undefined
+        ? this.#folder?.path
+        : this.#tools.stablePaths?.release(this.#stablePath, this.#id);
+    if (path !== undefined) removeExecutionDirectory(path, isAbandoned);
   }
 
   async #during<T>(work: (folder: ExecutionDirectory) => Promise<T>): Promise<T> {
@@ -177,7 +197,7 @@ export class JobFiles {
       return await work(folder);
     } finally {
       this.#busy = false;
-      if (this.#ended) removeExecutionDirectory(folder.path);
+      if (this.#ended) this.#remove(false);
     }
   }
 }

@@ -11,6 +11,8 @@ import type {
   StagedFile,
   UnreadHead,
 } from '../shared/messages.ts';
+import type { SourcePool } from '../workdir/source-pool.ts';
+import type { StablePaths } from '../workdir/stable-paths.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 
 /** Environment variables that a hook adds to an execution. */
@@ -19,10 +21,20 @@ export type Variables = Readonly<Record<string, string>>;
 /** A hook's state for one execution. A hook defines only the steps that it needs. */
 export interface Hook {
   /**
+   * If this is defined, the execution's directory gets a stable path: the first of the returned
+   * ones that is free, or else a new one.
+   */
+  preferredPaths?(): readonly string[];
+  /**
    * Prepares the execution's directory. If it throws, the execution fails without starting.
    * @param over Aborted if the execution ends first.
+   * @param print Adds a line to the module's log.
    */
-  beforeStart?(folder: ExecutionDirectory, over: AbortSignal): Promise<Variables | undefined>;
+  beforeStart?(
+    folder: ExecutionDirectory,
+    over: AbortSignal,
+    print: (line: string) => void,
+  ): Promise<Variables | undefined>;
   /**
    * Checks an execution that exited successfully. Returning an error fails the execution. It runs
    * before `afterExit`.
@@ -41,6 +53,8 @@ export interface Hook {
   hurry?(): void;
   /** Releases timers and other resources. Runs however the execution ends, even during `beforeStart`. */
   close?(): void;
+  /** Takes what can be reused out of the directory of a successful execution, before it is deleted. */
+  recycle?(): void;
 }
 
 /** The services that the supervisor offers to hooks. */
@@ -49,6 +63,10 @@ export interface HookTools {
   readonly kept?: KeptDirectories;
   /** The supervisor's directory, in which hooks stage files for the node. */
   readonly folder: string;
+  /** Without it, source files are always copied. */
+  readonly sources?: SourcePool;
+  /** Without it, every execution has a different path. */
+  readonly stablePaths?: StablePaths;
   /** Reports to the node that a cache was packed, or that packing or unpacking failed. */
   readonly onCached: (id: number, cached: CachedHead) => void;
   /** Reports to the node which files a cached module never read. */

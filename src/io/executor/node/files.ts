@@ -209,7 +209,7 @@ export async function recordCaches(
     ...told,
     archive: archive === '' ? '' : keptFolder(archive),
   }));
-  for (const { cache, archive, problem } of moved) {
+  for (const { cache, archive, problem, isSubstitute } of moved) {
     const told = caches[cache];
     if (archive === '') {
       told?.failed(problem);
@@ -217,7 +217,7 @@ export async function recordCaches(
     }
     const takes = shelf().takeFiles([archive]);
     await takes.then(
-      ([named]) => told?.kept(named!),
+      ([named]) => told?.kept(named!, isSubstitute),
       (error: unknown) => told?.failed(messageOf(error)),
     );
     await rm(archive, { force: true }).catch(() => undefined);

@@ -19,6 +19,7 @@ import { stopMessage } from '../drivers/job.ts';
 import { storeCheckpoint } from './store-checkpoint.ts';
 import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
+import { RecentSources } from '../shared/recent-sources.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
 import type {
   CachedHead,
@@ -61,6 +62,7 @@ export class SupervisedExecutions {
   readonly #told = new Map<number, ActiveExecution>();
   /** The executions that arrived while a dead supervisor's processes were being killed. */
   readonly #parked = new Set<ActiveExecution>();
+  #sources = new RecentSources<true>();
   #deadline = Number.POSITIVE_INFINITY;
 
   constructor(init: ExecutorInit, events: SupervisedEvents) {
@@ -92,6 +94,7 @@ export class SupervisedExecutions {
   ensure(): boolean {
     if (this.#link.pid !== undefined) return true;
     if (!this.#link.ensure()) return false;
+    this.#sources = new RecentSources();
     this.#events.supervisorStarted();
     if (this.#deadline !== Number.POSITIVE_INFINITY) this.#sendDeadline();
     return true;
@@ -121,7 +124,7 @@ export class SupervisedExecutions {
   start(active: ActiveExecution, request: JobRequest): Handle {
     const { execution } = active;
     try {
-      const { head: files, before } = fileListsOf(execution, () => this.blobStore);
+      const { head: files, before } = fileListsOf(execution, () => this.blobStore, this.#sources);
       const head: JobHead = {
         ...request.head,
         ...headOf(execution.spec),
@@ -232,20 +235,21 @@ export class SupervisedExecutions {
     const { id } = active;
     this.#told.set(id, active);
     this.#link.hold(true);
-    const next = ({ done, value }: IteratorResult<FilesHead>): void => {
+    const next = (): void => {
       // Stop sending if the execution has failed in the meantime because the supervisor died.
       if (this.#told.get(id) !== active) return;
+      const { done, value } = before.next();
       if (done !== true) {
         active.sendingFiles ??= { stop: '' };
         this.#link.send('files', id, JSON.stringify(value));
-        return void this.#init.clock.setTimer(0, () => next(before.next()));
+        return void this.#init.clock.setTimer(0, next);
       }
       const stop = active.sendingFiles?.stop ?? '';
       active.sendingFiles = undefined;
       this.#link.send('start', id, JSON.stringify(head), body);
       if (stop !== '') this.#link.send('cancel', id, JSON.stringify(stop));
     };
-    next(before.next());
+    next();
   }
 
   #sendDeadline(): void {

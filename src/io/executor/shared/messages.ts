@@ -96,6 +96,8 @@ export interface CachedHead {
   /** The absolute path of the archive, or '' if there is a `problem`. */
   readonly archive: string;
   readonly problem: string;
+  /** Whether the archive stands in for one with the same key that does not work on this node. */
+  readonly isSubstitute?: boolean;
 }
 
 /**
@@ -123,6 +125,8 @@ export interface PlacedInput {
   readonly variable: string;
   readonly single: boolean;
   readonly files: readonly PlacedFile[];
+  /** The ID of the list in `RecentSources`. If the supervisor has the list, no files are sent. */
+  readonly recent?: number;
 }
 
 /**

@@ -47,6 +47,8 @@ import { ProcessKiller } from '../process/process-killer.ts';
 import { keepSpareDescriptors } from '../process/spare-descriptors.ts';
 import { StopSignals } from '../process/stop-signals.ts';
 import { KeptDirectories } from '../workdir/kept-directories.ts';
+import { SourcePool } from '../workdir/source-pool.ts';
+import { StablePaths } from '../workdir/stable-paths.ts';
 import { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
 import { supervisorDirectoryPath } from '../workdir/working-directory.ts';
 
@@ -76,11 +78,14 @@ class Supervisor {
         writer.send(kind, id, JSON.stringify(head));
     const kept = new KeptDirectories(init.workDir);
     setInterval(() => void kept.prune(), KEPT_DIRECTORIES_CHECK_MS).unref();
+    const markOf = (id: number): string => `${init.scope}/${init.boot}-${id}`;
     this.#tools = {
       kept,
       init,
       folder,
       root,
+      sources: new SourcePool(folder, markOf),
+      stablePaths: new StablePaths(folder, markOf),
       signals,
       pipes: new PipePool(folder),
       killer: this.#killer,
@@ -105,6 +110,7 @@ class Supervisor {
    * Deletes the directories of earlier supervisors. The node has already killed their processes.
    */
   removeOldDirectories(): void {
+    void this.#tools.stablePaths?.clear();
     for (const name of readdirSync(this.#init.workDir)) {
       if (/^s-[0-9a-f]+$/.test(name) && name !== `s-${this.#init.boot}`)
         removeTree(join(this.#init.workDir, name)).catch(() => {});
@@ -158,6 +164,7 @@ class Supervisor {
     await this.#killer.kill({ groups, owns: (mark) => mark.startsWith(own), known: new Map() });
     await sweepDrivers(own);
     try {
+      if (tidy) await this.#tools.stablePaths?.clear();
       if (tidy) await removeTree(this.#tools.folder);
     } finally {
       process.exit(0);

@@ -9,10 +9,12 @@ import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';
 import fs, { lstat, open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Readable, Writable } from 'node:stream';
+import { Transform, Writable, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
+import { appendOrigin, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
+import type { ExecutionDirectory } from './working-directory.ts';
 
 /** The magic number at the start of a zstd file. */
 const ZSTD_MARK = 0xfd2fb528;
@@ -20,15 +22,21 @@ const PIPE_BYTES = 1024 * 1024;
 /** The limit on the total length of the file names on tar's command line. */
 const NAMES_LENGTH_MAX = 100_000;
 const MESSAGE_LENGTH_MAX = 500;
+/** The end of a working directory's path in versions that did not record a cache's origin. */
+const OLD_DIRECTORY = /s-[0-9a-f]+[/\\]+x\d+[/\\]+(?:work|in)/;
+/** A mention of a directory is found even if it spans two chunks, up to this length. */
+const MENTION_BYTES_MAX = 128;
 const HUNG_UP = new Set(['ERR_STREAM_PREMATURE_CLOSE', 'EPIPE', 'ECONNRESET', 'ENOTCONN']);
 
 /**
  * Creates the archive and returns '', or returns the reason it could not and leaves no file. Never
  * rejects.
+ * @param files The files from which the cache was built.
  */
 export async function packCache(
-  work: string,
+  { path: directory, work }: Pick<ExecutionDirectory, 'path' | 'work'>,
   patterns: readonly string[],
+  files: readonly OriginFile[],
   archive: string,
   over: AbortSignal,
 ): Promise<string> {
@@ -37,9 +45,18 @@ export async function packCache(
     if (names.length === 0) return `no file matches ${patterns.join(', ')}`;
     if (names.join(' ').length > NAMES_LENGTH_MAX)
       return "too many files match the cache's paths: list their directory instead";
-    await tar(['-c', '-f', '-', '-C', work, ...names], over, (_input, output) =>
-      pipeline([output, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
-    );
+    // The directory's own name is unique, and is also part of its path with symlinks resolved.
+    const name = path.basename(directory);
+    const pack = async (...options: readonly string[]): Promise<boolean> => {
+      const search = new Search((bytes) => bytes.includes(name));
+      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, (_input, output) =>
+        pipeline([output, search, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
+      );
+      return search.isFound;
+    };
+    // Only the pax format keeps fractions of seconds, which make compares. BusyBox cannot write it.
+    const isBound = await pack('--format=pax').catch(() => pack());
+    await appendOrigin(archive, { directory, isBound, files });
     return '';
   } catch (error) {
     await rm(archive, { force: true }).catch(() => undefined);
@@ -49,10 +66,7 @@ export async function packCache(
 
 /** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
 export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
-  const isCompressed = (await firstWord(archive)) === ZSTD_MARK;
-  if (isCompressed && !hasZstd())
-    throw new Error('it is compressed with zstd, which this version of Node.js does not support');
-  const undoing = isCompressed ? [zlib.createZstdDecompress({ chunkSize: PIPE_BYTES })] : [];
+  const undoing = await decompressing(archive);
   // Do not restore owners (-o), because the archive may come from another node.
   await tar(['-x', '-o', '-f', '-', '-C', work], over, (input) =>
     pipeline([createReadStream(archive, { highWaterMark: PIPE_BYTES }), ...undoing, input]).catch(
@@ -63,6 +77,40 @@ export async function unpackCache(work: string, archive: string, over: AbortSign
       },
     ),
   );
+}
+
+/** Whether an archive without a record of its origin mentions the directory that it was built in. */
+export async function mentionsOldDirectory(archive: string, over: AbortSignal): Promise<boolean> {
+  const undoing = await decompressing(archive);
+  const search = new Search((bytes) => OLD_DIRECTORY.test(bytes.toString('latin1')));
+  const sink = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const bytes = createReadStream(archive, { highWaterMark: PIPE_BYTES });
+  await pipeline([bytes, ...undoing, search, sink], { signal: over });
+  return search.isFound;
+}
+
+/** Passes bytes through, and notes whether they contain a match. */
+class Search extends Transform {
+  isFound = false;
+  readonly #matches: (bytes: Buffer) => boolean;
+  /** The last bytes that have passed. */
+  #last: Buffer = Buffer.alloc(0);
+
+  constructor(matches: (bytes: Buffer) => boolean) {
+    super();
+    this.#matches = matches;
+  }
+
+  override _transform(
+    chunk: Buffer,
+    _encoding: string,
+    done: (error: null, chunk: Buffer) => void,
+  ) {
+    const seam = Buffer.concat([this.#last, chunk.subarray(0, MENTION_BYTES_MAX)]);
+    this.isFound ||= this.#matches(seam) || this.#matches(chunk);
+    this.#last = (chunk.length > MENTION_BYTES_MAX ? chunk : seam).subarray(-MENTION_BYTES_MAX);
+    done(null, chunk);
+  }
 }
 
 async function tar(
@@ -119,6 +167,13 @@ function compressing(): zlib.ZstdCompress[] {
   if (!hasZstd()) return [];
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
   return [zlib.createZstdCompress({ chunkSize: PIPE_BYTES, params })];
+}
+
+async function decompressing(archive: string): Promise<zlib.ZstdDecompress[]> {
+  if ((await firstWord(archive)) !== ZSTD_MARK) return [];
+  if (!hasZstd())
+    throw new Error('it is compressed with zstd, which this version of Node.js does not support');
+  return [zlib.createZstdDecompress({ chunkSize: PIPE_BYTES })];
 }
 
 async function firstWord(file: string): Promise<number> {

@@ -140,7 +140,7 @@ export class CommandJob implements Job {
 
   async #place(folder: ExecutionDirectory): Promise<void> {
     try {
-      const variables = await this.#files.beforeStart();
+      const variables = await this.#files.beforeStart(this.#log);
       const ports = await this.#services?.start(folder, { ...this.#head.env, ...variables });
       if (this.#state.name === 'preparing') this.#run(folder, { ...variables, ...ports });
     } catch (error) {

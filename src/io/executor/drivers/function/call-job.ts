@@ -2,9 +2,9 @@
  * The state machine of one call of a bundled function in the supervisor.
  *
  *     waiting ─▶ running ─▶ taking ─▶ ended       returned or threw; `taking` only with hooks
- *        │          │                   ▲
- *        │          ▼                   │
- *        │       stopping ──────────────┤         cancelled, timed out or fenced
+ *        │          │          ▲        ▲
+ *        │          ▼          │        │
+ *        │       stopping ─────┴────────┤         timed out; cancelled or fenced
  *        └──────────────────────────────┘
  *
  * While the job is waiting, its `beforeStart` hooks run and it queues for a pooled process. Once
@@ -45,6 +45,14 @@ export interface JobQueue {
   call(job: CallJob): void;
   forget(job: CallJob): void;
 }
+
+/** The ways in which a function can fail without throwing. */
+const OWN_FAILURES = new Set<ErrorCode>([
+  'MODULE_TIMEOUT',
+  'MODULE_EXIT',
+  'MODULE_SIGNAL',
+  'MODULE_MEMORY',
+]);
 
 /** The states of a call. `code` is the reason it is being stopped. */
 type State =
@@ -121,7 +129,7 @@ export class CallJob implements Job {
     }
     const files = this.#files;
     if (files === undefined) return this.#queue.call(this);
-    files.beforeStart().then(
+    files.beforeStart(this.log).then(
       ({ [CHECKPOINT_VARIABLE]: checkpointDir = '', ...inputs }) => {
         if (this.ended) return;
         const { checkpoint: _placed, caches: _unpacked, ...head } = this.head;
@@ -235,7 +243,7 @@ export class CallJob implements Job {
   /** Enters the `taking` state, in which the `afterExit` hooks collect the job's files. */
   #take(): void {
     const startedAt = this.#startedAt!;
-    this.#become({ name: 'taking', startedAt }, 'running');
+    this.#become({ name: 'taking', startedAt }, 'running', 'stopping');
   }
 
   /**
@@ -246,7 +254,17 @@ export class CallJob implements Job {
     const state = this.#state;
     if (state.name === 'stopping') this.#stopped(state.code);
     else if (state.name === 'waiting' || state.name === 'running')
-      this.#end(JSON.stringify(this.#headOf(code, message, exitCode)), '{}');
+      this.#fail(code, message, exitCode);
+  }
+
+  /** Ends the job. If the function itself failed, the `afterExit` hooks run first. */
+  #fail(code: ErrorCode, message: string, exitCode: number | null): void {
+    const head = JSON.stringify(this.#headOf(code, message, exitCode));
+    const files = this.#files;
+    if (files === undefined || this.#startedAt === undefined || !OWN_FAILURES.has(code))
+      return this.#end(head, '{}');
+    this.#take();
+    void files.afterFailure().then((taken) => this.#end(head, '{}', taken));
   }
 
   /**
@@ -281,8 +299,7 @@ export class CallJob implements Job {
   }
 
   #stopped(code: ErrorCode): void {
-    const message = stopMessage(code, this.head.timeoutMs);
-    this.#end(JSON.stringify(this.#headOf(code, message, null)), '{}');
+    this.#fail(code, stopMessage(code, this.head.timeoutMs), null);
   }
 
   #headOf(code: ErrorCode | '', message: string, exitCode: number | null): EndHead {

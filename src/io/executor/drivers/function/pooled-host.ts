@@ -211,6 +211,9 @@ export class PooledHost implements JobHost {
     if (this.#job !== job) return;
     this.#job = undefined;
     this.#endMemory(false);
+    // A later execution may get the same path, and must meet neither this one's timers nor the
+    // modules that it imported from there.
+    if (job.head.caches !== undefined) this.kill();
     job.returned(line.head, line.body);
     if (this.usable) this.#events.free(this);
   }
