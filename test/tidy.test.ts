@@ -261,7 +261,7 @@ const exceptions = new Set([
   'src/web/logs/log-text.ts → src/core/lib/terminal-text.ts',
   'src/web/logs/log-window.ts → src/core/lib/json-text.ts',
   'src/web/logs/log-window.ts → src/core/lib/terminal-text.ts',
-  'src/web/new-run/file-upload.ts → src/core/lib/system-files.ts',
+  'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
   'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
   'src/web/overview/runs.tsx → src/core/lib/module-counts.ts',

@@ -2,7 +2,7 @@
 import type { NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { Json } from '../core/cell/spec/types.ts';
 import type { Slice } from '../core/lib/slice.ts';
-import type { ItemFile } from '../core/lib/item-file.ts';
+import type { ItemFile } from '../core/lib/paths/item-file.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 
 export interface ConditionContext {

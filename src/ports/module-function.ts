@@ -3,7 +3,7 @@
  * registered with `createNode`.
  */
 import type { Json } from '../core/cell/spec/types.ts';
-import type { ItemFile } from '../core/lib/item-file.ts';
+import type { ItemFile } from '../core/lib/paths/item-file.ts';
 
 export interface NeededModule {
   readonly outputs: Readonly<Record<string, Json>>;

@@ -87,15 +87,15 @@ export const addRun: AddCommand = (program, context) => {
       'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
     )
     .addOption(onlyOption())
-    .option('--resume <run>', 'Reuse the parameters and the successful results of a finished run')
+    .option('--resume <run>', 'Use the parameters and the successful results of a finished run')
     .option(
       '--rerun <module>',
-      'With `--resume`, run this module again even if it succeeded (repeatable)',
+      'Run this module again with `--resume`, even if it succeeded (repeatable)',
       collect,
     )
     .option(
       '--reuse <module>',
-      'With `--resume`, reuse the results of this module even if it has changed (repeatable)',
+      'Keep the results of this module with `--resume`, even if it has changed (repeatable)',
       collect,
     )
     .option('-d, --detach', 'Print the run ID and exit without following the run')
@@ -271,7 +271,7 @@ async function compileSource(
     import('../../pipeline/compile/only.ts'),
     import('../../pipeline/compile/origin.ts'),
     import('../../pipeline/check/warnings.ts'),
-    import('./resume/paths.ts'),
+    import('../../pipeline/compile/param-paths.ts'),
   ]);
   // Pass the path as the user typed it where possible, so that error messages show the same path.
   const pipeline = await loadPipeline(

@@ -6,7 +6,7 @@
 import { consumedFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { constantPrefix, isVariable } from '../../core/lib/output-pattern.ts';
+import { constantPrefix, isVariable } from '../../core/lib/paths/output-pattern.ts';
 
 /** A module or `foreach` item of a run. */
 export interface ResultMaker {

@@ -3,7 +3,7 @@
  * collisions, so symlinks are updated to point to the new names.
  */
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
-import { isComputed } from '../../core/lib/output-pattern.ts';
+import { isComputed } from '../../core/lib/paths/output-pattern.ts';
 import { safePath } from '../artifact-paths.ts';
 import {
   belowPattern,

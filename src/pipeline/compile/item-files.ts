@@ -2,7 +2,7 @@
 import { exactPaths } from '../../core/cell/spec/file-names.ts';
 import { filtersFiles, readsPathParts } from '../../core/cell/spec/item-files.ts';
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
-import { constantPrefix } from '../../core/lib/output-pattern.ts';
+import { constantPrefix } from '../../core/lib/paths/output-pattern.ts';
 import { scriptOf } from '../../records/actions.ts';
 
 /** @param paths The paths of the files in each parameter that a `foreach` iterates over. */

@@ -30,7 +30,7 @@ import {
   textOf,
   type Value,
 } from './values.ts';
-import { itemFileOf, type ItemFile } from '../../core/lib/item-file.ts';
+import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged

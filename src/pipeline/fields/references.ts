@@ -20,7 +20,7 @@ import { isFileType } from '../params/given-files.ts';
 import type { ParamType } from '../params/spec.ts';
 import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
-import { itemFileProperties } from '../../core/lib/item-file.ts';
+import { itemFileProperties } from '../../core/lib/paths/item-file.ts';
 
 /**
  * The parameters, modules and variables that expressions at one location in the pipeline file may

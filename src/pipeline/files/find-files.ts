@@ -8,7 +8,7 @@ import path from 'node:path';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
-import { isSystemFile } from '../../core/lib/system-files.ts';
+import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import { isFileName, type FileParamType } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';

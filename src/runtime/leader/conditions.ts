@@ -7,7 +7,7 @@ import { specOf } from '../../core/cell/state/accessors.ts';
 import { isFiles, itemsAhead, pathsOfFiles, valuesOfNeed } from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
 import { itemBase } from '../../core/cell/spec/item-files.ts';
-import { itemFileOf } from '../../core/lib/item-file.ts';
+import { itemFileOf } from '../../core/lib/paths/item-file.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, LISTED_NAMES_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { needEnd, neverStarted } from '../../core/cell/state/dependency-results.ts';

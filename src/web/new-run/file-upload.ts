@@ -1,5 +1,5 @@
 /** Uploads the files of a parameter and tracks the progress. */
-import { isSystemFile } from '../../core/lib/system-files.ts';
+import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import { apiPost } from '../api/api.ts';
 import { upload } from '../api/upload.ts';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { itemFileOf } from '../../../src/core/lib/item-file.ts';
+import { itemFileOf } from '../../../src/core/lib/paths/item-file.ts';
 import { resolveOutputs } from '../../../src/io/executor/shared/computed-outputs.ts';
 import { NothingFound, OutputFinder } from '../../../src/io/executor/workdir/find-outputs.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';

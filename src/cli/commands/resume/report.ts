@@ -1,6 +1,6 @@
 /** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
 import { SkeinError } from '../../../errors.ts';
-import type { Overrides, Verdict } from './plan.ts';
+import type { Overrides, Verdict } from '../../../pipeline/compile/resume-plan.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;

@@ -15,7 +15,12 @@ import type { Client } from '../../client/client.ts';
 import { treeOf } from '../../download/download.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import { changedParams, planResume, type EarlierRun, type Overrides } from './plan.ts';
+import {
+  changedParams,
+  planResume,
+  type EarlierRun,
+  type Overrides,
+} from '../../../pipeline/compile/resume-plan.ts';
 import { checkEffects, reportLines } from './report.ts';
 
 export interface ResumeFlags {

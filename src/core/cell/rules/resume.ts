@@ -8,6 +8,7 @@ import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
 import { contentText } from '../spec/files.ts';
 import type { ForeachSource } from '../spec/foreach-spec.ts';
+import { outputsReadIndex } from '../spec/item-files.ts';
 import type { ClaimItem, ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
 import { isOnlyList, itemKey, itemKeysOf, producersOf } from '../state/foreach.ts';
@@ -58,9 +59,11 @@ export function earlierResult(state: CellState, module: ModuleRecord): EarlierRe
   const source = before.modules[(producers?.first ?? entry.earlier) + item]!;
   if (source.phase !== 'succeeded') return undefined;
   const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
-  return isWhole && (entry.forced || (comparison.hasSameInputs && !isOutdated(source)))
-    ? source
-    : 'unusable';
+  const hasMoved = entry.items === undefined && module.item !== -1 && item !== module.item;
+  const readsIndex = (spec: ModuleSpec): boolean => seesItsPlace(spec) || outputsReadIndex(spec);
+  const isSameWork =
+    comparison.hasSameInputs && !isOutdated(source) && !(hasMoved && readsIndex(specOf(module)));
+  return isWhole && (entry.forced || isSameWork) ? source : 'unusable';
 }
 
 /** Returns the index of the same item in the earlier run, or -1. */
@@ -69,7 +72,7 @@ function earlierItem(item: ModuleRecord, entry: ResumedModule, { items }: Compar
   const indexes = items.get(itemKey(item));
   if (indexes?.has(item.item) === true) return item.item;
   // Equal items at other indexes are ambiguous.
-  return indexes?.size === 1 && !seesItsPlace(specOf(item)) ? [...indexes][0]! : -1;
+  return indexes?.size === 1 ? [...indexes][0]! : -1;
 }
 
 interface Comparison {

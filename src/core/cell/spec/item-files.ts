@@ -1,5 +1,5 @@
 /** Detects how a module uses the paths of the files that its `foreach` iterates over. */
-import { isComputed } from '../../lib/output-pattern.ts';
+import { isComputed } from '../../lib/paths/output-pattern.ts';
 import type { ModuleSpec } from './types.ts';
 
 function hasFileItems({ foreach }: ModuleSpec): boolean {
@@ -21,14 +21,15 @@ export function readsPathParts(module: ModuleSpec): boolean {
   return /(?<![\w.-])item\s*(?:\.\s*|\[\s*')(?:stem|ext|relpath|dir)\b/i.test(JSON.stringify(rest));
 }
 
-function hasComputedOutputs({ files }: ModuleSpec): boolean {
-  return files?.outputs.some(({ pattern }) => isComputed(pattern)) === true;
+/** Returns the patterns of the module's outputs that contain expressions. */
+export function computedPatterns({ files }: Pick<ModuleSpec, 'files'>): string[] {
+  return (files?.outputs ?? []).map(({ pattern }) => pattern).filter(isComputed);
 }
 
 /** Whether the module runs correctly only on a node that knows item paths and computed outputs. */
 export function usesItemPaths(module: ModuleSpec): boolean {
   return (
-    hasComputedOutputs(module) ||
+    computedPatterns(module).length > 0 ||
     readsPathParts(module) ||
     filtersFiles(module) ||
     module.files?.outputs.some(({ listsPaths }) => listsPaths === true) === true
@@ -38,4 +39,9 @@ export function usesItemPaths(module: ModuleSpec): boolean {
 /** Returns the leading directory of a module's file items that is not part of `item.relpath`. */
 export function itemBase({ foreach }: Pick<ModuleSpec, 'foreach'>): string {
   return (foreach?.source.type === 'files' ? foreach.source.base : undefined) ?? '';
+}
+
+/** Whether the path of an output depends on the item's index in its list. */
+export function outputsReadIndex(module: ModuleSpec): boolean {
+  return computedPatterns(module).some((pattern) => /\bitem\b[^}]*\bindex\b/i.test(pattern));
 }

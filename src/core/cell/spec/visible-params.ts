@@ -7,6 +7,7 @@
 import { filesOf, submittedFiles } from './files.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { scriptOf } from '../../../records/actions.ts';
+import { computedPatterns } from './item-files.ts';
 
 type Params = RunSpec['params'];
 
@@ -54,7 +55,12 @@ function hiddenNames(
     filesOf(module).inputs.flatMap((input) => ('param' in input ? [input.param] : [])),
   );
   if (module.foreach?.source.type === 'param') taken.add(module.foreach.source.param);
-  const text = [command, ...Object.values(module.env), ...Object.values(common)].join('\n');
+  const templates = [
+    ...Object.values(module.env),
+    ...Object.values(common),
+    ...computedPatterns(module),
+  ];
+  const text = [command, ...templates].join('\n');
   // Hide nothing if the module may read any parameter, for example through `toJSON(params)` or
   // `params['a']`.
   if (/\bparams\b(?!\s*\.\s*[A-Za-z_])|SKEIN_PARAMS_FILE/.test(text)) return [];

@@ -13,7 +13,7 @@ import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
 import { inputPath } from '../workdir/working-directory.ts';
 import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
 import { itemBase } from '../../../core/cell/spec/item-files.ts';
-import { itemFileOf } from '../../../core/lib/item-file.ts';
+import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
 
 /**
  * Returns the `env` of the pipeline and the module, with expressions evaluated.

@@ -3,7 +3,7 @@
  * the supervisor matches the values as literal text.
  */
 import type { OutputSpec } from '../../../core/cell/spec/types.ts';
-import { isComputed } from '../../../core/lib/output-pattern.ts';
+import { isComputed } from '../../../core/lib/paths/output-pattern.ts';
 import { SkeinError } from '../../../errors.ts';
 
 /** An output whose `pattern` contains no expressions any more. */

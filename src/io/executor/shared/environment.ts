@@ -5,7 +5,7 @@
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { repositoryVariables } from '../../../core/lib/git-variables.ts';
 import { MARKER_VARIABLE } from './messages.ts';
-import type { ItemFile } from '../../../core/lib/item-file.ts';
+import type { ItemFile } from '../../../core/lib/paths/item-file.ts';
 
 /**
  * Returns the part of the node's environment that modules inherit. It omits the node's SKEIN_*

@@ -8,7 +8,7 @@ import { HostPool } from './host-pool.ts';
 import type { BundleHead, CallHead } from './messages.ts';
 import { SentBundles } from './sent-bundles.ts';
 import { itemBase } from '../../../../core/cell/spec/item-files.ts';
-import { itemFileOf } from '../../../../core/lib/item-file.ts';
+import { itemFileOf } from '../../../../core/lib/paths/item-file.ts';
 
 export const functionDriver: Driver<ActionOf<'bundle'>> = {
   createRunner({ send, pathOf }) {

@@ -1,11 +1,12 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
-import { seesItsPlace } from '../../../core/cell/cache/legacy-key.ts';
-import { contentText, filesOf, filesOfParam } from '../../../core/cell/spec/files.ts';
-import { declaredParams, isSourceParam } from '../../../core/cell/spec/source.ts';
-import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
-import { jsonText } from '../../../core/lib/json-text.ts';
-import { scriptOf } from '../../../records/actions.ts';
-import type { ResumedModule } from '../../../records/run.ts';
+import { seesItsPlace } from '../../core/cell/cache/legacy-key.ts';
+import { contentText, filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
+import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
+import { jsonText } from '../../core/lib/json-text.ts';
+import { scriptOf } from '../../records/actions.ts';
+import type { ResumedModule } from '../../records/run.ts';
+import { outputsReadIndex } from '../../core/cell/spec/item-files.ts';
 
 /** One of the two runs that are compared. */
 export interface ComparedRun {
@@ -55,14 +56,18 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     if (earlier === undefined || successes === undefined) continue;
     const old = then.spec.modules[earlier]!;
     const forced = overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
-    const change = overrides.rerun.has(name)
-      ? 'it is named in --rerun'
-      : forced
-        ? ''
-        : changeOf(now.spec, module, then.spec, old, changed);
+    const matched = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
+    // An item that can read its index may do other work at another index.
+    const keepsPlace = !forced && (seesItsPlace(module) || outputsReadIndex(module));
+    const items = matched?.map((item, at) => (keepsPlace && item !== at + 1 ? 0 : item));
+    const isEffectful = module.effectful || old.effectful;
+    let change = forced ? '' : changeOf(now.spec, module, then.spec, old, changed);
+    if (change === '' && isEffectful && items?.some((item, at) => item !== matched![at]) === true)
+      change = 'its items have other indexes';
+    if (overrides.rerun.has(name)) change = 'it is named in --rerun';
     const verdict = {
       name,
-      isEffectful: module.effectful || old.effectful,
+      isEffectful,
       change,
       hasNewSource: takenParams(module).some((param) => isSourceParam(param) && changed.has(param)),
     };
@@ -70,7 +75,6 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
       verdicts.set(name, verdict);
       continue;
     }
-    const items = matchItems(module, itemKeys(now, module), itemKeys(then, old), successes);
     const counts =
       items === undefined
         ? { reused: successes.size }
@@ -223,14 +227,13 @@ function itemKeys({ files }: ComparedRun, { foreach }: ModuleSpec): readonly str
 
 /** Pairs each item with an equal earlier item that succeeded. See `ResumedModule.items`. */
 function matchItems(
-  module: ModuleSpec,
   keys: readonly string[] | undefined,
   earlierKeys: readonly string[] | undefined,
   successes: ReadonlySet<number>,
 ): number[] | undefined {
   if (keys === undefined || earlierKeys === undefined) return undefined;
   const isSame = (at: number): boolean => successes.has(at) && keys[at] === earlierKeys[at];
-  const moved = seesItsPlace(module) ? [] : [...successes].filter((at) => !isSame(at));
+  const moved = [...successes].filter((at) => !isSame(at));
   const unused = Map.groupBy(moved, (at) => earlierKeys[at]);
   return keys.map((key, at) => 1 + (isSame(at) ? at : (unused.get(key)?.pop() ?? -1)));
 }

@@ -1,9 +1,9 @@
 /** Records the local paths of a run's file parameters, so that `--resume` can read them again. */
-import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
-import { own } from '../../../core/lib/own.ts';
-import type { Pipeline } from '../../../pipeline/model.ts';
-import { isFileType, readGivenFiles } from '../../../pipeline/params/given-files.ts';
-import { ENV_VALUE_LENGTH_MAX } from '../../../records/limits.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
+import { own } from '../../core/lib/own.ts';
+import type { Pipeline } from '../model.ts';
+import { isFileType, readGivenFiles } from '../params/given-files.ts';
+import { ENV_VALUE_LENGTH_MAX } from '../../records/limits.ts';
 
 /** The paths are stored as the user wrote them. See `paths` in `records/run.ts`. */
 export function withParamPaths(

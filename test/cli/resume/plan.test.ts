@@ -1,0 +1,68 @@
+/** Which changes since the earlier run make `--resume` repeat a success. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { planResume, type Verdict } from '../../../src/pipeline/compile/resume-plan.ts';
+import { checkEffects } from '../../../src/cli/commands/resume/report.ts';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { loadPipeline } from '../../../src/pipeline/load.ts';
+
+const TEXT = `
+params: { crf: { default: '23' }, other: { default: a } }
+modules:
+  build: { run: 'make \${{ params.crf }}', timeout: 1m, outputs: { app: app } }
+  sweep: { foreach: [1, 2, 3], run: 'try \${{ item }}' }
+  deploy: { needs: [build], run: deploy, effectful: true }
+`;
+const none = { rerun: new Set<string>(), reuse: new Set<string>() };
+
+/** Plans the resumption of a run in which only the second item of `sweep` failed. */
+async function plan(from: string, to: string, overrides = none, before = TEXT): Promise<Verdict[]> {
+  const compared = async (text: string) => ({
+    spec: await compileRun(await loadPipeline({ text, directory: null })),
+    files: new Map(),
+  });
+  assert.ok(before.includes(from));
+  const successes = new Map(
+    Object.entries({ build: new Set([0]), sweep: new Set([0, 2]), deploy: new Set([0]) }),
+  );
+  const then = { ...(await compared(before)), successes, finished: new Set(['build', 'deploy']) };
+  return planResume(await compared(before.replace(from, to)), then, overrides);
+}
+
+test('only what a module does or reads counts as a change', async () => {
+  const cases: [from: string, to: string, build: string][] = [
+    ['1m', '2m', ''],
+    ['default: a', 'default: b', ''],
+    ["'23'", "'18'", 'parameter crf has changed'],
+    ['make', 'gmake', 'its definition has changed'],
+    ['app: app', 'app: bin/app', 'its definition has changed'],
+    ['modules:', 'env: { CC: clang }\nmodules:', 'its definition has changed'],
+  ];
+  for (const [from, to, change] of cases)
+    assert.equal((await plan(from, to))[0]!.change, change, to);
+});
+
+test('items are matched by value, and an earlier item is used once', async () => {
+  assert.deepEqual((await plan('[1, 2, 3]', '[3, 2, 4, 1, 1]'))[1]!.entry?.items, [3, 0, 0, 1, 0]);
+});
+
+test('an item that reads its index is not reused at another one, nor repeated if effectful', async () => {
+  const text = TEXT.replace('${{ item }}', '${{ item.index }}');
+  const moved = await plan('[1, 2, 3]', '[1, 3]', none, text);
+  assert.deepEqual(moved[1]!.entry?.items, [1, 0]);
+  const effects = await plan(
+    '[1, 2, 3]',
+    '[1, 3]',
+    none,
+    text.replace('3],', '3], effectful: true,'),
+  );
+  assert.throws(() => checkEffects(effects, 'abcd', none), /its items have other indexes/);
+});
+
+test('an effectful success behind a changed module needs a decision', async () => {
+  const check = async (overrides: typeof none): Promise<void> =>
+    checkEffects(await plan('make', 'gmake', overrides), 'abcd', overrides);
+  await assert.rejects(check(none), /deploy is effectful.*its dependency build may run again/);
+  await check({ ...none, rerun: new Set(['deploy']) });
+  await check({ ...none, reuse: new Set(['deploy']) });
+});
