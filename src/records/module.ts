@@ -226,7 +226,7 @@ const foreachSource = union({
     noted: added(1, flag),
     /** Whether the value is a matrix, in which case its combinations are the items. */
     matrix: added(3, flag),
-    /** Whether the matrix's `include` and `exclude` match part of a map (`matrix-filter.ts`). */
+    /** Whether the matrix's `include` and `exclude` match part of a map (`core/lib/matrix/filter.ts`). */
     loose: added(5, flag),
   }),
   /**

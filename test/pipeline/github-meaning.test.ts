@@ -7,7 +7,7 @@ import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { reducedTo } from '../../src/core/cell/spec/versioned-fields.ts';
 import { CANCELLED } from '../../src/core/cell/state/conditions.ts';
 import { needEnd, neverStarted } from '../../src/core/cell/state/dependency-results.ts';
-import { combinationsOfValue } from '../../src/core/lib/matrix.ts';
+import { combinationsOfValue } from '../../src/core/lib/matrix/combinations.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateCondition } from '../../src/pipeline/expressions/condition.ts';

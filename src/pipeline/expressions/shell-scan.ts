@@ -169,7 +169,8 @@ class Scanner {
 
   /** Reads text in which variables are expanded and single quotes have no meaning. */
   #expanded(closer?: '"' | '}'): void {
-    while (this.#at < this.#end && (closer === undefined || !this.#take(closer))) {
+    while (this.#at < this.#end) {
+      if (closer !== undefined && this.#take(closer)) return;
       if (this.#take('${')) this.#nested(() => this.#expanded('}'));
       else if (closer === '}' && this.#take('"')) this.#nested(() => this.#expanded('"'));
       else this.#expansion();

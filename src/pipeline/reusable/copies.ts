@@ -203,7 +203,7 @@ function namesOfCopies(
   const values = items.map(({ value, written = value }) => written);
   // The names of a module's dependencies are part of its cache key. If results are cached, a copy's
   // name must therefore depend neither on the other copies nor on the version.
-  const names = modules.some(({ cache, needs }) => cache === true && needs.length > 0)
+  const names = modules.some(({ cache, needs }) => cache && needs.length > 0)
     ? values.map((value) => legacyValueName(value, ITEM_NAME_MAX))
     : valueNames(values, ITEM_NAME_MAX);
   return names.map((whole, index) => {

@@ -6,7 +6,7 @@
 import path from 'node:path';
 import { NEEDS_PER_RUN_MAX } from '../../core/cell/spec/limits.ts';
 import { ordinaryRun } from '../../core/cell/spec/policy.ts';
-import type { Matrix, MatrixList } from '../../core/lib/matrix.ts';
+import type { Matrix, MatrixList } from '../../core/lib/matrix/combinations.ts';
 import { isAsWritten } from '../../core/lib/spelled-numbers.ts';
 import { isSkeinError } from '../../errors.ts';
 import {

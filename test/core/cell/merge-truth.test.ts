@@ -345,3 +345,13 @@ test('items that an effectful module needed there do not fill in for another lis
   for (const index of [5, 3]) execute(here, index);
   assert.equal(runOf(here).phase, 'succeeded');
 });
+
+test('the values of a failed module survive a merge', () => {
+  const tidy = module('tidy', [0], { condition: { text: 'always()', under: 15, open: false } });
+  const { there, here } = parted();
+  there.submit([module('rent', [], { retry: { attempts: 1 } }), tidy], 'k');
+  execute(there, 0, { ...failed(), values: { machine: 'vm-7' } });
+  merge(there, here);
+  const [rent, cleanUp] = runOf(here).modules;
+  assert.deepEqual([rent!.outcome?.values, cleanUp!.phase], [{ machine: 'vm-7' }, 'ready']);
+});

@@ -13,7 +13,7 @@ import {
   type SentenceCode,
 } from '../../../src/core/cell/spec/sentences.ts';
 import { jsonProblem } from '../../../src/core/lib/json-text.ts';
-import { combinationsOfValue } from '../../../src/core/lib/matrix.ts';
+import { combinationsOfValue } from '../../../src/core/lib/matrix/combinations.ts';
 import { sizeText } from '../../../src/core/lib/size-text.ts';
 import type { Json } from '../../../src/records/json.ts';
 

@@ -8,7 +8,7 @@ import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
-import { combinationsOfValue, MatrixProblem } from '../../lib/matrix.ts';
+import { combinationsOfValue, MatrixProblem } from '../../lib/matrix/combinations.ts';
 import { own } from '../../lib/own.ts';
 import { spelledList, parseSpelled, type SpelledValue } from '../../lib/spelled-numbers.ts';
 import { specOf } from './accessors.ts';

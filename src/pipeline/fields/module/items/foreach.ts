@@ -4,7 +4,7 @@
  */
 import { FunctionCall } from '@actions/expressions/ast';
 import { FOREACH_ITEMS_MAX, PARALLEL_MAX } from '../../../../core/cell/spec/limits.ts';
-import type { Matrix } from '../../../../core/lib/matrix.ts';
+import type { Matrix } from '../../../../core/lib/matrix/combinations.ts';
 import {
   spelledList,
   spelledMap,

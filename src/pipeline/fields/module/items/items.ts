@@ -3,7 +3,7 @@ import type { ForeachSource } from '../../../../core/cell/spec/foreach-spec.ts';
 import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../../core/lib/assert.ts';
-import type { Matrix, MatrixList } from '../../../../core/lib/matrix.ts';
+import type { Matrix, MatrixList } from '../../../../core/lib/matrix/combinations.ts';
 import { rawNumber } from '../../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../../records/json.ts';
 import { literal } from '../../../expressions/renaming.ts';

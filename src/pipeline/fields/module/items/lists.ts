@@ -7,7 +7,7 @@ import {
   combinationsOfValue,
   MatrixProblem,
   type Matrix,
-} from '../../../../core/lib/matrix.ts';
+} from '../../../../core/lib/matrix/combinations.ts';
 import { spelledList, type SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
 import { SkeinError } from '../../../../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';

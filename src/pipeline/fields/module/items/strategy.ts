@@ -8,7 +8,7 @@ import {
   MatrixProblem,
   type Matrix,
   type MatrixList,
-} from '../../../../core/lib/matrix.ts';
+} from '../../../../core/lib/matrix/combinations.ts';
 import { spelledList, type SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
 import { ExpressionProblem, onlyExpression } from '../../../expressions/syntax.ts';
 import type { InputEntry, InputNode } from '../../../text/input.ts';

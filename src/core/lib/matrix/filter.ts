@@ -2,9 +2,9 @@
  * Matches a value of an `include` or `exclude` entry against the values of a matrix dimension. The
  * reducer uses this code, so it must not depend on a node's Unicode tables.
  */
-import { jsonText } from './json-text.ts';
-import type { SpelledValue } from './spelled-numbers.ts';
-import type { Json } from '../../records/json.ts';
+import { jsonText } from '../json-text.ts';
+import type { SpelledValue } from '../spelled-numbers.ts';
+import type { Json } from '../../../records/json.ts';
 
 type Primitive = string | number | boolean | null;
 

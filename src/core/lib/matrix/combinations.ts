@@ -1,8 +1,8 @@
 /** Expands a matrix into its combinations, following the rules of GitHub Actions. */
-import { jsonText } from './json-text.ts';
-import { DimensionFilter } from './matrix-filter.ts';
-import { spelledMap, type SpelledValue } from './spelled-numbers.ts';
-import type { Json } from '../../records/json.ts';
+import { jsonText } from '../json-text.ts';
+import { DimensionFilter } from './filter.ts';
+import { spelledMap, type SpelledValue } from '../spelled-numbers.ts';
+import type { Json } from '../../../records/json.ts';
 
 /** A literal list, or an expression (without `${{ }}`) that evaluates to a list. */
 export type MatrixList = readonly SpelledValue[] | string;
