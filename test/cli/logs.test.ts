@@ -383,6 +383,12 @@ test('--timestamps prefixes lines, steps are notes, and a log without times says
     (await cli.run(['logs', runId, 'split', '--timestamps'])).stdout,
     '1970-01-01T00:00:01.000Z one\n1970-01-01T00:00:02.500Z --- step forged\n',
   );
+  const timed = printed(8, 1, 'node1', 'half', 'next\n').map((event) =>
+    event.type === 'output' ? { ...event, times: [{ offset: event.offset, at: 0 }] } : event,
+  );
+  api.printed.set('split', timed.toSpliced(2, 0, { ...step, number: 0, offset: 4, at: 0 }));
+  assert.equal((await cli.run(['logs', runId, 'split'])).stdout, 'halfnext\n');
+  assert.match((await cli.run(['logs', runId, 'split', '-t'])).stdout, /^\S+Z half\n\S+Z next\n$/);
   api.printed.set('encode', printed(9, 1, 'node1', 'old\n', 'log\n'));
   const old = await cli.run(['logs', runId, 'encode', '--timestamps']);
   assert.equal(old.stdout, 'old\nlog\n');

@@ -179,11 +179,10 @@ export class LogLines {
   #step(event: StepEvent): void {
     if (event.fence === this.#boundary?.fence && event.number <= this.#boundary.number) return;
     this.#boundary = event;
-    // A line with a name prefix ends with its step. Without a prefix, the bytes stay as they are.
-    if (this.#prefix.length > 0) {
-      if (this.#openBytes > 0) this.#end(Buffer.concat([...this.#takeOpen(), Buffer.of(NEWLINE)]));
-      this.#stamper.reset();
-    }
+    // A line with a name or a time ends with its step. Otherwise the bytes stay as they are.
+    if (this.#prefix.length > 0 ? this.#openBytes > 0 : this.#stamper.isMidLine)
+      this.#output(Buffer.of(NEWLINE));
+    this.#stamper.reset();
     const note = `${this.#init.timestamps === true ? `${event.at} ` : ''}${stepWords(event)}`;
     if (this.#held === undefined) this.#stepNote(note);
     else this.#heldNotes.push(note);

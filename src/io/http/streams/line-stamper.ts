@@ -12,6 +12,11 @@ export interface TimedOutput {
 export class LineStamper {
   #previous = NEWLINE;
 
+  /** Whether the output so far ends within a line. */
+  get isMidLine(): boolean {
+    return this.#previous !== NEWLINE;
+  }
+
   /** Makes the next output begin a line, as it does after a step boundary or in a new execution. */
   reset(): void {
     this.#previous = NEWLINE;
