@@ -49,10 +49,10 @@ test('every key is described in sentences, and a required key has no default', (
 
 test('a misplaced expression is refused with the keys that accept one', async () => {
   const [top, module] = await problemsOf(
-    'source: "${{ params.x }}"\nmodules: { a: { run: a, outputs: { out: "${{ params.x }}" } } }',
+    'source: "${{ params.x }}"\nmodules: { a: { run: a, checkpoint: "${{ params.x }}" } }',
   );
   for (const key of ['env', 'concurrency']) assert.ok(top?.message.includes(`\`${key}\``), key);
   for (const key of ['run', 'env', 'if', 'inputs', 'with', 'services', 'cache', 'foreach'])
     assert.ok(module?.message.includes(`\`${key}\``), key);
-  assert.ok(module?.message.includes('`checkpoint`') === false);
+  assert.ok(module?.message.split('only in')[1]?.includes('`checkpoint`') === false);
 });

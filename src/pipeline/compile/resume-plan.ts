@@ -2,7 +2,7 @@
 import { seesItsPlace } from '../../core/cell/cache/legacy-key.ts';
 import { contentText, filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
-import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { scriptOf } from '../../records/actions.ts';
 import type { ResumedModule } from '../../records/run.ts';
@@ -170,7 +170,7 @@ function changeOf(
  */
 function definitionOf(spec: RunSpec, module: ModuleSpec): string {
   const nameOf = (position: number): string => spec.modules[position]!.name;
-  const named = <T extends object>(value: T): object =>
+  const named = (value: object): object =>
     'module' in value ? { ...value, module: nameOf(value.module as number) } : value;
   const { inputs, outputs } = filesOf(module);
   const source = module.foreach?.source;
@@ -186,7 +186,7 @@ function definitionOf(spec: RunSpec, module: ModuleSpec): string {
         : 'module' in source
           ? named(source)
           : [source.type, source.type === 'param' ? source.param : ''],
-  } as unknown as Json);
+  });
 }
 
 const schedulingFields: ReadonlySet<string> = new Set<keyof ModuleSpec>([

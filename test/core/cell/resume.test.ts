@@ -16,7 +16,10 @@ function earlier(modules: readonly ModuleSpec[], first: Outcome) {
     if (cell.module(before, at).phase === 'ready') end(cell, before, at, session);
   const { runId } = cell.state.runs.get(before)!;
   /** The first module runs again. Returns the phases of the others after a claim of each. */
-  const resume = (again: Outcome, { forced = false, run = runId as string } = {}): string[] => {
+  const resume = (
+    again: Outcome,
+    { forced = false, run = runId }: { forced?: boolean; run?: string } = {},
+  ): string[] => {
     const resumes = { run, modules: [{ module: 1, earlier: 1, forced }] };
     const reply = cell.apply({
       type: 'submit',
