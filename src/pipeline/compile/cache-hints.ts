@@ -60,7 +60,7 @@ export async function cacheHintsOf(
   const ofList = once((param) => itemDigestsOf(param, sources));
   const all = new Map<string, CacheHints>();
   for (const module of modules) {
-    if (module.cache !== true) continue;
+    if (!module.cache) continue;
     const list = listParam(module, sources);
     const action = fileActionOf(module.action);
     if (module.source === null && list === undefined && action === undefined) continue;

@@ -128,9 +128,7 @@ test('the sources of a `foreach` have no field that the key overlooks', () => {
   const { variants } = (moduleTemplate.fields.foreach.shape as StructShape).fields[
     'source'
   ] as UnionShape;
-  const fields = Object.values(variants).flatMap((variant) =>
-    Object.keys((variant as StructShape).fields),
-  );
+  const fields = Object.values(variants).flatMap((variant) => Object.keys(variant.fields));
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
