@@ -12,7 +12,7 @@ import path from 'node:path';
 import { Transform, Writable, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
-import { appendOrigin, type OriginFile } from './cache-origin.ts';
+import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
 
@@ -67,15 +67,14 @@ export async function packCache(
 /** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
 export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
   const undoing = await decompressing(archive);
+  const content = readContent(archive);
   // Do not restore owners (-o), because the archive may come from another node.
   await tar(['-x', '-o', '-f', '-', '-C', work], over, (input) =>
-    pipeline([createReadStream(archive, { highWaterMark: PIPE_BYTES }), ...undoing, input]).catch(
-      (error: NodeJS.ErrnoException) => {
-        // tar may close its input as soon as it has read the end marker. Its exit code shows
-        // whether it succeeded.
-        if (!HUNG_UP.has(error.code ?? '')) throw error;
-      },
-    ),
+    pipeline([content, ...undoing, input]).catch((error: NodeJS.ErrnoException) => {
+      // tar may close its input as soon as it has read the end marker. Its exit code shows
+      // whether it succeeded.
+      if (!HUNG_UP.has(error.code ?? '')) throw error;
+    }),
   );
 }
 
@@ -84,7 +83,7 @@ export async function mentionsOldDirectory(archive: string, over: AbortSignal): 
   const undoing = await decompressing(archive);
   const search = new Search((bytes) => OLD_DIRECTORY.test(bytes.toString('latin1')));
   const sink = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const bytes = createReadStream(archive, { highWaterMark: PIPE_BYTES });
+  const bytes = readContent(archive);
   await pipeline([bytes, ...undoing, search, sink], { signal: over });
   return search.isFound;
 }
@@ -167,6 +166,11 @@ function compressing(): zlib.ZstdCompress[] {
   if (!hasZstd()) return [];
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
   return [zlib.createZstdCompress({ chunkSize: PIPE_BYTES, params })];
+}
+
+function readContent(archive: string): Readable {
+  const end = contentLengthOf(archive) - 1;
+  return createReadStream(archive, { highWaterMark: PIPE_BYTES, end });
 }
 
 async function decompressing(archive: string): Promise<zlib.ZstdDecompress[]> {

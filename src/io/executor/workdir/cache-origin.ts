@@ -1,6 +1,7 @@
 /**
  * The record at the end of a cache archive that says where, and from which files, the cache was
- * built. It is a skippable zstd frame, so versions that do not know it still unpack the archive.
+ * built. It is a skippable zstd frame, so versions that do not know it unpack the archive or
+ * treat it as a miss.
  *
  *     frame magic │ frame length │ deflated JSON │ length of the deflated JSON │ TRAILER_MARK
  */
@@ -42,24 +43,46 @@ export async function appendOrigin(archive: string, origin: CacheOrigin): Promis
 
 /** Returns undefined if the archive has no valid record, as those of earlier versions. */
 export function readOrigin(archive: string): CacheOrigin | undefined {
-  let fd: number | undefined;
   try {
-    fd = openSync(archive, 'r');
-    const tailAt = fstatSync(fd).size - TAIL_BYTES;
-    if (tailAt < HEAD_BYTES) return undefined;
-    const tail = readAt(fd, tailAt, TAIL_BYTES);
-    const length = tail.readUInt32LE();
-    if (tail.toString('latin1', 4) !== TRAILER_MARK) return undefined;
-    if (length > Math.min(tailAt, JSON_BYTES_MAX)) return undefined;
-    const json = inflateSync(readAt(fd, tailAt - length, length), {
-      maxOutputLength: JSON_BYTES_MAX,
+    const body = withFile(archive, (fd) => {
+      const place = bodyOf(fd);
+      return place && readAt(fd, place.at, place.length);
     });
+    if (body === undefined) return undefined;
+    const json = inflateSync(body, { maxOutputLength: JSON_BYTES_MAX });
     const origin: unknown = JSON.parse(json.toString());
     return isOrigin(origin) ? origin : undefined;
   } catch {
     return undefined;
+  }
+}
+
+/**
+ * Returns the length of an archive without its record, or Infinity if it has none. Node.js's
+ * decompressor may lose output if more input follows the first frame. Throws file-system errors.
+ */
+export function contentLengthOf(archive: string): number {
+  return (withFile(archive, bodyOf)?.at ?? Infinity) - HEAD_BYTES;
+}
+
+/** Locates the deflated JSON. */
+function bodyOf(fd: number): { readonly at: number; readonly length: number } | undefined {
+  const tailAt = fstatSync(fd).size - TAIL_BYTES;
+  if (tailAt < HEAD_BYTES) return undefined;
+  const tail = readAt(fd, tailAt, TAIL_BYTES);
+  const length = tail.readUInt32LE();
+  const fits = length < Math.min(tailAt - HEAD_BYTES, JSON_BYTES_MAX);
+  return fits && tail.toString('latin1', 4) === TRAILER_MARK
+    ? { at: tailAt - length, length }
+    : undefined;
+}
+
+function withFile<T>(file: string, use: (fd: number) => T): T {
+  const fd = openSync(file, 'r');
+  try {
+    return use(fd);
   } finally {
-    if (fd !== undefined) closeSync(fd);
+    closeSync(fd);
   }
 }
 

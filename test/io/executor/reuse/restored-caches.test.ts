@@ -1,10 +1,13 @@
 /** Real build tools do the right work with a restored cache. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
+import { packCache, unpackCache } from '../../../../src/io/executor/workdir/cache-archive.ts';
+import { readOrigin } from '../../../../src/io/executor/workdir/cache-origin.ts';
 import type { Execution, ExecutionCache } from '../../../../src/ports/executor.ts';
 import { bench, bundled, command, temporaryFolder, until } from '../harness.ts';
 import type { Bench, ExecutionOptions } from '../harness.ts';
@@ -122,6 +125,17 @@ test('a cache neither overwrites a changed source nor brings back a removed one'
   const project = new Project(t);
   await project.run('echo 1 > made/own', { 'made/a': 'old\n', 'made/gone': '' });
   assert.equal(await project.run('cat made/a; ls made', { 'made/a': 'new\n' }), 'new a own');
+});
+
+test('an archive with a record of several megabytes unpacks completely', async (t) => {
+  const [work, target] = [temporaryFolder(t), temporaryFolder(t)];
+  const [archive, content] = [join(work, 'archive'), randomBytes(3e6)];
+  writeFileSync(join(work, 'made'), content);
+  const files = [['work/file', randomBytes(2e6).toString('base64'), 1] as const];
+  assert.equal(await packCache({ path: work, work }, ['made'], files, archive, t.signal), '');
+  await unpackCache(target, archive, t.signal);
+  assert.ok(readFileSync(join(target, 'made')).equals(content));
+  assert.deepEqual(readOrigin(archive), { directory: work, isBound: false, files });
 });
 
 const recordPath = '[ "$SKEIN_CACHE_HIT" = true ] || { mkdir made; pwd > made/path; }';
