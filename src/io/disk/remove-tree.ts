@@ -20,7 +20,12 @@ export async function removeTree(folder: string): Promise<void> {
 }
 
 async function open(folder: string): Promise<void> {
-  await chmod(folder, 0o700);
-  for (const entry of await readdir(folder, { withFileTypes: true }))
-    if (entry.isDirectory()) await open(path.join(folder, entry.name));
+  try {
+    await chmod(folder, 0o700);
+    for (const entry of await readdir(folder, { withFileTypes: true }))
+      if (entry.isDirectory()) await open(path.join(folder, entry.name));
+  } catch (error) {
+    // A recursive `rm` that has failed is still deleting other subdirectories.
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  }
 }
