@@ -3,42 +3,23 @@
  * and `cancel`.
  */
 import { Option, type Command } from 'commander';
-import { paramText } from '../../core/cell/spec/param-text.ts';
-import { declaredParams } from '../../core/cell/spec/source.ts';
-import { finishedCount } from '../../core/lib/module-counts.ts';
-import { SkeinError } from '../../errors.ts';
-import type { RunExplanationJson, RunPausedJson } from '../../io/http/views/queue.ts';
-import { PAGE_LIMIT_MAX } from '../../io/http/limits.ts';
-import type { ModuleJson, RunJson, RunSummaryJson } from '../../io/http/views/runs.ts';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
-import type { RunPipelineJson } from '../../io/http/views/specs.ts';
+import type { RunPausedJson } from '../../io/http/views/queue.ts';
+import type { RunJson, RunSummaryJson } from '../../io/http/views/runs.ts';
 import { addDownload } from '../download/command.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { addRerun } from './rerun.ts';
-import { addResults } from './run-results.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
+import { addResults } from './runs/results.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
-import { age, clock, localTime, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
-import { gitLine } from '../output/git-line.ts';
+import { oneLine, painter, pausedText } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
-import { moduleColumns, progressOfRun, withProgress } from './module.ts';
-import { outputOption, printData, printList, printOne, type Format } from '../output/output.ts';
-import {
-  durationOf,
-  explainedBlocks,
-  memoryBlock,
-  policyLine,
-  summaryBlock,
-} from '../output/render.ts';
+import { outputOption, printOne, type Format } from '../output/output.ts';
+import { summaryBlock } from '../output/render.ts';
 import { newRequestKey } from '../client/request-key.ts';
-import { table, type Column } from '../output/table.ts';
 import {
   action,
   clientFor,
   duration,
-  pointInTime,
-  wholeNumber,
   withNode,
   type AddCommand,
   type CommandContext,
@@ -46,22 +27,8 @@ import {
 import { sendWrite, withAdvice, withWrite, type WriteFlags } from '../client/write.ts';
 import { failureBlocks } from '../output/failures.ts';
 import { waitForRun } from './wait.ts';
-
-/** The default of `--limit`. */
-const RUNS_LISTED = 20;
-/** The width of the PARAMS column, and of a value in `runs view`, without `-o wide`. */
-const PARAMS_WIDTH = 48;
-const PARAM_VALUE_WIDTH = 200;
-const phases = ['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled'];
-
-interface ListFlags extends EndpointFlags {
-  readonly output: Format;
-  readonly limit: number;
-  readonly phase?: string;
-  readonly status?: string;
-  readonly name?: string;
-  readonly since?: (now: number) => number;
-}
+import { type ViewFlags, viewPipeline, view } from './runs/view.ts';
+import { addList } from './runs/list.ts';
 
 interface ShowFlags extends WriteFlags {
   readonly output: Format;
@@ -69,8 +36,6 @@ interface ShowFlags extends WriteFlags {
   readonly timeout?: number;
   readonly placeTimeout?: number;
   readonly wait?: boolean;
-  readonly strong?: boolean;
-  readonly pipeline?: boolean;
   readonly logs?: boolean;
   readonly out?: string;
 }
@@ -107,7 +72,7 @@ export const addRuns: AddCommand = (program, context) => {
     .option('--strong', 'Read from the leader, so that the data is up to date')
     .option('--pipeline', 'Print the pipeline file that the run was submitted from')
     .action(
-      action(context, (run: string, flags: ShowFlags) =>
+      action(context, (run: string, flags: ViewFlags) =>
         flags.pipeline === true
           ? viewPipeline(context.io, run, flags)
           : view(context.io, run, flags),
@@ -234,32 +199,6 @@ export const addShortCuts: AddCommand = (program, context) => {
   );
 };
 
-function addList(command: Command, context: CommandContext): void {
-  withNode(command.addOption(outputOption()))
-    .addOption(
-      new Option('--limit <n>', 'List at most this many runs')
-        .argParser(wholeNumber(1, PAGE_LIMIT_MAX))
-        .default(RUNS_LISTED),
-    )
-    .option('--name <name>', 'Filter by pipeline name; `*` matches any characters')
-    .addOption(
-      new Option(
-        '--since <time>',
-        'Filter by submission time: a duration such as 7d or 2h, or a date such as 2026-03-01',
-      ).argParser(pointInTime),
-    )
-    .addOption(new Option('--phase <phase>', 'Filter by phase').choices(phases))
-    .addOption(
-      new Option('--status <status>', 'Filter by status').choices([
-        'pending',
-        'running',
-        'completed',
-        'failed',
-      ]),
-    )
-    .action(action(context, (flags: ListFlags) => list(context.io, flags)));
-}
-
 function addCancel(command: Command, context: CommandContext): void {
   withWrite(command.addOption(outputOption()))
     .option('--reason <text>', 'Record a reason for the cancellation')
@@ -270,172 +209,6 @@ function addPause(command: Command, context: CommandContext, verb: 'pause' | 're
   withWrite(command.addOption(outputOption())).action(
     action(context, (run: string, flags: ShowFlags) => pause(context.io, run, verb, flags)),
   );
-}
-
-function runColumns(
-  runs: readonly RunSummaryJson[],
-  now: number,
-  wide: boolean,
-): Column<RunSummaryJson>[] {
-  const waits = runs.some(isWaiting);
-  return [
-    { head: 'RUN', cell: (run) => run.shortId },
-    { head: 'NAME', cell: (run) => oneLine(run.name) },
-    { head: 'PHASE', cell: (run) => run.phase },
-    {
-      head: 'MODULES',
-      cell: ({ modules }) => `${finishedCount(modules)}/${modules.total}`,
-    },
-    {
-      head: 'DURATION',
-      cell: (run) => (run.startedAt === null ? '' : clock(durationOf(run, now))),
-    },
-    { head: 'AGE', cell: (run) => age(now - timeOf(run.submittedAt)) },
-    { head: 'PRIORITY', cell: (run) => String(run.priority), wide: true },
-    { head: 'SUBMITTED', cell: (run) => run.submittedAt ?? '', wide: true },
-    { head: 'ID', cell: (run) => run.runId, wide: true },
-    {
-      head: 'REASON',
-      cell: (run) => oneLine(run.paused?.reason ?? run.reason),
-      wide: !waits,
-    },
-    { head: 'STARTED', cell: (run) => localTime(run.startedAt).slice(0, wide ? undefined : -3) },
-    {
-      head: 'BY',
-      cell: (run) => oneLine(run.startedBy ?? ''),
-      wide: runs.every((run) => run.startedBy === undefined),
-    },
-    {
-      head: 'PARAMS',
-      cell: (run) => shortLine(run.paramSummary ?? '', wide ? Infinity : PARAMS_WIDTH),
-      wide: runs.every((run) => run.paramSummary === undefined),
-    },
-  ];
-}
-
-function shortLine(text: string, width: number): string {
-  const whole = oneLine(text);
-  return whole.length <= width ? whole : `${whole.slice(0, width - 1).toWellFormed()}…`;
-}
-
-/** Describes when a run started, who started it, and with which parameters. */
-function startLines(run: RunJson, wide: boolean): string[] {
-  const when =
-    run.startedAt === null
-      ? `submitted ${localTime(run.submittedAt)}`
-      : `started ${localTime(run.startedAt)}`;
-  const given = { ...declaredParams(run.params), ...run.spelledParams };
-  const params = Object.keys(given).sort();
-  const width = wide ? Infinity : PARAM_VALUE_WIDTH;
-  return [
-    run.startedBy === undefined ? when : `${when} by ${oneLine(run.startedBy)}`,
-    ...(params.length === 0 ? [] : ['parameters:']),
-    ...params.map((name) => `  ${oneLine(name)}: ${shortLine(paramText(given, name), width)}`),
-  ];
-}
-
-/** Whether the run is waiting for another run in its concurrency group. */
-function isWaiting({ concurrency }: RunSummaryJson): boolean {
-  return (concurrency?.waitsFor ?? '') !== '';
-}
-
-async function list(io: CliIo, flags: ListFlags): Promise<ExitCode> {
-  const query = new URLSearchParams({ limit: String(flags.limit) });
-  if (flags.phase !== undefined) query.set('phase', flags.phase);
-  if (flags.status !== undefined) query.set('status', flags.status);
-  if (flags.name !== undefined) query.set('name', flags.name);
-  if (flags.since !== undefined) query.set('since', new Date(flags.since(io.now())).toISOString());
-  const whole = await clientFor(io, flags).get<RunListJson>(`/api/v1/runs?${query.toString()}`);
-  printList(io, flags.output, {
-    whole,
-    rows: whole.runs,
-    columns: runColumns(whole.runs, io.now(), flags.output === 'wide'),
-    name: (run) => run.runId,
-    empty: 'No runs.',
-  });
-  if (whole.nextCursor !== null && (flags.output === 'table' || flags.output === 'wide'))
-    line(io.stderr, `${whole.count} runs in total; use --limit to show more.`);
-  return exitCodes.ok;
-}
-
-async function viewPipeline(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCode> {
-  const found = await clientFor(io, flags).get<RunPipelineJson>(
-    `/api/v1/runs/${encodeURIComponent(run)}/pipeline`,
-  );
-  const { text, name } = found;
-  if (text === null)
-    throw new SkeinError(
-      'RUN_SPEC_GONE',
-      `Run ${run} (${name}) was not submitted from a pipeline file`,
-      {
-        hint: `Inspect the run with \`skein runs view ${run} -o json\`.`,
-      },
-    );
-  if (flags.output === 'json' || flags.output === 'yaml' || flags.output === 'jsonl')
-    printData(io, flags.output, found);
-  else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
-  return exitCodes.ok;
-}
-
-async function view(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCode> {
-  const client = clientFor(io, flags);
-  const found = await client.get<RunJson>(
-    `/api/v1/runs/${encodeURIComponent(run)}${flags.strong === true ? '?consistency=strong' : ''}`,
-  );
-  const people = flags.output === 'table' || flags.output === 'wide';
-  const explained =
-    people && found.modules.ready > 0
-      ? await client.get<RunExplanationJson>(
-          `/api/v1/runs/${encodeURIComponent(found.runId)}/explain`,
-        )
-      : undefined;
-  const progress = await progressOfRun(
-    client,
-    found.runId,
-    flags.output !== 'name' && found.modules.claimed > 0,
-  );
-  const whole = {
-    ...found,
-    etaMs: progress.etaMs,
-    moduleList: withProgress(found.moduleList, progress),
-  };
-  printOne(io, flags.output, whole, found.runId, () =>
-    describeRun(
-      io,
-      found,
-      explained,
-      moduleColumns(progress, found.moduleList, io.now()),
-      flags.output === 'wide',
-    ),
-  );
-  return exitCodes.ok;
-}
-
-function describeRun(
-  io: CliIo,
-  run: RunJson,
-  explained: RunExplanationJson | undefined,
-  columns: Column<ModuleJson>[],
-  wide: boolean,
-): string {
-  const paint = painter(hasColour(io, io.stdout));
-  const now = io.now();
-  const policy = policyLine(run, now, paint);
-  const head = [
-    `run ${run.shortId} ${oneLine(run.name)} (${run.runId})`,
-    ...(policy === '' ? [] : [policy]),
-    ...startLines(run, wide),
-    ...(run.git === undefined ? [] : [gitLine(run.git)]),
-  ].join('\n');
-  const blocks = [
-    head,
-    table(run.moduleList, columns, wide),
-    ...failureBlocks(run, paint),
-    ...(explained === undefined ? [] : explainedBlocks(explained)),
-    ...memoryBlock(run),
-    summaryBlock(run, now, paint),
-  ];
-  return blocks.join('\n\n');
 }
 
 async function watch(io: CliIo, name: string, flags: ShowFlags): Promise<ExitCode> {

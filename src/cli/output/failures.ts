@@ -33,6 +33,11 @@ export function failureBlocks(run: RunJson, paint: Paint, options: FailureOption
   return blocks;
 }
 
+/** Whether `failureBlocks` shows every failure, so that other output need not repeat them. */
+export function areAllFailuresShown(run: RunJson): boolean {
+  return new Set(failedModules(run).map(likeness)).size <= FAILURES_SHOWN_MAX;
+}
+
 /** Omits a `foreach` module that failed only because its items did. */
 function failedModules({ moduleList }: RunJson): ModuleJson[] {
   const failed = moduleList.filter(({ phase }) => phase === 'failed');

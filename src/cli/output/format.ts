@@ -101,3 +101,9 @@ export function titleOf({ name, item }: Pick<ModuleJson, 'name' | 'item'>): stri
   const called = item?.name ?? '';
   return called === '' ? name : `${item!.of} (${called})`;
 }
+
+/** Returns text on one line, cut to `width` characters. */
+export function shortLine(text: string, width: number): string {
+  const whole = oneLine(text);
+  return whole.length <= width ? whole : `${whole.slice(0, width - 1).toWellFormed()}…`;
+}

@@ -1,18 +1,18 @@
 /** `skein runs results`: the values of a sweep as a table. */
 import { Option } from 'commander';
-import type { Json } from '../../core/cell/spec/types.ts';
-import { own } from '../../core/lib/own.ts';
-import { SkeinError } from '../../errors.ts';
-import type { RunResultsJson } from '../../io/http/views/results.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
-import { action, clientFor, withNode, type CommandContext } from '../command.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import type { DocumentedCommand } from '../help/documented-command.ts';
-import { line, type CliIo } from '../io.ts';
-import { RESULT_COLUMNS_MAX } from '../limits.ts';
-import { csv } from '../output/csv.ts';
-import { printList } from '../output/output.ts';
-import type { Column } from '../output/table.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
+import { own } from '../../../core/lib/own.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { RunResultsJson } from '../../../io/http/views/results.ts';
+import type { EndpointFlags } from '../../client/endpoints.ts';
+import { action, clientFor, withNode, type CommandContext } from '../../command.ts';
+import { exitCodes, type ExitCode } from '../../exit-codes.ts';
+import type { DocumentedCommand } from '../../help/documented-command.ts';
+import { line, type CliIo } from '../../io.ts';
+import { RESULT_COLUMNS_MAX } from '../../limits.ts';
+import { csv } from '../../output/csv.ts';
+import { printList } from '../../output/output.ts';
+import type { Column } from '../../output/table.ts';
 
 const formats = ['table', 'csv', 'json', 'yaml', 'jsonl'] as const;
 

@@ -1,0 +1,135 @@
+/** `skein runs view`. */
+import { paramText } from '../../../core/cell/spec/param-text.ts';
+import { declaredParams } from '../../../core/cell/spec/source.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { RunExplanationJson } from '../../../io/http/views/queue.ts';
+import type { ModuleJson, RunJson } from '../../../io/http/views/runs.ts';
+import type { RunPipelineJson } from '../../../io/http/views/specs.ts';
+import type { EndpointFlags } from '../../client/endpoints.ts';
+import { exitCodes, type ExitCode } from '../../exit-codes.ts';
+import { localTime, shortLine, oneLine, painter } from '../../output/format.ts';
+import { gitLine } from '../../output/git-line.ts';
+import { hasColour, type CliIo } from '../../io.ts';
+import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
+import { printData, printOne, type Format } from '../../output/output.ts';
+import { explainedBlocks, memoryBlock, policyLine, summaryBlock } from '../../output/render.ts';
+import { table, type Column } from '../../output/table.ts';
+import { clientFor } from '../../command.ts';
+import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
+
+/** The width of a parameter's value without `-o wide`. */
+const PARAM_VALUE_WIDTH = 200;
+
+export interface ViewFlags extends EndpointFlags {
+  readonly output: Format;
+  readonly strong?: boolean;
+  readonly pipeline?: boolean;
+}
+
+/** Describes when a run started, who started it, and with which parameters. */
+function startLines(run: RunJson, wide: boolean): string[] {
+  const when =
+    run.startedAt === null
+      ? `submitted ${localTime(run.submittedAt)}`
+      : `started ${localTime(run.startedAt)}`;
+  const given = { ...declaredParams(run.params), ...run.spelledParams };
+  const params = Object.keys(given).sort();
+  const width = wide ? Infinity : PARAM_VALUE_WIDTH;
+  return [
+    run.startedBy === undefined ? when : `${when} by ${oneLine(run.startedBy)}`,
+    ...(params.length === 0 ? [] : ['parameters:']),
+    ...params.map((name) => `  ${oneLine(name)}: ${shortLine(paramText(given, name), width)}`),
+  ];
+}
+
+export async function viewPipeline(io: CliIo, run: string, flags: ViewFlags): Promise<ExitCode> {
+  const found = await clientFor(io, flags).get<RunPipelineJson>(
+    `/api/v1/runs/${encodeURIComponent(run)}/pipeline`,
+  );
+  const { text, name } = found;
+  if (text === null)
+    throw new SkeinError(
+      'RUN_SPEC_GONE',
+      `Run ${run} (${name}) was not submitted from a pipeline file`,
+      {
+        hint: `Inspect the run with \`skein runs view ${run} -o json\`.`,
+      },
+    );
+  if (flags.output === 'json' || flags.output === 'yaml' || flags.output === 'jsonl')
+    printData(io, flags.output, found);
+  else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
+  return exitCodes.ok;
+}
+
+export async function view(io: CliIo, run: string, flags: ViewFlags): Promise<ExitCode> {
+  const client = clientFor(io, flags);
+  const found = await client.get<RunJson>(
+    `/api/v1/runs/${encodeURIComponent(run)}${flags.strong === true ? '?consistency=strong' : ''}`,
+  );
+  const people = flags.output === 'table' || flags.output === 'wide';
+  const explained =
+    people && found.modules.ready > 0
+      ? await client.get<RunExplanationJson>(
+          `/api/v1/runs/${encodeURIComponent(found.runId)}/explain`,
+        )
+      : undefined;
+  const progress = await progressOfRun(
+    client,
+    found.runId,
+    flags.output !== 'name' && found.modules.claimed > 0,
+  );
+  const whole = {
+    ...found,
+    etaMs: progress.etaMs,
+    moduleList: withProgress(found.moduleList, progress),
+  };
+  printOne(io, flags.output, whole, found.runId, () =>
+    describeRun(
+      io,
+      found,
+      explained,
+      moduleColumns(progress, found.moduleList, io.now()),
+      flags.output === 'wide',
+    ),
+  );
+  return exitCodes.ok;
+}
+
+function describeRun(
+  io: CliIo,
+  run: RunJson,
+  explained: RunExplanationJson | undefined,
+  columns: Column<ModuleJson>[],
+  wide: boolean,
+): string {
+  const paint = painter(hasColour(io, io.stdout));
+  const now = io.now();
+  const policy = policyLine(run, now, paint);
+  const head = [
+    `run ${run.shortId} ${oneLine(run.name)} (${run.runId})`,
+    ...(policy === '' ? [] : [policy]),
+    ...startLines(run, wide),
+    ...(run.git === undefined ? [] : [gitLine(run.git)]),
+  ].join('\n');
+  const blocks = [
+    head,
+    table(
+      run.moduleList,
+      !wide && areAllFailuresShown(run) ? columns.map(withoutErrorMessages) : columns,
+      wide,
+    ),
+    ...failureBlocks(run, paint),
+    ...(explained === undefined ? [] : explainedBlocks(explained)),
+    ...memoryBlock(run),
+    summaryBlock(run, now, paint),
+  ];
+  return blocks.join('\n\n');
+}
+
+/** Reduces the note of a failed module to its error code, because its failure is reported below. */
+function withoutErrorMessages(column: Column<ModuleJson>): Column<ModuleJson> {
+  if (column.head !== 'NOTE') return column;
+  const cell = (module: ModuleJson): string =>
+    module.phase === 'failed' && module.error !== null ? module.error.code : column.cell(module);
+  return { ...column, cell };
+}

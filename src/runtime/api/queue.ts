@@ -1,0 +1,155 @@
+/** The views that explain what is waiting, and why. */
+import type { RunId } from '../../core/lib/ids.ts';
+import type { Pause } from '../../core/cell/state/state.ts';
+import type { RunPhase } from '../../core/cell/spec/types.ts';
+import type { ExplainedGroup, Explanation } from '../../core/plan/explain/explain.ts';
+import type { CacheExplanation } from '../../core/plan/explain/cache.ts';
+import type { ModulePhaseShown } from './runs.ts';
+
+/** Explains why a module is in its current phase, with details for each node. */
+export interface ModuleExplanation extends Explanation {
+  readonly runId: RunId;
+  readonly shortId: string;
+  readonly module: string;
+  /**
+   * The display name of a `foreach` item.
+   * @default the module name
+   */
+  readonly title?: string;
+  readonly phase: ModulePhaseShown;
+  /**
+   * Why the module did or did not reuse a cached result. Absent until it is ready, and if an older
+   * node answered.
+   */
+  readonly cache?: CacheExplanation;
+}
+
+/** Explains why the ready modules of a run have not started, grouped by reason. */
+export interface RunExplanation {
+  readonly runId: RunId;
+  readonly shortId: string;
+  readonly phase: RunPhase;
+  readonly summary: string;
+  readonly groups: readonly ExplainedGroup[];
+}
+
+/** Explains why ready modules have not started, across all runs. */
+export interface QueueExplanation {
+  /** The number of runs with ready modules. */
+  readonly runs: number;
+  /** The number of runs that were examined, oldest first. */
+  readonly explainedRuns: number;
+  /** Modules with the same reason, the largest group first. */
+  readonly groups: readonly QueueGroup[];
+}
+
+/** Modules, from any run, that are waiting for the same reason. */
+export interface QueueGroup {
+  /** A human-readable description of what the modules are waiting for. */
+  readonly summary: string;
+  /**
+   * Whether no node meets the modules' requirements, so an operator must intervene. Absent in
+   * responses from older nodes.
+   */
+  readonly stuck?: boolean;
+  readonly count: number;
+  readonly runsCount: number;
+  /** The first few affected runs, oldest first. */
+  readonly runs: readonly {
+    readonly runId: RunId;
+    readonly shortId: string;
+    readonly name: string;
+    readonly count: number;
+    /** The names of the first few affected modules of the run. */
+    readonly modules: readonly string[];
+    /** The display names of `modules`, if they differ. */
+    readonly titles?: readonly string[];
+  }[];
+}
+
+/** A run that is paused. */
+export interface PausedRun {
+  readonly runId: RunId;
+  readonly shortId: string;
+  readonly name: string;
+  readonly paused: Pause;
+}
+
+/** A run that is waiting for another run in its `concurrency` group. */
+export interface WaitingRun {
+  readonly runId: RunId;
+  readonly shortId: string;
+  readonly name: string;
+  /** A human-readable description of the run that must finish first. */
+  readonly waits: string;
+}
+
+/** The number of modules of one priority in each phase. */
+export interface PriorityView {
+  readonly priority: number;
+  readonly waiting: number;
+  readonly ready: number;
+  readonly claimed: number;
+}
+
+/** A limit or mutex that is currently held. */
+export interface LimitView {
+  readonly key: string;
+  /**
+   * How many executions may hold the limit at the same time. If the current holders declare
+   * different maximums, this is the largest. It is 0 if the runs of all holders have finished.
+   */
+  readonly max: number;
+  readonly held: number;
+  readonly holders: readonly {
+    /**
+     * The run whose execution holds the limit; '' if the run was removed while the execution may
+     * still be stopping.
+     */
+    readonly runId: RunId | '';
+    readonly module: string;
+    readonly node: string;
+    /** A human-readable summary of the run, module, node and duration. */
+    readonly text: string;
+  }[];
+}
+
+/** The queue of the whole cluster. */
+export interface QueueView {
+  /** Why and when the queue was paused; null if it is not paused. */
+  readonly paused: Pause | null;
+  /** The number of unfinished runs. */
+  readonly runs: number;
+  readonly pausedRunsCount: number;
+  /** The oldest paused runs, oldest first. `pausedRunsCount` is the total. */
+  readonly pausedRuns: readonly PausedRun[];
+  readonly waitingRunsCount: number;
+  /** The oldest waiting runs, oldest first. `waitingRunsCount` is the total. */
+  readonly waitingRuns: readonly WaitingRun[];
+  readonly modules: { readonly waiting: number; readonly ready: number; readonly claimed: number };
+  /** The priorities in use, highest first. */
+  readonly priorities: readonly PriorityView[];
+  /**
+   * The ready module that has waited longest; null if none is ready. `since` is in Unix
+   * milliseconds.
+   */
+  readonly oldest: {
+    readonly runId: RunId;
+    readonly shortId: string;
+    readonly module: string;
+    /** The display name, if the module is a `foreach` item. */
+    readonly title?: string;
+    readonly since: number;
+  } | null;
+  /**
+   * The CPU slots of all participating nodes. A drained node contributes only the slots it is still
+   * using.
+   */
+  readonly slots: { readonly total: number; readonly used: number; readonly free: number };
+  readonly limitsCount: number;
+  /**
+   * The first few limits and mutexes that are currently held, sorted by key. `limitsCount` is the
+   * total.
+   */
+  readonly limits: readonly LimitView[];
+}
