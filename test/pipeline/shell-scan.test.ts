@@ -58,6 +58,14 @@ const commands: readonly (readonly [command: string, cause: string])[] = [
   ["sh -c 'echo \"$0\"' '@'", 'single-quotes'],
   ["trap 'echo @' EXIT", ''],
   ["eval 'echo @'", ''],
+  ["sh -c cat <<'END'\n@\nEND", 'document'],
+  ["bash <(echo cat) <<'END'\n@\nEND", 'document'],
+  ["cat <<'END' | bash -e /dev/fd/3 3<<< cat\n@\nEND", 'document'],
+  ["bash -eo pipefail 2> /dev/null 2>&1 <<'END'\necho @\nEND", ''],
+  ["bash -s -- a b <<'END'\necho @\nEND", ''],
+  ["bash /dev/stdin a <<'END'\necho @\nEND", ''],
+  ["timeout 9 bash - <<'END'\necho @\nEND", ''],
+  ["env A=1 sh -c 'echo @'", ''],
 ];
 
 const withExpression = (command: string): string => command.replace('@', "${{ env['V'] }}");
@@ -99,8 +107,19 @@ test('an imported command prints what it would with the value in its text', { sk
 });
 
 test('a shell without the variables of the module does not count', () => {
-  for (const shell of ['ssh host bash', 'sudo bash', 'timeout 5 docker run -i debian bash'])
+  for (const shell of [
+    'ssh host bash',
+    'sudo bash',
+    'env -i bash',
+    'timeout 5 docker run -i debian bash',
+  ])
     assert.equal(unexpandedExpressions(withExpression(`${shell} <<'E'\necho @\nE`)).length, 1);
+});
+
+test('envsubst replaces an expression only if it is not given a list of variables', () => {
+  const count = (command: string): number =>
+    unexpandedExpressions(withExpression(`${command} <<'E'\n@\nE`)).length;
+  assert.deepEqual([count('envsubst > file'), count("envsubst '$HOME' > file")], [0, 1]);
 });
 
 test('deep nesting is reported instead of overflowing the stack', () => {

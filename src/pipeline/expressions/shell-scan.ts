@@ -62,18 +62,37 @@ class SimpleCommand {
   /** Whether the program is a shell, or starts one that inherits the environment variables. */
   isShell = false;
   lastWord = '';
+  /** Whether a shell or `envsubst` has an argument other than options, such as a script file. */
+  hasOperand = false;
+  /** Whether a shell's arguments tell it to run its standard input. */
+  #namesInput = false;
   /** The command that receives this one's output through a pipe. */
   piped: SimpleCommand | undefined;
 
   add(word: string): void {
     const name = word.slice(word.lastIndexOf('/') + 1);
+    const previous = this.lastWord;
     this.lastWord = word;
+    if (this.isShell || this.program === 'envsubst') return this.#addArgument(word, previous);
     if (this.program === '' && BEFORE_PROGRAM.test(word)) return;
     if (this.program === '') this.program = name;
     else if (!WRAPPER.test(this.program)) return;
+    else if (/(?:^|\/)env$/.test(previous) && /^-(?:i|-ignore-environment)?$/.test(word))
+      this.program = 'env -i';
     // These start a shell with other environment variables, or on another machine.
     else if (/^(?:docker|kubectl|podman|ssh|su|sudo)$/.test(name)) this.program = name;
     this.isShell ||= SHELL.test(name);
+  }
+
+  #addArgument(word: string, previous: string): void {
+    if (this.hasOperand || /^[-+][a-zA-Z]*[oO]$/.test(previous)) return;
+    this.#namesInput ||= word === '/dev/stdin' || (/^-[a-zA-Z]+$/.test(word) && word.includes('s'));
+    this.hasOperand = !/^[-+]/.test(word);
+  }
+
+  /** Whether standard input is shell code. It is data for a shell that has a script or `-c`. */
+  get runsInput(): boolean {
+    return this.isShell && (this.#namesInput || !this.hasOperand);
   }
 
   /** Whether the next word is shell code. */
@@ -120,11 +139,14 @@ class Scanner {
   commands(isInParentheses = false): void {
     let command = new SimpleCommand();
     let openCases = 0;
+    let isRedirecting = false;
     while (this.#at < this.#end) {
       const char = this.#peek();
       if (char === '#') this.#at = this.#find('\n');
-      else if (this.#take('\\\n') || this.#take('<<<') || this.#take('>&')) continue;
+      else if (this.#take('\\\n')) continue;
+      else if (this.#take('<<<') || this.#take('>&') || this.#take('&>')) isRedirecting = true;
       else if (this.#take('<<')) this.#openDocument(command);
+      else if (this.#take('<') || this.#take('>')) isRedirecting = this.#peek() !== '(';
       else if (this.#take('((')) this.#nested(() => this.#arithmetic(2));
       else if (this.#take('(')) {
         this.#nested(() => this.commands(true));
@@ -133,7 +155,10 @@ class Scanner {
         const word = this.#word(command);
         if (command.program === '' && word === 'case') openCases++;
         if (command.program === '' && word === 'esac') openCases--;
-        command.add(word);
+        // The descriptor and the target of a redirection are not arguments.
+        const isDescriptor = /^\d+$/.test(word) && /[<>]/.test(this.#peek());
+        if (!isRedirecting && !isDescriptor) command.add(word);
+        isRedirecting = false;
       } else {
         this.#at++;
         // Inside `case`, a `)` ends a pattern.
@@ -234,9 +259,10 @@ class Scanner {
       const body = this.#documentBody(open);
       const reader = command.program === 'cat' ? (command.piped ?? command) : command;
       if (!isQuoted) this.#inner(body, 'text');
-      else if (reader.isShell) this.#inner(body, 'commands');
-      // `envsubst` replaces the variables itself.
-      else if (reader.program !== 'envsubst') this.#report(body, { word, delimiter, body });
+      else if (reader.runsInput) this.#inner(body, 'commands');
+      // `envsubst` replaces the variables itself, unless it is given a list of them.
+      else if (reader.program !== 'envsubst' || reader.hasOperand)
+        this.#report(body, { word, delimiter, body });
     }
   }
 
