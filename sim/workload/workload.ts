@@ -4,6 +4,7 @@
  * checked at the end (S23).
  */
 import type { CellState } from '../../src/core/cell/state/state.ts';
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../../src/errors.ts';
@@ -20,6 +21,7 @@ import { drawPipeline, type PipelineMix } from './pipelines.ts';
 import { Pausing } from './pausing.ts';
 import { withGroup, withPolicies, type PolicyMix } from './policies.ts';
 import { Repeating, type RepeatMix } from './repeating.ts';
+import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 
@@ -115,6 +117,7 @@ export class Workload {
   readonly #policies: Prng;
   readonly #groups: Prng;
   readonly #checkpoints: Prng;
+  readonly #steps: Prng;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
   /**
@@ -144,6 +147,7 @@ export class Workload {
     this.#policies = random.fork('policies');
     this.#groups = random.fork('groups');
     this.#checkpoints = random.fork('checkpoints');
+    this.#steps = random.fork('steps');
     this.#pausing =
       mix.policies === undefined
         ? undefined
@@ -256,8 +260,12 @@ export class Workload {
       `pipeline-${this.#random.int(1, 5)}`,
     );
     const { policies, checkpointRate = 0 } = this.#mix;
-    const kept =
+    const checkpointed =
       checkpointRate === 0 ? drawn : withCheckpoints(this.#checkpoints, checkpointRate, drawn);
+    const isUpgraded = this.#cluster.nodes.every(
+      ({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL,
+    );
+    const kept = isUpgraded ? withSteps(this.#steps, checkpointed) : checkpointed;
     const spec =
       policies === undefined
         ? kept

@@ -41,8 +41,17 @@ const PRELUDE = [
   'sleep 0.1; done; skein_say "service $1 is ready"; }',
 ].join('; ');
 
-/** Matches the `cd` of a `working-directory`, which precedes the prelude. */
-const ENTER = /^cd -- "(?:[^"\\]|\\.)*"; /s;
+/**
+ * Returns shell text that replaces SKEIN_ITEM_INDEX with the item's index in the unfiltered list.
+ * It goes in front of the whole stored command.
+ */
+export function itemIndexPrefix(indexes: readonly number[]): string {
+  return `set -- ${indexes.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
+}
+
+/** Matches what precedes the prelude: an `itemIndexPrefix`, and the `cd` of a `working-directory`. */
+const ENTER =
+  /^(?:set -- [\d ]+; shift "\$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=\$1; set --; )?(?:cd -- "(?:[^"\\]|\\.)*"; )?/s;
 /** Matches the call that starts one service. The groups are its port, name, timeout and number. */
 const CALL =
   /(?:export (\w+)=\$\(skein_port\); )?skein_service ([\w.-]+) (\d+) "\$SKEIN_SERVICE_(\d+)" "\$SKEIN_READY_\4" "(?:\$\1)?"; /gy;
@@ -64,9 +73,10 @@ export function encodeServices(services: readonly ServiceSpec[]): StoredCommand 
 }
 
 /**
- * Separates a stored command from its services. If the command changes its directory first, so do
- * the commands of the services. Any other text is returned unchanged, with no services. That
- * includes the different preludes of levels 3 and below, which start their services themselves.
+ * Separates a stored command from its services. If the command first changes its directory or its
+ * item index, so do the commands of the services. Any other text is returned unchanged, with no
+ * services. That includes the different preludes of levels 3 and below, which start their services
+ * themselves.
  */
 export function decodeServices(
   stored: StoredCommand,

@@ -30,6 +30,7 @@ import {
   member,
   raftMessages,
   spec,
+  stepsSpec,
   workMessages,
 } from './samples.ts';
 
@@ -49,7 +50,7 @@ const codecs: Codec[] = [
   { name: 'bulk', samples: bulkMessages, encode: encodeBulk, decode: decodeBulk },
   { name: 'blob', samples: blobMessages, encode: encodeBlob, decode: decodeBlob },
   { name: 'beacon', samples: beacons, encode: encodeBeacon, decode: decodeBeacon },
-  { name: 'spec', samples: [spec], encode: encodeSpec, decode: decodeSpec },
+  { name: 'spec', samples: [spec, stepsSpec], encode: encodeSpec, decode: decodeSpec },
   {
     name: 'plain',
     samples: [[1, 'a', null, true, new Uint8Array([1]), [[]]]],

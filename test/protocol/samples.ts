@@ -9,6 +9,7 @@ import type {
   ResultItem,
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
+import { encodeServices } from '../../src/records/stored-services.ts';
 import type { Config, RaftMessage } from '../../src/core/raft/types.ts';
 import type { Beacon, BulkMessage, LeaderHint, WorkMessage } from '../../src/protocol/messages.ts';
 
@@ -101,6 +102,32 @@ export const spec: RunSpec = {
       durationMs: 0,
     },
   ],
+};
+
+/** A spec that only level 5 can express. */
+export const stepsSpec: RunSpec = {
+  ...spec,
+  modules: spec.modules.with(0, {
+    ...spec.modules[0]!,
+    action: {
+      type: 'steps',
+      steps: [
+        {
+          id: 'build',
+          name: 'Build ${{ params.count }}',
+          command: 'make "${SKEIN_EXPR_1}"',
+          expressions: { SKEIN_EXPR_1: '${{ params.src }}' },
+          env: { CC: 'gcc' },
+          condition: '${{ always() }}',
+          continueOnError: 'true',
+          timeoutMinutes: '0.5',
+        },
+      ],
+      outputValues: { version: '${{ steps.build.outputs.version }}' },
+      services: encodeServices([{ name: 'db', run: 'db', port: 'PORT', ready: '', readyMs: 1000 }])
+        .command,
+    },
+  }),
 };
 
 const fine: Outcome = {

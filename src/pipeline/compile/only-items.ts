@@ -10,6 +10,7 @@ import { distinct } from '../../core/cell/state/item-names.ts';
 import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
 import { SkeinError } from '../../errors.ts';
 import { withStepTemplates } from '../../records/steps.ts';
+import { itemIndexPrefix } from '../../records/stored-services.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 import { withKeys } from '../fields/module/cache.ts';
 import { hasPlaceholderList } from '../fields/module/items/lists.ts';
@@ -125,10 +126,9 @@ function withIndexes(
     !seesItsPlace(module) &&
     module.cacheHints?.reads.includes('index') !== true;
   const inText = (template: string): string => renamedTemplate(template, rename);
-  const variable = `set -- ${places.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
   return {
     ...module,
-    action: isPlaceless ? action : withPrefix(action, variable, inText),
+    action: isPlaceless ? action : withPrefix(action, itemIndexPrefix(places), inText),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
     ...(files === undefined
       ? {}
@@ -160,7 +160,8 @@ function withPrefix(
   if (action.type === 'run') return { ...action, command: prefix + action.command };
   if (action.type !== 'steps') return action;
   const steps = action.steps.map((step) => ({ ...step, command: prefix + step.command }));
-  return withStepTemplates({ ...action, steps }, rewrite);
+  const services = action.services === '' ? '' : prefix + action.services;
+  return withStepTemplates({ ...action, steps, services }, rewrite);
 }
 
 function twoMeanings(module: string): SkeinError {

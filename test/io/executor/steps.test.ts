@@ -113,6 +113,32 @@ test('output-values selects the values, and hashFiles sees what earlier steps wr
   assert.deepEqual(outcome.values, { digest: digest.digest('hex') });
 });
 
+test('output values keep their carriage returns', async (t) => {
+  const { values } = await scene(t).outcomeOf(String.raw`
+    steps: [{ run: 'true' }]
+    output-values: { text: "a\r\nb\r" }`);
+  assert.deepEqual(values, { text: 'a\r\nb\r' });
+});
+
+test('steps pass on values that are too large for a result', async (t) => {
+  const { outcomeOf, noted } = scene(t);
+  const { error, values } = await outcomeOf(`
+    steps:
+      - { id: s, run: printf BIG=%060000d 1 | tee $SKEIN_ENV > $SKEIN_OUTPUT }
+      - shell: sh
+        run: printf %s "$BIG\${{ steps.s.outputs.BIG }}" | wc -c >> $NOTES; echo a=1 >> $SKEIN_OUTPUT`);
+  assert.deepEqual([noted().map(Number), values], [[120_000], { a: '1' }]);
+  assert.match(error?.message ?? '', /"BIG" takes .* select the outputs to keep/);
+  const step = `{ run: 'printf "%s=%060000d\\n" A 1 B 1 C 1 | tee $SKEIN_ENV > $SKEIN_OUTPUT' }`;
+  const tooMany = await outcomeOf(` { steps: [${step}, ${step}] }`);
+  assert.match(tooMany.error?.message ?? '', /steps together take more than/);
+});
+
+test('a step names a deleted working directory as the reason that it cannot start', async (t) => {
+  const { error } = await scene(t).outcomeOf(` { steps: [{ run: rmdir $PWD }, { run: 'true' }] }`);
+  assert.equal(error?.message, 'the working directory has been deleted');
+});
+
 test('a service runs during all steps', async (t) => {
   const outcome = await scene(t).outcomeOf(`
     services:
@@ -123,12 +149,32 @@ test('a service runs during all steps', async (t) => {
   assert.deepEqual([outcome.error, outcome.values], [null, { name: 'demo' }]);
 });
 
+for (const [kind, action] of [
+  ['a command', (run: string) => `run: '${run}'`],
+  ['steps', (run: string) => `steps: [{ run: '${run}' }]`],
+] as const)
+  test(`the supervisor runs the services of ${kind} for an item that --only selects`, async (t) => {
+    const pipeline = await load(`
+modules:
+  m:
+    foreach: [a, b, c]
+    services: { db: { run: 'echo $SKEIN_ITEM_INDEX > db; exec sleep 1000', ready: test -s db } }
+    ${action('echo "seen=$SKEIN_ITEM_INDEX $(cat db) [$(jobs -p)]" >> $SKEIN_OUTPUT')}`);
+    const spec = (await compileRun(pipeline, {}, { only: ['m[2]'] })).modules[0]!;
+    const item = { index: 0, value: 'c', file: null };
+    const outcome = await scene(t).run({ ...execution(spec.action, { spec }), item });
+    assert.deepEqual([outcome.error, outcome.values], [null, { seen: '2 2 []' }]);
+  });
+
 test('bad files and expressions fail their step', async (t) => {
   const { outcomeOf } = scene(t);
   for (const [step, message] of [
     ['run: echo oops >> $SKEIN_ENV', /^SKEIN_ENV: line 1: "oops" is neither/],
     ['run: echo SKEIN_FENCE=1 >> $SKEIN_ENV', /cannot set SKEIN_FENCE/],
     ['run: rm $SKEIN_PATH; mkfifo $SKEIN_PATH', /^SKEIN_PATH is no longer a regular file/],
+    ['run: printf "A=\\0" >> $SKEIN_ENV', /^SKEIN_ENV: "A" contains a NUL byte/],
+    ['run: printf A=%070000d 1 >> $SKEIN_OUTPUT', /^SKEIN_OUTPUT: "A" takes 70000 bytes/],
+    ['run: seq 9000 >> $SKEIN_PATH', /^SKEIN_PATH: the added directories together/],
     [`run: 'true', if: "fromJSON(env.NONE)"`, /`if` cannot be evaluated: fromJSON/],
     [`run: 'true', timeout-minutes: "\${{ 'soon' }}"`, /number of minutes, but is "soon"/],
     [`run: 'true', continue-on-error: "\${{ 'yes' }}"`, /true or false, but is "yes"/],

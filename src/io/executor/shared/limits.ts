@@ -22,6 +22,12 @@ export const VALUE_NAME_LENGTH_MAX = 128;
 export const VALUE_DEPTH_MAX = 30;
 /** Maximum size of the `SKEIN_OUTPUT` file. @limit results */
 export const OUTPUT_FILE_BYTES_MAX = 256 * 1024;
+/** Maximum size of one output or environment variable that a step passes to later steps. @limit results */
+export const STEP_VALUE_BYTES_MAX = 64 * 1024;
+/** Maximum size of all outputs and environment variables that the steps of a module set. @limit results */
+export const STEP_VALUES_BYTES_MAX = 512 * 1024;
+/** Maximum size of the directories that the steps of a module add to `PATH`. @limit results */
+export const STEP_PATH_BYTES_MAX = 32 * 1024;
 /**
  * The maximum length of a message between the node, the supervisor and pooled processes. An
  * execution's parameters and inputs must fit.

@@ -17,8 +17,13 @@ import type { ValuesResult } from '../shared/values.ts';
  * Parses at most OUTPUT_FILE_BYTES_MAX bytes. Never throws; a syntax error is returned with its
  * line number.
  * @param values Receives the entries as they are read, so it keeps those before an error.
+ * @param check Validates the entries. By default, they must fit into a module's result.
  */
-export function parseOutput(bytes: Uint8Array, values = new Map<string, string>()): ValuesResult {
+export function parseOutput(
+  bytes: Uint8Array,
+  values = new Map<string, string>(),
+  check: (all: Record<string, string>) => ValuesResult = checkValues,
+): ValuesResult {
   let text: string;
   try {
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
@@ -56,7 +61,7 @@ export function parseOutput(bytes: Uint8Array, values = new Map<string, string>(
       return refuse(at, `"${shortened(line)}" is neither name=value nor name<<DELIMITER`);
     }
   }
-  return checkValues(Object.fromEntries(values));
+  return check(Object.fromEntries(values));
 }
 
 /** Reads and parses a module's SKEIN_OUTPUT file. A missing file has no values. */
@@ -111,10 +116,17 @@ export function readModuleFile(
 export function valuesAfterFailure(path: string): string {
   const entries = new Map<string, string>();
   const read = readOutput(path, entries);
-  if (read.ok) return JSON.stringify(read.values);
-  const valid = [...entries].filter(([name, value]) => checkValues({ [name]: value }).ok);
-  const checked = checkValues(Object.fromEntries(valid));
-  return JSON.stringify(checked.ok ? checked.values : {});
+  return JSON.stringify(read.ok ? read.values : validValuesOf(entries));
+}
+
+/** Returns the entries that are valid output values, or none if they exceed a limit together. */
+export function validValuesOf(
+  entries: Iterable<readonly [string, string]>,
+): Record<string, string> {
+  const valid = Object.fromEntries(
+    [...entries].filter(([name, value]) => checkValues({ [name]: value }).ok),
+  );
+  return checkValues(valid).ok ? valid : {};
 }
 
 function refuse(line: number, message: string): ValuesResult {

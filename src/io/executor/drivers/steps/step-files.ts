@@ -3,6 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SkeinError } from '../../../../errors.ts';
+import { STEP_VALUE_BYTES_MAX } from '../../shared/limits.ts';
+import type { ValuesResult } from '../../shared/values.ts';
 import { parseOutput, readModuleFile, valuesAfterFailure } from '../../workdir/output-file.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
@@ -42,7 +44,7 @@ export function readStepFiles({ path, work }: ExecutionDirectory): StepExports {
     return read.bytes;
   };
   const valuesOf = (name: 'OUTPUT' | 'ENV'): Texts => {
-    const parsed = parseOutput(bytesOf(name));
+    const parsed = parseOutput(bytesOf(name), new Map(), checkStepValues);
     if (parsed.ok) return parsed.values as Texts;
     const message = parsed.message.replace(/^(?:SKEIN_OUTPUT )?/, `SKEIN_${name}: `);
     throw new SkeinError('MODULE_OUTPUT', message);
@@ -61,6 +63,23 @@ export function readStepFiles({ path, work }: ExecutionDirectory): StepExports {
   return { outputs, env, path: directories };
 }
 
+/**
+ * A step's values stay on the node, so they may be larger than those of a module. Each must fit into
+ * an environment variable.
+ */
+function checkStepValues(values: Texts): ValuesResult {
+  for (const [name, value] of Object.entries(values)) {
+    const bytes = Buffer.byteLength(value);
+    if (value.includes('\0')) return { ok: false, message: `"${name}" contains a NUL byte` };
+    if (bytes > STEP_VALUE_BYTES_MAX)
+      return {
+        ok: false,
+        message: `"${name}" takes ${bytes} bytes; the limit is ${STEP_VALUE_BYTES_MAX}: pass larger data in a file`,
+      };
+  }
+  return { ok: true, values };
+}
+
 /** Returns the outputs that precede the error in a malformed file, which a clean-up may need. */
 export function readIntactOutputs({ output }: ExecutionDirectory): StepExports {
   return { outputs: JSON.parse(valuesAfterFailure(output)) as Texts, env: {}, path: [] };
@@ -75,6 +94,10 @@ export function writeModuleOutput({ output }: ExecutionDirectory, values: Texts)
   if (entries.length === 0) return;
   const end = randomUUID();
   rmSync(output, { force: true });
-  const text = entries.map(([name, value]) => `${name}<<${end}\n${value}\n${end}\n`).join('');
+  const text = entries
+    .map(([name, value]) => `${name}<<${end}\n${value}\n${end}\n`)
+    .join('')
+    // The parser drops one carriage return from the end of each line.
+    .replaceAll('\r\n', '\r\r\n');
   writeFileSync(output, text, { flag: 'wx' });
 }

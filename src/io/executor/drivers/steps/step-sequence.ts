@@ -3,6 +3,7 @@
  * that exits after the last step. The job thus enforces the module's timeout, grace period and fence
  * deadline exactly as for a command.
  */
+import { existsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import type { StepResult } from '../../../../core/lib/log-index.ts';
 import { isSkeinError } from '../../../../errors.ts';
@@ -226,6 +227,7 @@ export class StepSequence implements CommandProcess {
     if ('code' in settings) return { outcome: { result: 'failure', error: settings }, mayFail };
     // If the shell cannot be started, the node is at fault, so `continue-on-error` does not apply.
     const folder = makeStepDirectory(this.#init.folder, index);
+    if (!existsSync(folder.work)) throw new Error('the working directory has been deleted');
     const process = new StepProcess({
       ...this.#init,
       tools: this.#tools,
@@ -241,6 +243,7 @@ export class StepSequence implements CommandProcess {
     const hasSucceeded = process.shell?.exit.code === 0;
     try {
       exports = readStepFiles(folder);
+      state.admit(exports);
     } catch (thrown) {
       exports = readIntactOutputs(folder);
       if (hasSucceeded) error = errorOf(thrown);

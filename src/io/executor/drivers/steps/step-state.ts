@@ -10,8 +10,10 @@ import {
 import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import type { StepSpec } from '../../../../records/steps.ts';
 import { mergeEnvironments, type ModuleExpressionContext } from '../../shared/environment.ts';
+import { STEP_PATH_BYTES_MAX, STEP_VALUES_BYTES_MAX } from '../../shared/limits.ts';
 import { clipText } from '../../shared/tail.ts';
 import { checkValues } from '../../shared/values.ts';
+import { validValuesOf } from '../../workdir/output-file.ts';
 import { hashWorkingFiles } from './hash-files.ts';
 import type { StepExports, Texts } from './step-files.ts';
 
@@ -43,6 +45,8 @@ export class StepState {
   #env: Texts;
   /** The directories that steps have added to `PATH`, latest first. */
   #path: readonly string[] = [];
+  /** The size of the outputs and variables that steps have set, including replaced ones. */
+  #valueBytes = 0;
   /** The results of `hashFiles()` for the current step, by its arguments as JSON text. */
   readonly #hashes = new Map<string, string>();
 
@@ -88,6 +92,27 @@ export class StepState {
     return { env: mergeEnvironments([env, { PATH: path.join(delimiter) }]), timeoutMs };
   }
 
+  /**
+   * Counts what a step passes on against the module's limits, beyond which later steps could not get
+   * it in their environment.
+   * @throws SkeinError MODULE_OUTPUT
+   */
+  admit({ outputs, env, path }: StepExports): void {
+    const bytesOf = (texts: Iterable<string>): number => Buffer.byteLength([...texts].join('='));
+    const valueBytes = this.#valueBytes + bytesOf([outputs, env].flatMap(Object.entries).flat());
+    if (valueBytes > STEP_VALUES_BYTES_MAX)
+      throw new SkeinError(
+        'MODULE_OUTPUT',
+        `the outputs and variables of the steps together take more than ${STEP_VALUES_BYTES_MAX} bytes: pass larger data in files`,
+      );
+    if (bytesOf(new Set([...path, ...this.#path])) > STEP_PATH_BYTES_MAX)
+      throw new SkeinError(
+        'MODULE_OUTPUT',
+        `SKEIN_PATH: the added directories together take more than ${STEP_PATH_BYTES_MAX} bytes`,
+      );
+    this.#valueBytes = valueBytes;
+  }
+
   /** Makes a finished step visible to the following ones. */
   record(id: string, outcome: StepResult, conclusion: StepResult, exports?: StepExports): void {
     this.#hashes.clear();
@@ -116,7 +141,7 @@ export class StepState {
     const checked = checkValues(values);
     if (checked.ok) return { values, problem };
     const hint = entries.length === 0 ? '; select the outputs to keep with `output-values`' : '';
-    return { values: {}, problem: checked.message + hint };
+    return { values: validValuesOf(Object.entries(values)), problem: checked.message + hint };
   }
 
   /**
