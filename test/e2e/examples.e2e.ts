@@ -6,13 +6,7 @@ import { dirname, join } from 'node:path';
 import type { ModuleJson } from '../../src/io/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
-import { scenario, type ScenarioOptions } from './support/scenario.ts';
-
-/** Returns the options for the shared node, with a reason to skip if one of the programs is missing. */
-function needing(...programs: string[]): ScenarioOptions {
-  const missing = programs.find((name) => spawnSync(name, ['--version']).error !== undefined);
-  return { size: 1, slots: 2, shared: true, skip: missing && `${missing} is not installed` };
-}
+import { scenario, type Step } from './support/scenario.ts';
 
 function copyExample(cluster: Cluster, name: string): string {
   const copy = join(cluster.root, name);
@@ -33,7 +27,7 @@ async function phasesOf(cluster: Cluster, module: string): Promise<string[]> {
   return modules.filter(({ item }) => item?.of === module).map(({ phase }) => phase);
 }
 
-scenario('the video-tree example', needing('ffmpeg', 'ffprobe'), async (cluster, step) => {
+async function videoTree(cluster: Cluster, step: Step): Promise<void> {
   const example = copyExample(cluster, 'video-tree');
   const clips = join(cluster.root, 'clips');
   const out = join(cluster.root, 'converted');
@@ -70,9 +64,9 @@ scenario('the video-tree example', needing('ffmpeg', 'ffprobe'), async (cluster,
     const phases = await phasesOf(cluster, 'encode');
     assert.deepEqual(phases, ['succeeded', 'cached', 'cached', 'skipped']);
   });
-});
+}
 
-scenario('the sweep example', needing('python3'), async (cluster, step) => {
+async function sweep(cluster: Cluster, step: Step): Promise<void> {
   const example = copyExample(cluster, 'sweep');
   /** Returns some columns of the latest run's results, with the lowest loss first. */
   const results = async (): Promise<string[]> => {
@@ -113,11 +107,9 @@ scenario('the sweep example', needing('python3'), async (cluster, step) => {
       row(0.01, 10, 'cached'),
     ]);
   });
-});
+}
 
-const buildTools = needing('cc', 'make', 'redis-server', 'redis-cli');
-
-scenario('the redis-counter example', buildTools, async (cluster, step) => {
+async function redisCounter(cluster: Cluster, step: Step): Promise<void> {
   const example = copyExample(cluster, 'redis-counter');
   /** Runs the example, and returns the level and source file of each compilation that make printed. */
   const build = async (...args: string[]): Promise<string[]> => {
@@ -147,4 +139,28 @@ scenario('the redis-counter example', buildTools, async (cluster, step) => {
     assert.deepEqual(await phasesOf(cluster, 'test'), ['succeeded', 'succeeded']);
     for (const level of ['O0', 'O2']) assert.match(await testLog(level), /visits has reached 2\n/);
   });
+}
+
+const examples = [
+  { name: 'video-tree', check: videoTree, programs: ['ffmpeg', 'ffprobe'] },
+  { name: 'sweep', check: sweep, programs: ['python3'] },
+  {
+    name: 'redis-counter',
+    check: redisCounter,
+    programs: ['cc', 'make', 'redis-server', 'redis-cli'],
+  },
+];
+
+scenario('examples', { slots: 2 }, async (cluster, step, t) => {
+  // By default, test nodes have no tools on their PATH.
+  await cluster.launch('anser', { env: { PATH: process.env['PATH'] ?? '' } });
+  await cluster.leader();
+  for (const { name, check, programs } of examples) {
+    const missing = programs.find(
+      (program) => spawnSync(program, ['--version']).error !== undefined,
+    );
+    if (missing === undefined)
+      await check(cluster, (title, body) => step(`${name}: ${title}`, body));
+    else await t.test(name, { skip: `${missing} is not installed` });
+  }
 });
