@@ -6,7 +6,7 @@ import type { LogRef } from '../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
 import { truncationMarker } from '../../src/core/lib/truncation-marker.ts';
 import type { LogEvent, LogOptions } from '../../src/runtime/api.ts';
-import type { LogResponse, LogRequests } from '../../src/runtime/logs/requests.ts';
+import type { LogResponse } from '../../src/runtime/logs/requests.ts';
 import { LogFollower } from '../../src/runtime/logs/follower.ts';
 import { LOG_PIECE_BYTES } from '../../src/runtime/logs/limits.ts';
 import type { ExecutionLog } from '../../src/runtime/logs/view.ts';
@@ -43,7 +43,7 @@ class Lab {
     const fake = new FakeContext();
     const follower = new LogFollower({
       context: fake.context,
-      asks: { ask: this.#ask } as unknown as LogRequests,
+      asks: { ask: this.#ask },
       look: (done) =>
         done(undefined, {
           runId: 'run' as RunId,

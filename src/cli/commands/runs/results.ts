@@ -67,7 +67,7 @@ async function printResults(
   const columns = columnsOf(chosen, all.itemKeys);
   if (columns.length > RESULT_COLUMNS_MAX && (output === 'table' || output === 'csv'))
     throw new SkeinError(
-      'REQUEST_INVALID',
+      'OPTION_INVALID',
       `The results have ${columns.length} columns, and the limit is ${RESULT_COLUMNS_MAX}`,
       { hint: 'Name one module, or use `-o json`.' },
     );
@@ -135,7 +135,11 @@ function columnsOf(rows: readonly Row[], itemKeys: readonly string[]): Column<Ro
     ...itemKeys.filter((key) => used.has(key)).map((key) => column('item', key)),
     ...[...outputs].sort().map((key) => column('values', key)),
     { head: 'phase', cell: ({ phase }) => phase },
-    { head: 'seconds', cell: ({ durationMs }) => (durationMs / 1000).toFixed(1) },
+    {
+      head: 'seconds',
+      cell: ({ phase, durationMs }) =>
+        phase === 'cached' || durationMs === 0 ? '' : (durationMs / 1000).toFixed(1),
+    },
   ];
 }
 
@@ -149,8 +153,9 @@ function columnNamed(columns: readonly Column<Row>[], name: string): Column<Row>
   if (found !== undefined) return found;
   const known = columns.slice(0, RESULT_COLUMNS_MAX).map(({ head }) => head);
   throw new SkeinError(
-    'REQUEST_INVALID',
+    'OPTION_INVALID',
     `--sort: there is no column ${name}; the columns are ${known.join(', ')}`,
+    { hint: 'Column names are case-sensitive.' },
   );
 }
 
