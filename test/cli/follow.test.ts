@@ -56,6 +56,38 @@ test('run without a terminal: one line a transition, then the summary', async (t
   assert.equal(code, 0);
 });
 
+test('the first line is the same before and after a list is expanded', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const yaml = 'name: p\nmodules: { a: { run: a }, w: { foreach: [1, 2, 3], run: w } }';
+  writeFileSync(join(bed.home, 'p.yaml'), yaml);
+  const followers = [];
+  for (const argv of [
+    ['run', 'p.yaml'],
+    ['runs', 'watch', '7f01'],
+    ['runs', 'watch', '7f01'],
+  ]) {
+    if (followers.length === 2) api.expand('7f01', 'w', 3);
+    const follower = bed.start(argv);
+    await follower.saw(/^run 7f01 /);
+    followers.push(follower);
+  }
+  api.finish('7f01', 'succeeded');
+  for (const { done } of followers)
+    assert.equal((await done).stdout.split('\n')[0], 'run 7f01 p: 1 module and the items of w');
+});
+
+test('the hint after a failure names the pipeline file if it is known', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  writeFileSync(join(bed.home, 'my four.yaml'), fourModulesYaml);
+  const running = bed.start(['run', 'my four.yaml']);
+  await running.saw(/4 modules/);
+  api.finish('7f01', 'failed');
+  assert.match((await running.done).stdout, /: skein run 'my four\.yaml' --resume 7f01\n/);
+  assert.match((await bed.run(['runs', 'watch', '7f01'])).stdout, /: skein run FILE --resume/);
+});
+
 test('a failed run: exit 1, the end of its output, nothing that steers the terminal', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

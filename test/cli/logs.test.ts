@@ -71,9 +71,26 @@ test('attempts and what was lost are told beside the output', async (t) => {
   assert.equal(stdout, 'first\nsecond\n');
   assert.equal(
     stderr,
-    '--- the log of attempt 1 was lost with node node3\n--- attempt 2 on node2\n--- attempt 2 was stopped on node2: the rest of its log was discarded\n',
+    '--- the log of an interrupted execution was lost with node node3\n--- attempt 1 on node1\n--- attempt 2 on node2\n--- an execution was stopped on node2: the rest of its log was discarded\n',
   );
   assert.equal((await cli.run(['logs', runId, 'split', '--attempt', '2'])).stdout, 'second\n');
+});
+
+test('the replayed output of a cached module is marked', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  api.printed.set('split', printed(0, 2, 'node1', 'old\n'));
+  api.printed.set('encode', printed(8, 1, 'node1', 'new\n'));
+  api.module(runId, 'split', 'succeeded', { tail: 'old\n' });
+  api.module(runId, 'encode', 'succeeded', { tail: 'new\n' });
+  api.finish(runId, 'succeeded');
+  for (const argv of [
+    ['runs', 'watch', runId, '--logs'],
+    ['logs', runId],
+  ]) {
+    const { stdout, stderr } = await cli.run(argv);
+    assert.match(stdout, /^split {2}\| old$/m);
+    assert.equal(stderr, 'split  | --- cached: this output is from an earlier run\n');
+  }
 });
 
 test('--tail gives the last lines, also of one that does not end in a line', async (t) => {

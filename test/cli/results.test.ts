@@ -232,3 +232,29 @@ test('a folder that cannot be used, or that nobody would fill, is refused before
   }
   assert.equal(api.submitted.length, 0);
 });
+
+test('a warning names the items whose files were renamed, and the fix', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const yaml = 'modules: { enc: { foreach: [a, b, c], run: enc, outputs: { film: "*.mkv" } } }';
+  writeFileSync(join(bed.home, 'film.yaml'), yaml);
+  const running = bed.start(['run', 'film.yaml', '--out', 'got']);
+  await running.saw(/^run 7f01 /m);
+  api.expand('7f01', 'enc', 3);
+  for (const [at, name] of ['x.mkv', 'X.mkv', 'y.mkv'].entries())
+    api.module('7f01', `enc[${at}]`, 'succeeded', {
+      files: { film: { ...(await left(name)), name } },
+    });
+  api.finish('7f01', 'succeeded');
+  const { code, stderr } = await running.done;
+  assert.equal(code, 0, stderr);
+  assert.deepEqual(readdirSync(join(bed.home, 'got')).toSorted(), [
+    'enc-0-x.mkv',
+    'enc-1-X.mkv',
+    'y.mkv',
+  ]);
+  const [heading, files, fix] = stderr.split('\n');
+  assert.equal(heading, 'warning: 2 files were renamed because output paths collide:');
+  assert.equal(files, '  x.mkv became enc-0-x.mkv from enc[0], enc-1-X.mkv from enc[1]');
+  assert.match(fix!, /its own path in `outputs`/);
+});

@@ -100,7 +100,9 @@ scenario('logs', { size: 4, slots: 1 }, async (cluster, step) => {
       );
       assert.match(
         follow.stderr,
-        new RegExp(`--- the log of attempt 1 was lost with node ${first.name}\n--- attempt 1 on `),
+        new RegExp(
+          `--- the log of an interrupted execution was lost with node ${first.name}\n--- attempt 1 on `,
+        ),
       );
       writeFileSync(gate, '');
       const { code } = await follow.exited;

@@ -1,4 +1,5 @@
 /** Follows a run until it finishes, for `skein run` and `skein runs watch`. */
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { unreachable } from '../../core/lib/assert.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RunExplanationJson } from '../../io/http/views/queue.ts';
@@ -33,6 +34,10 @@ export interface FollowOptions {
   readonly placeTimeoutMs?: number | undefined;
   /** Whether to stream the output of the modules as well. */
   readonly logs?: boolean | undefined;
+  /** The run's specification, if the caller has it. */
+  readonly spec?: RunSpec;
+  /** The pipeline file as the user typed it, for the commands that the summary suggests. */
+  readonly file?: string | undefined;
 }
 
 /**
@@ -105,7 +110,27 @@ export async function followRun(
     view,
     options,
   );
-  return follower.follow();
+  return follower.follow(printsLines(io, options) ? await loopsOf(client, view, options.spec) : []);
+}
+
+/** Whether the run is shown as one line per change instead of as a live block or as data. */
+function printsLines(io: CliIo, { format, logs = false }: FollowOptions): boolean {
+  return isHumanReadable(format) && (logs || !isLive(io));
+}
+
+/**
+ * Returns the names of a run's `foreach` and matrix modules. The view identifies only those that
+ * have been expanded, so it is used only if the run has finished or its specification is unavailable.
+ */
+async function loopsOf(client: Client, view: RunJson, known?: RunSpec): Promise<string[]> {
+  const path = `/api/v1/runs/${encodeURIComponent(view.runId)}/spec`;
+  const spec =
+    known ??
+    (view.finishedAt === null ? await client.get<RunSpec>(path).catch(() => undefined) : undefined);
+  const loops =
+    spec?.modules.filter(({ foreach }) => foreach !== undefined) ??
+    view.moduleList.filter(({ items }) => items !== null);
+  return loops.map(({ name }) => name);
 }
 
 class Follower {
@@ -146,7 +171,7 @@ class Follower {
         ? 'jsonl'
         : !isHumanReadable(format)
           ? 'silent'
-          : logs || !isLive(io)
+          : printsLines(io, options)
             ? 'lines'
             : 'live',
     );
@@ -166,7 +191,7 @@ class Follower {
     this.#idleSince = Date.now();
   }
 
-  async follow(): Promise<ExitCode> {
+  async follow(loops: readonly string[]): Promise<ExitCode> {
     const { timeoutMs, placeTimeoutMs } = this.#options;
     const ended = (ending: Ending) => (): void => {
       this.#ending = ending;
@@ -182,7 +207,7 @@ class Follower {
       ? setInterval(() => void this.#askProgress(), PROGRESS_CHECK_MS)
       : undefined;
     try {
-      this.#printer.begin(this.#view, this.#tracker);
+      this.#printer.begin(this.#view, this.#tracker, loops);
       // The run is waiting for another run in its concurrency group. Show that reason now instead
       // of at the first periodic check.
       if ((this.#view.concurrency?.waitsFor ?? '') !== '')
@@ -374,7 +399,7 @@ class Follower {
       tails: this.#logs === undefined,
     }))
       line(io.stdout, block);
-    line(io.stdout, `\n${summaryBlock(final, io.now(), paint)}`);
+    line(io.stdout, `\n${summaryBlock(final, io.now(), paint, this.#options.file)}`);
     const { httpUrl } = await this.#client
       .get<StatusJson>('/api/v1/status')
       .catch(() => ({ httpUrl: '' }));

@@ -62,7 +62,7 @@ export const addRun: AddCommand = (program, context) => {
       details: [
         'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
         'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
-        '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
+        '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number, and a warning is printed. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
         '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
       ],
       arguments: { file: PIPELINE_ARGUMENT },
@@ -156,6 +156,8 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
     timeoutMs: flags.timeout,
     placeTimeoutMs: flags.placeTimeout,
     logs: flags.logs,
+    spec,
+    file: file === '-' ? undefined : file,
   });
   return downloadAfter(io, client, ending, { run: accepted.runId, spec, folder });
 }

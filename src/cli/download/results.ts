@@ -19,6 +19,7 @@ import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine, size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting } from './backup-file.ts';
+import { collisionWarning } from './collisions.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
 
 /**
@@ -108,6 +109,7 @@ export async function downloadResults(
     const temporary = path.join(folder, `.skein-${randomBytes(6).toString('hex')}`);
     const place: DownloadContext = { io, client, saver, folder: temporary };
     const made: BlobFolder[] = [];
+    const saved: ModuleJson[] = [];
     let files = 0;
     let bytes = 0;
     try {
@@ -124,6 +126,7 @@ export async function downloadResults(
             saver.signal.throwIfAborted();
             await putInPlace(io, targetOf(temporary, entry), targetOf(folder, entry));
           }
+          saved.push(module);
           files += wanted.length;
           bytes += wanted.reduce((sum, file) => sum + file.size, 0);
         } catch (error) {
@@ -136,6 +139,8 @@ export async function downloadResults(
     } finally {
       await rm(temporary, { recursive: true, force: true });
     }
+    for (const text of collisionWarning(saved.flatMap((module) => named.get(module)!)))
+      line(io.stderr, text);
     line(
       io.stderr,
       files === 0

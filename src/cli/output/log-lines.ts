@@ -147,7 +147,9 @@ export class LogLines {
       case 'execution':
         this.#executions++;
         this.#stamper.reset();
-        if (this.#executions > 1 || event.attempt > 1)
+        // Only a result that was reused from another run has no fence.
+        if (event.fence === 0) this.#note('cached: this output is from an earlier run');
+        else if (this.#executions > 1 || event.attempt > 1)
           this.#note(`attempt ${event.attempt} on ${oneLine(event.node)}`);
         return;
       case 'output':
@@ -155,6 +157,8 @@ export class LogLines {
       case 'step':
         return this.#step(event);
       case 'lost':
+        // The next execution needs a heading, even if this one had no output.
+        this.#executions++;
         return this.#note(lostWords(event));
       case 'idle':
         return this.#caughtUp();
@@ -286,12 +290,13 @@ function stepWords({ name, result, exitCode = null, durationMs = 0 }: StepEvent)
   }
 }
 
+/** A requeued execution has no attempt number of its own: its replacement gets the same one. */
 function lostWords({ attempt, node, why }: Extract<LogEventJson, { type: 'lost' }>): string {
   switch (why) {
     case 'node':
-      return `the log of attempt ${attempt} was lost with node ${oneLine(node)}`;
+      return `the log of an interrupted execution was lost with node ${oneLine(node)}`;
     case 'dropped':
-      return `attempt ${attempt} was stopped on ${oneLine(node)}: the rest of its log was discarded`;
+      return `an execution was stopped on ${oneLine(node)}: the rest of its log was discarded`;
     case 'silent':
       return `${oneLine(node)}, which is running attempt ${attempt}, is not responding`;
   }

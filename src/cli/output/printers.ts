@@ -7,12 +7,15 @@ import type { RunJson } from '../../io/http/views/runs.ts';
 import { oneLine, painter } from './format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { printData } from './output.ts';
-import { hedgeLine, liveBlock, progressLine, transitionLine } from './render.ts';
+import { hedgeLine, liveBlock, openingLine, progressLine, transitionLine } from './render.ts';
 import type { RunTracker, Transition } from '../client/tracker.ts';
 
 export interface FollowPrinter {
-  /** Called once, after the run has been fetched. */
-  begin(view: RunJson, tracker: RunTracker): void;
+  /**
+   * Called once, after the run has been fetched.
+   * @param loops The names of the `foreach` and matrix modules.
+   */
+  begin(view: RunJson, tracker: RunTracker, loops: readonly string[]): void;
   /**
    * Called when a module changes phase. `event` is undefined if the change was derived from the
    * full run view.
@@ -87,12 +90,9 @@ function linePrinter(io: CliIo): FollowPrinter {
   let heartbeat: NodeJS.Timeout | undefined;
   return {
     ...silentPrinter,
-    begin(view, tracker) {
+    begin(view, tracker, loops) {
       known = tracker;
-      line(
-        io.stdout,
-        `run ${view.shortId} ${oneLine(view.name)}: ${view.modules.total === 1 ? '1 module' : `${view.modules.total} modules`}`,
-      );
+      line(io.stdout, openingLine(view, loops));
       heartbeat = setInterval(() => line(io.stdout, progressLine(tracker, io.now())), PROGRESS_MS);
       heartbeat.unref();
     },

@@ -5,6 +5,7 @@
 import { memoryAdvice, memoryText } from '../../core/lib/memory-text.ts';
 import { countsText, isCounted } from '../../core/lib/module-counts.ts';
 import { secondsText } from '../../core/lib/seconds-text.ts';
+import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../../io/http/views/queue.ts';
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
@@ -22,6 +23,19 @@ const BLOCK_ROWS_MAX = 12;
 const GROUP_NAMES_SHOWN_MAX = 3;
 const ADVICE_SHOWN_MAX = 5;
 const BAR_WIDTH = 10;
+
+/**
+ * Formats the first line of a followed run, such as `run 7f01 film: 2 modules and the items of
+ * encode`. It does not count items, because their lists may not have been expanded yet.
+ * @param loops The names of the `foreach` and matrix modules.
+ */
+export function openingLine(view: RunJson, loops: readonly string[]): string {
+  const count = view.moduleList.filter(({ item }) => item === null).length - loops.length;
+  const modules = count === 1 ? '1 module' : `${count} modules`;
+  const items = `the items of ${groupNames({ modules: [...loops], count: loops.length })}`;
+  const contents = loops.length === 0 ? modules : count === 0 ? items : `${modules} and ${items}`;
+  return `run ${view.shortId} ${oneLine(view.name)}: ${contents}`;
+}
 
 /**
  * Formats a transition, such as `00:00:02 FetchData succeeded in 00:00:02 on node1`. Returns
@@ -178,7 +192,8 @@ export function durationOf(
   return (run.finishedAt === null ? now : timeOf(run.finishedAt)) - start;
 }
 
-export function summaryBlock(run: RunJson, now: number, paint: Paint): string {
+/** @param file The pipeline file as the user typed it, if it is known. */
+export function summaryBlock(run: RunJson, now: number, paint: Paint, file = 'FILE'): string {
   const colour: Colour =
     run.phase === 'succeeded' ? 'green' : run.phase === 'failed' ? 'red' : 'yellow';
   const cached = run.moduleList.filter((module) => module.phase === 'cached' && isCounted(module));
@@ -199,7 +214,7 @@ export function summaryBlock(run: RunJson, now: number, paint: Paint): string {
   if (run.phase === 'failed')
     lines.push(
       `   Retry: skein runs rerun ${run.shortId} --failed`,
-      `   Retry with changed files: skein run FILE --resume ${run.shortId}`,
+      `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${run.shortId}`,
     );
   return lines.join('\n');
 }

@@ -4,7 +4,7 @@
  */
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { ResultNames, resultOutputs, type ResultMaker } from './result-names.ts';
-import { ResultTree, type NamedTree, type OutputTree } from './result-tree.ts';
+import { ResultTree, type NamedTree, type OutputTree, type Renamed } from './result-tree.ts';
 
 /** A final artifact that a module or item produced. */
 export interface FinalArtifact<Maker> {
@@ -44,7 +44,7 @@ export function layOutResults<Maker extends ResultMaker>(
   spec: RunSpec,
   modules: readonly Maker[],
   artifacts: readonly (FinalArtifact<Maker> & OutputTree)[],
-): (NamedTree & { readonly maker: Maker })[] {
+): (NamedTree & { readonly maker: Maker; readonly renamed: readonly Renamed[] })[] {
   const trees = artifacts.map((each) => new ResultTree(each.maker, each.output, each));
   const results = trees.flatMap((tree) => tree.results);
   const names = new ResultNames(spec, modules, resultOutputs(spec), results);

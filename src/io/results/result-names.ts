@@ -76,7 +76,7 @@ export function folderBelowPattern(folder: string, pattern: string): string {
 const UNNAMABLE = /[/\\\0]/g;
 
 /** Returns the key for detecting collisions. Some file systems are case-insensitive. */
-function keyOf(path: string): string {
+export function keyOf(path: string): string {
   return path.toLowerCase();
 }
 

@@ -38,6 +38,12 @@ export interface NamedTree {
   readonly folders: readonly BlobFolder[];
 }
 
+/** An entry that was renamed because its path collides with that of another result. */
+export interface Renamed {
+  readonly from: string;
+  readonly to: string;
+}
+
 export class ResultTree {
   readonly maker: ResultMaker;
   readonly #output: string;
@@ -67,7 +73,7 @@ export class ResultTree {
     return [...this.#files, ...this.#links].map(({ path }) => this.#result(path));
   }
 
-  named(names: ResultNames): NamedTree {
+  named(names: ResultNames): NamedTree & { readonly renamed: readonly Renamed[] } {
     const given = new Map(
       [...this.#files, ...this.#links].map(({ path }) => [path, names.nameOf(this.#result(path))]),
     );
@@ -88,6 +94,9 @@ export class ResultTree {
       folders: this.#folders
         .map((folder) => ({ ...folder, path: folderOf(folder.path) }))
         .filter(({ path }) => path !== ''),
+      renamed: [...given]
+        .map(([path, to]) => ({ from: this.#result(path).path, to }))
+        .filter(({ from, to }) => from !== to),
     };
   }
 

@@ -1,0 +1,33 @@
+/** Warns about final artifacts that `--out` renames because their paths collide. */
+import type { ModuleJson } from '../../io/http/views/runs.ts';
+import { keyOf } from '../../io/results/result-names.ts';
+import type { Renamed } from '../../io/results/result-tree.ts';
+import { oneLine, titleOf } from '../output/format.ts';
+
+const PATHS_SHOWN_MAX = 5;
+const FILES_SHOWN_MAX = 3;
+const ITEM_FIX =
+  'Give each item its own path in `outputs`, for example with ${{ item.relpath }} for a file item.';
+const MODULE_FIX = 'Give the files different names in `outputs`.';
+
+/** Returns the lines of the warning, or none if no file was renamed. */
+export function collisionWarning(
+  trees: readonly { readonly maker: ModuleJson; readonly renamed: readonly Renamed[] }[],
+): string[] {
+  const files = trees.flatMap(({ maker, renamed }) => renamed.map((file) => ({ maker, ...file })));
+  if (files.length === 0) return [];
+  const groups = [...Map.groupBy(files, ({ from }) => keyOf(from)).values()];
+  const lines = groups.slice(0, PATHS_SHOWN_MAX).map((group) => {
+    const shown = group
+      .slice(0, FILES_SHOWN_MAX)
+      .map(({ maker, to }) => `${to} from ${titleOf(maker)}`);
+    const more = group.length > shown.length ? ` and ${group.length - shown.length} more` : '';
+    return `  ${oneLine(`${group[0]!.from} became ${shown.join(', ')}${more}`)}`;
+  });
+  return [
+    `warning: ${files.length === 1 ? '1 file was' : `${files.length} files were`} renamed because output paths collide:`,
+    ...lines,
+    ...(groups.length > lines.length ? [`  … and ${groups.length - lines.length} more`] : []),
+    `  ${files.some(({ maker }) => maker.item !== null) ? ITEM_FIX : MODULE_FIX}`,
+  ];
+}
