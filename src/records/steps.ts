@@ -41,6 +41,13 @@ export const stepsAction = struct({
 export type StepSpec = Infer<typeof step>;
 export type StepsSpec = Infer<typeof stepsAction>;
 
+const ESCAPED_OPENING = "${{ '${{' }}";
+
+/** Returns a template that evaluates to `literal`, even if that looks like an expression. */
+export function literalTemplate(literal: string): string {
+  return literal.replaceAll('${{', () => ESCAPED_OPENING);
+}
+
 /** Returns every template of the steps and of the output values. */
 export function templatesOfSteps({ steps, outputValues }: StepsSpec): string[] {
   return [
@@ -106,7 +113,7 @@ export function describeSteps({ steps }: StepsSpec): string {
     }).filter(([, value]) => value !== '');
     const variables = Object.entries({ ...each.env, ...each.expressions });
     const comments = [
-      `Step ${index + 1}: ${each.name}`,
+      `Step ${index + 1}: ${each.name.replaceAll(ESCAPED_OPENING, '${{')}`,
       ...settings.map(([key, value]) => `  ${key}: ${value}`),
       ...variables.map(([name, value]) => `  ${name}=${value}`),
     ];

@@ -71,7 +71,10 @@ modules:
   assert.equal(runSpecSchema.safeParse(JSON.parse(JSON.stringify(spec))).error, undefined);
   const [inherited, own] = stepsOf(spec.modules[1]).steps;
   assert.match(inherited!.command, /^cd -- "web"; [^]*exec sh -e/);
-  assert.deepEqual([own!.name, own!.command], ['make …', 'cd -- "."; make ${SKEIN_EXPR_1}']);
+  assert.deepEqual(
+    [own!.name, own!.command],
+    ["make ${{ '${{' }} 1 }}", 'cd -- "."; make ${SKEIN_EXPR_1}'],
+  );
   assert.deepEqual([unknownAt(4, spec), unknownAt(5, spec)], ['`steps`', undefined]);
   assert.ok('skein:steps' in spec.modules[0]!.requires.tools);
 });

@@ -177,3 +177,15 @@ test('fail-fast and max-parallel apply beside strategy, unless it sets them too'
   assert.deepEqual(await settingsWith({}), [false, 1]);
   assert.deepEqual(await settingsWith({ 'fail-fast': true, 'max-parallel': 2 }), [true, 2]);
 });
+
+test('an expression in `requires` without a list is rejected with the allowed uses', async () => {
+  const text = (extra: string, requires: string): string =>
+    `params: { on: { type: string, default: gpu } }\nmodules: { a: { run: x, ${extra}requires: { ${requires} } } }`;
+  const labels = 'labels: ["${{ params.on }}"]';
+  for (const requires of [labels, 'os: "${{ params.on }}"', 'cpu: "${{ params.on }}"'])
+    await assert.rejects(
+      load(text('', requires)),
+      /cannot contain an expression here[^]*`foreach`/,
+    );
+  await compileRun(await load(text('foreach: [1], ', labels)));
+});

@@ -8,7 +8,11 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../core/cell/state/state.ts';
-import { itemByLegacyTitle, moduleTitle } from '../../core/cell/state/item-names.ts';
+import {
+  itemByLegacyTitle,
+  itemByLongerPath,
+  moduleTitle,
+} from '../../core/cell/state/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
 import { explainCache } from '../../core/plan/explain/cache.ts';
@@ -317,7 +321,9 @@ function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
   const exact =
     modules.find((module) => moduleName(module) === name) ??
     modules.find((module) => module.item !== -1 && moduleTitle(module) === name) ??
-    (typeof name === 'string' ? itemByLegacyTitle(run, name) : undefined);
+    (typeof name === 'string'
+      ? (itemByLegacyTitle(run, name) ?? itemByLongerPath(run, name))
+      : undefined);
   if (exact !== undefined) return exact;
   const begun =
     typeof name === 'string' && name !== ''

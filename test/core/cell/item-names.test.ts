@@ -2,7 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { fileNames } from '../../../src/core/cell/spec/file-names.ts';
-import { itemName, moduleTitle } from '../../../src/core/cell/state/item-names.ts';
+import {
+  itemByLongerPath,
+  itemName,
+  moduleTitle,
+} from '../../../src/core/cell/state/item-names.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { LISTED_NAMES_LENGTH_MAX } from '../../../src/core/cell/spec/limits.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
@@ -81,4 +85,16 @@ test('equal values are told apart, and a long list keeps names when its run has 
   assert.deepEqual(modules.slice(1, 3).map(itemName), ['same', 'same #1']);
   cell.apply({ type: 'cancel', run, reason: '' });
   assert.equal(itemName(modules[3000]!), `2999 ${'y'.repeat(27)}`);
+});
+
+test('a file item is also found by a longer path, unless that is ambiguous', () => {
+  const { cell, run, session } = cellOver('x.txt\na/x.txt\ny z.txt');
+  const found = (): unknown[] =>
+    ['encode (b/y z.txt)', 'encode (in/a/x.txt)', 'encode (c/x.txt)', 'other (b/y z.txt)'].map(
+      (title) => itemByLongerPath(cell.state.runs.get(run)!, title)?.item,
+    );
+  assert.deepEqual(found(), [2, 1, undefined, undefined]);
+  for (const position of [2, 3, 4]) end(cell, run, position, session);
+  assert.ok(cell.state.runs.get(run)!.summary);
+  assert.deepEqual(found(), [2, 1, undefined, undefined]);
 });

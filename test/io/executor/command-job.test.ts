@@ -78,6 +78,7 @@ function lab(
     onCheckpoint: () => {},
     onCached: () => undefined,
     onService: () => undefined,
+    onRemark: () => {},
     onAbsent: () => {},
   });
   return { job, ends, ended };

@@ -134,6 +134,37 @@ test('steps pass on values that are too large for a result', async (t) => {
   assert.match(tooMany.error?.message ?? '', /steps together take more than/);
 });
 
+test('a value over 128 KiB reaches the shell of `shell`, and fails a nested shell', async (t) => {
+  const { outcomeOf, noted } = scene(t);
+  const long = `\${{ format('${'{0}'.repeat(300)}', '${'x'.repeat(500)}') }}`;
+  const env = `env: { BIG: "${long}" }`;
+  const run = `run: printf %s "$BIG${long}" | wc -c >> $NOTES`;
+  await outcomeOf(`\n    shell: sh\n    ${env}\n    ${run}`);
+  await outcomeOf(`\n    steps:\n      - shell: sh\n        ${env}\n        ${run}`);
+  assert.deepEqual(noted().map(Number), [300_000, 300_000]);
+  const nested = await outcomeOf(`\n    run: sh -c 'echo "${long}"'`);
+  assert.equal(nested.error?.code, 'MODULE_EXIT');
+  assert.match(nested.tail, /too long for a nested shell/);
+});
+
+test('a step without a name shows its expressions as written', async (t) => {
+  const run = "false ${{ run.name }} ${{ 'b' }}";
+  const { error } = await scene(t).outcomeOf(` { steps: [{ run: "${run}" }] }`);
+  assert.equal(error?.step, run);
+});
+
+test('the result names an output of a step that was used but not set', async (t) => {
+  const { error, remark } = await scene(t).outcomeOf(`
+    steps:
+      - { id: mk, run: echo id=1 >> $SKEIN_OUTPUT }
+      - { id: off, if: failure(), run: 'echo \${{ steps.mk.outputs.unread }}' }
+      - run: echo \${{ steps.mk.outputs.idd }} \${{ steps.mk.outputs.ID }} \${{ steps.off.outputs.a }}
+      - run: echo \${{ steps.mk.outputs.optional || 1 }}
+    output-values: { x: "\${{ steps.mk.outputs.x }}" }`);
+  const note = (name: string): string => `steps.mk.outputs.${name} was empty: mk set only id`;
+  assert.deepEqual([error, remark], [null, `${note('idd')}; ${note('x')}`]);
+});
+
 test('a step names a deleted working directory as the reason that it cannot start', async (t) => {
   const { error } = await scene(t).outcomeOf(` { steps: [{ run: rmdir $PWD }, { run: 'true' }] }`);
   assert.equal(error?.message, 'the working directory has been deleted');

@@ -104,6 +104,25 @@ export function itemByLegacyTitle(run: RunRecord, title: string): ModuleRecord |
 }
 
 /**
+ * Finds a file item by a title with more directories than its own: `enc (b/y.txt)` for `enc
+ * (y.txt)`. The log usually has only the display names, so the extra directories are not checked.
+ */
+export function itemByLongerPath(run: RunRecord, title: string): ModuleRecord | undefined {
+  const path = title.slice(title.indexOf(' (') + 2, -1);
+  const items = run.modules.filter((module) => {
+    const { name, foreach } = specOf(module);
+    const mayBeFile = module.item !== -1 && (foreach === undefined || isFiles(foreach.source));
+    return mayBeFile && title === `${name} (${path})`;
+  });
+  const [found] = items
+    .filter((item) => itemName(item) !== '' && path.endsWith(`/${itemName(item)}`))
+    .toSorted((a, b) => itemName(b).length - itemName(a).length);
+  if (found === undefined) return undefined;
+  // If the directory tells this item from another one, an unknown directory identifies neither.
+  return items.some((item) => itemName(item).endsWith(`/${itemName(found)}`)) ? undefined : found;
+}
+
+/**
  * Makes names unique by appending the item's index to repeated ones, so that users can refer to
  * each item.
  */

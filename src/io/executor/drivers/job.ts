@@ -8,6 +8,7 @@ import type {
   InitHead,
   JobHead,
   NoteHead,
+  RemarkHead,
   ServiceHead,
   StagedFile,
 } from '../shared/messages.ts';
@@ -93,6 +94,7 @@ export interface JobTools extends HookTools {
   /** Reports that a job's log file was created, or that its oldest segment was deleted. */
   readonly onLive: (id: number, live: LiveLog) => void;
   readonly onService: (id: number, service: ServiceHead) => void;
+  readonly onRemark: (id: number, head: RemarkHead) => void;
   readonly onProgress: (id: number, progress: Progress) => void;
   /**
    * Reports that the supervisor lacks the code that a job needs, such as a function bundle, so that

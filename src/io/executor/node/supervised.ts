@@ -28,6 +28,7 @@ import type {
   DriverHead,
   FilesHead,
   JobHead,
+  RemarkHead,
   ServiceHead,
   TakenHead,
   UnreadHead,
@@ -294,13 +295,15 @@ export class SupervisedExecutions {
     else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
     else if (line.kind === 'index') active.logIndex = JSON.parse(line.head) as string;
     else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
+    else if (line.kind === 'remark')
+      addRemark(active, (JSON.parse(line.head) as RemarkHead).remark);
     else if (line.kind === 'absent') active.request?.onAbsent?.();
     else if (line.kind === 'end') this.#onEnd(active, line);
   }
 
   #onService(active: ActiveExecution, head: ServiceHead): void {
     const { ended, remark } = head;
-    if (remark !== undefined) active.remark += active.remark === '' ? remark : `; ${remark}`;
+    if (remark !== undefined) addRemark(active, remark);
     if (this.#init.files !== undefined) (active.services ??= new ServiceLogs()).receive(head);
     else if (ended !== undefined && 'path' in ended) this.#takenLog(ended);
   }
@@ -382,4 +385,8 @@ export class SupervisedExecutions {
   #forget({ id }: ActiveExecution): void {
     if (this.#told.delete(id) && this.#told.size === 0) this.#link.hold(false);
   }
+}
+
+function addRemark(active: ActiveExecution, remark: string): void {
+  active.remark += active.remark === '' ? remark : `; ${remark}`;
 }

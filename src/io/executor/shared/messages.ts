@@ -227,6 +227,12 @@ export interface ServiceHead {
   readonly remark?: string;
 }
 
+/** The header of the `remark` message. It precedes `end`. */
+export interface RemarkHead {
+  /** A note to add to the module's result. */
+  readonly remark: string;
+}
+
 export interface NoteHead {
   readonly level: 'debug' | 'info' | 'warn' | 'error';
   readonly event: string;

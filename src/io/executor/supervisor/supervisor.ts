@@ -96,6 +96,7 @@ class Supervisor {
       onEnd: (...end) => this.#onEnd(...end),
       onLive: sender('log'),
       onService: sender('service'),
+      onRemark: sender('remark'),
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),

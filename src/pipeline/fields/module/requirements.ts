@@ -1,7 +1,9 @@
 /** Reads the map under `requires`, for a whole module or for one item of its list. */
 import type { Requires } from '../../../core/cell/spec/types.ts';
 import { isVersionRange } from '../../../core/lib/version-range.ts';
+import { hasExpression } from '../../expressions/syntax.ts';
 import { CPU_MAX, CPU_MIN, REQUIRES_MAX } from '../../limits.ts';
+import type { InputNode } from '../../text/input.ts';
 import { describe, Fields, isReserved } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Problems } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
@@ -126,6 +128,13 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
     { known: requiresKeys, later: laterRequiresKeys },
     problems,
   );
+  const computed = node.entries.filter(({ value }) => holdsExpression(value));
+  for (const { key, value } of computed)
+    problems.add(value.span, `${requires.label(key)} cannot contain an expression here`, {
+      allowed: 'expressions over params, item and matrix, in a module with `foreach` or `strategy`',
+      hint: 'to use a parameter in a single module, add `foreach: [1]`',
+    });
+  if (computed.length > 0) return DEFAULT_REQUIRES;
   return {
     cpu: requires.number('cpu', { min: CPU_MIN, max: CPU_MAX }) ?? DEFAULT_REQUIRES.cpu,
     memory: requires.size('memory') ?? DEFAULT_REQUIRES.memory,
@@ -136,11 +145,20 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
   };
 }
 
+export function holdsExpression(node: InputNode): boolean {
+  return textsIn(node).some(hasExpression);
+}
+
+export function textsIn(node: InputNode): string[] {
+  if (node.kind === 'map') return node.entries.flatMap(({ value }) => textsIn(value));
+  if (node.kind === 'list') return node.items.flatMap(textsIn);
+  return node.kind === 'scalar' && typeof node.value === 'string' ? [node.value] : [];
+}
+
 function checkLabels(fields: Fields, problems: Problems): string[] {
   const labels = fields.texts('labels', REQUIRES_MAX) ?? [];
   return labels.flatMap(({ text, span }) => {
-    if (/^[A-Za-z0-9_][A-Za-z0-9_./-]{0,62}(=\P{Cc}{0,63})?$/u.test(text) && !text.includes('${{'))
-      return [text];
+    if (/^[A-Za-z0-9_][A-Za-z0-9_./-]{0,62}(=\P{Cc}{0,63})?$/u.test(text)) return [text];
     problems.add(span, `${fields.label('labels')}: ${quote(text)} is not a valid label`, {
       allowed: 'key, or key=value',
     });

@@ -101,10 +101,13 @@ function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
     shellPaths(folder.env),
     { [MARKER_VARIABLE]: mark },
   ]);
-  const { env: short, read } = spillLongValues(whole, Object.keys(env), folder.path, shell.name);
+  const short = spillLongValues(command, whole, Object.keys(env), folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
-  const argv = [shell.path, ...shellArguments(shell, command, folder.path, `${limit}${read}`)];
-  return { argv, env: short, cwd: folder.work };
+  const argv = [
+    shell.path,
+    ...shellArguments(shell, short.command, folder.path, limit + short.read),
+  ];
+  return { argv, env: short.env, cwd: folder.work };
 }
 
 /**

@@ -22,7 +22,13 @@ const readers: Readonly<Record<Shell['name'], (name: string, file: string) => st
   sh: (name, file) => `${name}=$(cat ${file}; printf x); ${name}=\${${name}%x};`,
 };
 
+/** The lines of `asScriptFile` that precede a script, and those that pass it to another shell. */
+const SCRIPT_START = /^cat > "\$1" <<'SKEIN_SCRIPT_*'\n/m;
+const RUN_BY_SHELL = /\nchmod 700 "\$1"\nexec (?:\S*\/)?(?:a|ba|da|k|mk|z)?sh [^\n]*$/;
+
 export interface SpilledEnvironment {
+  /** The command, adapted to the values that were moved. */
+  readonly command: string;
   readonly env: Readonly<Record<string, string>>;
   /**
    * Shell code to run before the command, which reads the long values. It is '' if all values fit.
@@ -36,23 +42,40 @@ export interface SpilledEnvironment {
  * @param folder A directory that only this user can read.
  */
 export function spillLongValues(
+  command: string,
   env: Readonly<Record<string, string>>,
   own: readonly string[],
   folder: string,
   shell: Shell['name'],
 ): SpilledEnvironment {
   const long = longOnes(env, own);
-  if (long.length === 0) return { env, read: '' };
+  if (long.length === 0) return { command, env, read: '' };
   const kept: Record<string, string> = { ...env };
   let read = '';
+  let readInScript = '';
   for (const name of long) {
     const file = join(folder, `value-${name}`);
     writeFileSync(file, env[name]!, { mode: 0o600 });
     delete kept[name];
     kept[`${name}_FILE`] ??= file;
     read += readers[shell](name, quoted(file));
+    readInScript += readers.sh(name, quoted(file));
   }
-  return { env: kept, read };
+  // The shell of `shell:` is another process, so it must read the values again. The code shares the
+  // script's first line, so that line numbers in errors match the user's text.
+  const reading = RUN_BY_SHELL.test(command)
+    ? command.replace(SCRIPT_START, (start) => start + readInScript)
+    : command;
+  return { command: requiringValues(reading, long), env: kept, read };
+}
+
+/** Makes a nested shell, as in `sh -c '…'`, report an error for an expression that it cannot see. */
+function requiringValues(command: string, long: readonly string[]): string {
+  return command.replaceAll(/\$\{(SKEIN_EXPR_\d+)\}/g, (reference, name: string) =>
+    long.includes(name)
+      ? `\${${name}?the value is too long for a nested shell, so pass it in a file}`
+      : reference,
+  );
 }
 
 /** Returns the variables to move into files, longest first, until the remaining ones fit. */

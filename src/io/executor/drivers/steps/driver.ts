@@ -29,7 +29,13 @@ export const stepsDriver: Driver<ActionOf<'steps'>> = {
     return {
       create(id, given) {
         const head = given as StepsHead;
-        return new CommandJob(id, head, tools, (init) => new StepSequence(head, init, tools));
+        const onRemark = (remark: string): void => tools.onRemark(id, { remark });
+        return new CommandJob(
+          id,
+          head,
+          tools,
+          (init) => new StepSequence(head, { ...init, onRemark }, tools),
+        );
       },
     };
   },

@@ -39,7 +39,11 @@ export interface StepsHead extends RunHead {
   readonly context: ModuleExpressionContext;
 }
 
-type SequenceInit = CommandInit & { readonly log: OutputLog };
+type SequenceInit = CommandInit & {
+  readonly log: OutputLog;
+  /** Adds a note to the module's result. */
+  readonly onRemark: (remark: string) => void;
+};
 
 /** How a step ended, before `continue-on-error` is applied. */
 interface StepOutcome {
@@ -163,6 +167,8 @@ export class StepSequence implements CommandProcess {
         if (!this.#killed.signal.aborted) await this.#runStep(step, index, state);
       if (this.#closed) return;
       const { values, problem } = state.outputValues(action.outputValues);
+      const remark = state.describeUnsetOutputs();
+      if (remark !== '') this.#init.onRemark(remark);
       writeModuleOutput(folder, values);
       if (problem !== '') this.#failModule({ code: 'MODULE_OUTPUT', message: problem });
     } catch (error) {

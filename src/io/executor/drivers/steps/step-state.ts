@@ -2,6 +2,7 @@
 import { delimiter } from 'node:path';
 import type { StepResult } from '../../../../core/lib/log-index.ts';
 import { SkeinError } from '../../../../errors.ts';
+import { describeUnsetStepOutputs } from '../../../../pipeline/check/unset-values.ts';
 import {
   StepEvaluation,
   type FinishedStep,
@@ -41,6 +42,8 @@ export interface StepStateInit {
 export class StepState {
   readonly #init: StepStateInit;
   readonly #steps = new Map<string, FinishedStep>();
+  /** The templates whose values were passed to a step or became output values. */
+  readonly #used = new Set<string>();
   #outputs: Texts = {};
   #env: Texts;
   /** The directories that steps have added to `PATH`, latest first. */
@@ -86,6 +89,7 @@ export class StepState {
       if (ms >= 0 && ms <= DURATION_MS_MAX) return ms;
       throw new Error(`it must be a number of minutes, but is "${text}"`);
     });
+    for (const each of Object.values({ ...step.env, ...step.expressions })) this.#used.add(each);
     const env = mergeEnvironments([this.#env, own, values]);
     if (this.#path.length === 0) return { env, timeoutMs };
     const path = [...this.#path, env['PATH'] ?? this.#init.nodePath].filter((each) => each !== '');
@@ -134,6 +138,7 @@ export class StepState {
     for (const [name, template] of entries) {
       try {
         values[name] = this.#evaluation({}, () => '').text(template);
+        this.#used.add(template);
       } catch (error) {
         problem ||= `\`output-values\`: "${name}" cannot be evaluated: ${(error as Error).message}`;
       }
@@ -142,6 +147,15 @@ export class StepState {
     if (checked.ok) return { values, problem };
     const hint = entries.length === 0 ? '; select the outputs to keep with `output-values`' : '';
     return { values: validValuesOf(Object.entries(values)), problem: checked.message + hint };
+  }
+
+  /** Returns a remark about the outputs of steps that were used but not set, or ''. */
+  describeUnsetOutputs(): string {
+    const steps = Array.from(
+      this.#steps,
+      ([id, { outputs, outcome }]) => [id, { outputs, result: outcome }] as const,
+    );
+    return describeUnsetStepOutputs([...this.#used], Object.fromEntries(steps));
   }
 
   /**

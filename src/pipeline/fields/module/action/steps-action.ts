@@ -1,6 +1,6 @@
 /** Renames, compiles and prints the action of a module with `steps`. */
 import type { Json } from '../../../../records/json.ts';
-import type { StepSpec, StepsSpec } from '../../../../records/steps.ts';
+import { literalTemplate, type StepSpec, type StepsSpec } from '../../../../records/steps.ts';
 import { renamed, renamedTemplate, type Rename } from '../../../expressions/renaming.ts';
 import { compileCommand } from './command.ts';
 import type { PipelineStep, StepsAction } from './run-action.ts';
@@ -52,14 +52,12 @@ function compileStep(step: PipelineStep): StepSpec {
   };
 }
 
-/** Returns the first line of a command that is not a comment. Its expressions become `…`. */
+/** Returns a template for the first line of a command that is not a comment, as it is written. */
 function defaultName(command: string): string {
   const lines = command.trim().split('\n');
-  const line = (lines.find((each) => /^\s*[^\s#]/.test(each)) ?? lines[0]!)
-    .trim()
-    .replaceAll(/\$\{\{.*?(?:\}\}|$)/gs, '…');
+  const line = (lines.find((each) => /^\s*[^\s#]/.test(each)) ?? lines[0]!).trim();
   const start = line.slice(0, DEFAULT_NAME_LENGTH_MAX).toWellFormed();
-  return start.length < line.length ? `${start}…` : line;
+  return literalTemplate(start.length < line.length ? `${start}…` : line);
 }
 
 export function stepsToJson({ steps, outputValues }: StepsAction): Readonly<Record<string, Json>> {

@@ -16,7 +16,7 @@ import { ExpressionProblem, hasExpression } from '../../../expressions/syntax.ts
 import { readValue, type InputNode } from '../../../text/input.ts';
 import { Fields } from '../../../text/map-reader.ts';
 import { NOWHERE, Problems, quote, type Span } from '../../../text/problems.ts';
-import { checkRequires, DEFAULT_REQUIRES } from '../requirements.ts';
+import { checkRequires, DEFAULT_REQUIRES, holdsExpression, textsIn } from '../requirements.ts';
 import { matrixAsItem, type ForeachDraft } from './foreach.ts';
 
 /**
@@ -156,18 +156,8 @@ function valueOf(
   }
 }
 
-function holdsExpression(node: InputNode): boolean {
-  return textsIn(node).some(hasExpression);
-}
-
 function readsParams(node: InputNode): boolean {
   return textsIn(node).some((text) => hasExpression(text) && /\bparams\b/.test(text));
-}
-
-function textsIn(node: InputNode): string[] {
-  if (node.kind === 'map') return node.entries.flatMap(({ value }) => textsIn(value));
-  if (node.kind === 'list') return node.items.flatMap(textsIn);
-  return node.kind === 'scalar' && typeof node.value === 'string' ? [node.value] : [];
 }
 
 /** Renames the references in all expressions of a parsed value. */
