@@ -90,10 +90,20 @@ const resumedModule = struct({
   items: added(5, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
 });
 
+/** The reused results that are out of date. Later resumes and reruns repeat the warnings. */
+const staleResults = struct({
+  /** The modules whose results were made with other source files. */
+  oldSource: values(position, limits.MODULES_PER_RUN_MAX),
+  /** The modules whose results were made with other values of `params`. */
+  oldParams: values(position, limits.MODULES_PER_RUN_MAX),
+  params: values(name, limits.ENTRIES_PER_RECORD_MAX),
+});
+
 const resumes = struct({
   /** The full ID of the earlier run. */
   run: name,
   modules: list(resumedModule, limits.MODULES_PER_RUN_MAX),
+  stale: added(5, staleResults),
 });
 
 export const runRest = struct({

@@ -5,7 +5,7 @@ import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { scriptOf } from '../../records/actions.ts';
-import type { ResumedModule } from '../../records/run.ts';
+import type { ResumedModule, Resumes } from '../../records/run.ts';
 import { outputsReadIndex } from '../../core/cell/spec/item-files.ts';
 
 /** One of the two runs that are compared. */
@@ -20,6 +20,60 @@ export interface EarlierRun extends ComparedRun {
   readonly successes: ReadonlyMap<string, ReadonlySet<number>>;
   /** The modules that have nothing left to do. */
   readonly finished: ReadonlySet<string>;
+  /** The results that the run itself took over although they were out of date. */
+  readonly stale?: StaleResults;
+}
+
+/** The modules whose results were made with other source files or parameters than their run's. */
+export interface StaleResults {
+  readonly oldSource: ReadonlySet<string>;
+  readonly oldParams: ReadonlySet<string>;
+  /** The parameters that have changed since the results of `oldParams` were made. */
+  readonly params: readonly string[];
+}
+
+/**
+ * Returns the stale results of a resumed run, or of a rerun of one.
+ * @param reused The modules that the run did not execute, wholly or in part.
+ */
+export function staleResults(
+  { resumes, modules }: RunSpec,
+  reused: ReadonlySet<string>,
+): StaleResults {
+  const named = (positions: readonly number[] = []): ReadonlySet<string> =>
+    new Set(positions.flatMap((at) => modules[at]?.name ?? []).filter((name) => reused.has(name)));
+  const stale = resumes?.stale;
+  const oldParams = named(stale?.oldParams);
+  const params = oldParams.size === 0 ? [] : stale!.params;
+  return { oldSource: named(stale?.oldSource), oldParams, params };
+}
+
+/** Returns which of the results that a new run reuses are out of date, or undefined if none is. */
+export function staleRecord(
+  now: RunSpec,
+  then: EarlierRun,
+  verdicts: readonly Verdict[],
+): Resumes['stale'] {
+  const kept = verdicts.filter(isKept);
+  const positions = (some: readonly Verdict[]): number[] => some.map(({ entry }) => entry!.module);
+  const inherited = kept.filter(({ name }) => then.stale?.oldParams.has(name));
+  const changed = changedParams(now, then.spec);
+  const earlier = new Set(inherited.length === 0 ? [] : then.stale?.params);
+  const params = valueParams(now).filter((name) => changed.has(name) || earlier.has(name));
+  const oldSource = positions(kept.filter(({ hasNewSource }) => hasNewSource));
+  const oldParams = positions(params.some((name) => changed.has(name)) ? kept : inherited);
+  return oldSource.length + oldParams.length === 0 ? undefined : { oldSource, oldParams, params };
+}
+
+function valueParams({ params }: RunSpec): string[] {
+  return Object.keys(declaredParams(params)).filter(
+    (name) => filesOfParam(params, name) === undefined,
+  );
+}
+
+/** Whether any result of the module may be reused. */
+export function isKept({ entry, items }: Verdict): boolean {
+  return entry !== undefined && items?.reused !== 0;
 }
 
 export interface Overrides {
@@ -41,7 +95,7 @@ export interface Verdict {
   readonly items?: { readonly reused: number; readonly total?: number };
   /** A dependency that may run again, so that the reuse depends on its outputs. */
   readonly dependsOn?: string;
-  /** Whether the module's source files differ from those of the earlier run. */
+  /** Whether the module's source files differ from those that its results were made with. */
   readonly hasNewSource: boolean;
 }
 
@@ -65,12 +119,10 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     if (change === '' && isEffectful && items?.some((item, at) => item !== matched![at]) === true)
       change = 'its items have other indexes';
     if (overrides.rerun.has(name)) change = 'it is named in --rerun';
-    const verdict = {
-      name,
-      isEffectful,
-      change,
-      hasNewSource: takenParams(module).some((param) => isSourceParam(param) && changed.has(param)),
-    };
+    const hasNewSource =
+      then.stale?.oldSource.has(name) === true ||
+      takenParams(module).some((param) => isSourceParam(param) && changed.has(param));
+    const verdict = { name, isEffectful, change, hasNewSource };
     if (change !== '') {
       verdicts.set(name, verdict);
       continue;
@@ -122,7 +174,7 @@ function unsettledModules(
 }
 
 /** Returns the names of the parameters whose values differ, including source parameters. */
-export function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
+function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
   const textOf = ({ params }: RunSpec, name: string): string => {
     const files = filesOfParam(params, name);
     if (files !== undefined) return `${contentText(files)} ${files.name}`;

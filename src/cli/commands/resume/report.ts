@@ -1,6 +1,6 @@
 /** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
 import { SkeinError } from '../../../errors.ts';
-import type { Overrides, Verdict } from '../../../pipeline/compile/resume-plan.ts';
+import { isKept, type Overrides, type Verdict } from '../../../pipeline/compile/resume-plan.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;
@@ -46,7 +46,7 @@ export function reportLines(
   run: string,
   params: readonly string[],
 ): string[] {
-  const kept = verdicts.filter(({ entry, items }) => entry !== undefined && items?.reused !== 0);
+  const kept = verdicts.filter(isKept);
   const certain = kept.filter(({ dependsOn }) => dependsOn === undefined);
   const possible = kept.filter(({ dependsOn }) => dependsOn !== undefined);
   const stale = kept.filter(({ hasNewSource }) => hasNewSource).map(({ name }) => name);
@@ -77,13 +77,27 @@ export function reportLines(
     'Effectful, and running for each failed, new or changed item',
     effects.map(({ name }) => name),
   );
+  return [...lines, ...staleWarnings(stale, params, '--rerun')];
+}
+
+/**
+ * Warns about reused results that are out of date.
+ * @param stale The modules whose results were made with other source files.
+ * @param option The option that runs a module again.
+ */
+export function staleWarnings(
+  stale: readonly string[],
+  params: readonly string[],
+  option: '--rerun' | '--module',
+): string[] {
+  const lines: string[] = [];
   if (stale.length > 0)
     lines.push(
-      `warning: the source files have changed, but these results were made with the old ones: ${listOf(stale)}. Add \`--rerun MODULE\` if the change affects one of them.`,
+      `warning: the source files have changed, but these results were made with the old ones: ${listOf(stale)}. Add \`${option} MODULE\` if the change affects one of them.`,
     );
-  if (params.length > 0 && kept.length > 0)
+  if (params.length > 0)
     lines.push(
-      `warning: the reused results were made with the old value of ${listOf(params)}. Add \`--rerun MODULE\` if a script reads it indirectly.`,
+      `warning: the reused results were made with the old value of ${listOf(params)}. Add \`${option} MODULE\` if a script reads it indirectly.`,
     );
   return lines;
 }

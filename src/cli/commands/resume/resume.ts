@@ -1,7 +1,6 @@
 /** `skein run FILE --resume RUN`: reads the earlier run, and links the new run to its results. */
 import { resolve } from 'node:path';
 import { filesOfParam, specialMode } from '../../../core/cell/spec/files.ts';
-import { isSourceParam } from '../../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
@@ -16,12 +15,13 @@ import { treeOf } from '../../download/download.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import {
-  changedParams,
   planResume,
+  staleRecord,
   type EarlierRun,
   type Overrides,
 } from '../../../pipeline/compile/resume-plan.ts';
 import { checkEffects, reportLines } from './report.ts';
+import { staleResultsOf } from './stale.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
@@ -107,16 +107,18 @@ export class Resumption {
   async link(spec: RunSpec): Promise<RunSpec> {
     const { runId, shortId } = this.#view;
     this.#check(spec);
-    const earlier = { ...successesOf(this.#view), ...(await this.#compared(this.#spec)) };
+    const earlier = {
+      ...successesOf(this.#view),
+      stale: staleResultsOf(this.#view, this.#spec),
+      ...(await this.#compared(this.#spec)),
+    };
     this.#checkUnreached(spec, earlier);
     const verdicts = planResume(await this.#compared(spec), earlier, this.#overrides);
     checkEffects(verdicts, shortId, this.#overrides);
-    const params = [...changedParams(spec, this.#spec)].filter(
-      (name) => !isSourceParam(name) && filesOfParam(spec.params, name) === undefined,
-    );
-    for (const text of reportLines(verdicts, shortId, params)) this.#print(text);
+    const stale = staleRecord(spec, earlier, verdicts);
+    for (const text of reportLines(verdicts, shortId, stale?.params ?? [])) this.#print(text);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
-    return { ...spec, resumes: { run: runId, modules } };
+    return { ...spec, resumes: { run: runId, modules, ...(stale && { stale }) } };
   }
 
   #check({ name, modules }: RunSpec): void {

@@ -1,0 +1,30 @@
+/** Finds the results in a run that were made with older source files or parameter values. */
+import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { isSkeinError } from '../../../errors.ts';
+import type { RunJson } from '../../../io/http/views/runs.ts';
+import { staleResults, type StaleResults } from '../../../pipeline/compile/resume-plan.ts';
+import type { Client } from '../../client/client.ts';
+import { line, type CliIo } from '../../io.ts';
+import { oneLine } from '../../output/format.ts';
+import { staleWarnings } from './report.ts';
+
+export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleResults {
+  const reused = moduleList.filter(({ phase, items }) => phase === 'cached' && items === null);
+  return staleResults(spec, new Set(reused.map(({ name, item }) => item?.of ?? name)));
+}
+
+/** Warns about the stale results that a rerun has taken over from a resumed run. */
+export async function warnOfStaleResults(io: CliIo, client: Client, rerun: string): Promise<void> {
+  const path = `/api/v1/runs/${rerun}`;
+  try {
+    const view = await client.get<RunJson>(`${path}?consistency=strong`);
+    const spec = await client.get<RunSpec>(`${path}/spec`);
+    const { oldSource, params } = staleResultsOf(view, spec);
+    for (const text of staleWarnings([...oldSource], params, '--module'))
+      line(io.stderr, oneLine(text));
+  } catch (error) {
+    // The rerun has been accepted, so the command must still report it.
+    if (!isSkeinError(error)) throw error;
+    line(io.stderr, oneLine(`warning: cannot check the reused results: ${error.message}`));
+  }
+}
