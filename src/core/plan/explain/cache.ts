@@ -103,13 +103,24 @@ function* explainOne(
     }
     const template = positionIn(run, module);
     if (!isCached(run.spec.modules[template]!)) continue;
+    const results = producersOf(run, template).filter(isCacheResult);
+    if (results.length === 0) continue;
     newest ??= run;
-    const earlier = yield* counterpart(module, producersOf(run, template), slice);
+    const earlier = yield* counterpart(module, results, slice);
     if (earlier !== undefined) return compared(state, module, earlier);
   }
   return newest === undefined
     ? verdict('first', 'not cached: no retained run of this pipeline has a result for the module')
     : verdict('new-item', `not cached: run ${newest.shortId} has no result for this item`, newest);
+}
+
+/**
+ * Whether a module succeeded by running or from the cache. A result that a resumed run or a rerun
+ * took over has no key, and may have been made with other files than that run's.
+ */
+function isCacheResult({ phase, reusedFrom, cacheKey, run }: ModuleRecord): boolean {
+  const takesOver = run.spec.resumes !== undefined || run.rerunOfId !== '';
+  return phase === 'succeeded' && !(takesOver && reusedFrom !== 0 && cacheKey === '');
 }
 
 function positionIn(run: RunRecord, module: ModuleRecord): number {
@@ -124,8 +135,7 @@ function earlierRuns(state: CellState, module: ModuleRecord): RunRecord[] {
     if (found.length === CACHE_RUNS_COMPARED_MAX) break;
     if (run.number >= module.run.number || run.spec.name !== module.run.spec.name) continue;
     const template = positionIn(run, module);
-    if (template !== -1 && producersOf(run, template).some(({ phase }) => phase === 'succeeded'))
-      found.push(run);
+    if (template !== -1 && producersOf(run, template).some(isCacheResult)) found.push(run);
   }
   return found;
 }
@@ -166,7 +176,6 @@ function* counterpart(
   let namesake: ModuleRecord | undefined;
   for (const other of earlier) {
     if (slice.spent(MODULE_STEPS)) yield undefined;
-    if (other.phase !== 'succeeded') continue;
     if (itemParts(other)[0]?.text === item) return other;
     if (name !== '' && itemName(other) === name) namesake = other;
   }
@@ -190,7 +199,7 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   const counting = all.filter(({ unless }) => (unless & unread) === 0);
   const isExact = unreadOfKey(earlier.cacheKey) !== undefined;
   const changes = [
-    ...described(counting.length > 0 || isExact ? counting : all),
+    ...described(counting.length > 0 || isExact ? counting : all, gitNote(run, module.run)),
     ...platformChange(state, module, earlier),
   ];
   if (changes.length > 0) {
@@ -263,14 +272,27 @@ const whyCounted: Partial<Record<CachePart['kind'], string>> = {
   'pipeline-file': ' (the module may have read it; exclude it from `source` if it is not needed)',
 };
 
-function described(found: readonly Difference[]): CacheChange[] {
+/** Names the git facts that differ, because the compiler writes their values into commands. */
+function gitNote(
+  { spec: { git: before } }: RunRecord,
+  { spec: { git: after } }: RunRecord,
+): string {
+  if (before === undefined || after === undefined) return '';
+  const facts = (['branch', 'tag', 'commit', 'dirty'] as const)
+    .filter((fact) => before[fact] !== after[fact])
+    .map((fact) => `\`git.${fact}\``);
+  if (facts.length === 0) return '';
+  return ` (it may use ${facts.join(' or ')}, which changed)`;
+}
+
+function described(found: readonly Difference[], commandNote: string): CacheChange[] {
   // The compiler moves the expressions of a command into variables, which users never see.
   const isCommand = ({ kind, name }: Difference): boolean =>
     kind === 'command' || (kind === 'variable' && /^SKEIN_[A-Z]+_\d+$/.test(name));
   const command: CacheChange = {
     kind: 'command',
     name: '',
-    text: `${subjects.command('')} changed`,
+    text: `${subjects.command('')} changed${commandNote}`,
   };
   const others = found
     .filter((one) => !isCommand(one))
