@@ -151,6 +151,28 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     assert.deepEqual(executed(), ['encode hard.mov', 'publish hard.mp4']);
   });
 
+  await step('warnings about stale results last through resumes and reruns', async () => {
+    const ready = join(root, 'ready');
+    const modules = {
+      a: { run: 'sh t.sh > o', outputs: { o: 'o' } },
+      b: { needs: ['a'], run: `test -e ${ready}` },
+    };
+    const chain = { name: 'chain', source: ['t.sh'], params: { p: { default: 'x' } }, modules };
+    write(root, { 'chain.yaml': JSON.stringify(chain), 't.sh': 'echo v1' });
+    const args = ['run', join(root, 'chain.yaml')];
+    const resume = [...args, '--resume', 'latest'];
+    const warnings = /made with the old ones: a\.[^]*old value of p\./;
+    await skein(1, args);
+    write(root, { 't.sh': 'echo v2' });
+    assert.match(await skein(1, [...resume, '-p', 'p=y']), warnings);
+    assert.match(await skein(1, resume), warnings);
+    assert.match(await skein(1, ['runs', 'rerun', await latest(), '--failed']), warnings);
+    assert.match(await skein(1, resume), warnings);
+    assert.doesNotMatch(await skein(1, ['runs', 'rerun', await latest()]), /warning/);
+    write(root, { ready: '' });
+    assert.doesNotMatch(await skein(0, resume), /warning/);
+  });
+
   await step('a function gets the parts, and an output stays inside', async () => {
     const modules = {
       parts: { foreach: '${{ params.videos }}', uses: './parts.mjs#parts' },

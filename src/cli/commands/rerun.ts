@@ -113,6 +113,8 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
       io.stderr,
       `This rerun uses the original pipeline and files. To use the current ones: skein run FILE --resume RUN`,
     );
+  if (flags.failed === true || flags.module !== undefined)
+    await (await import('./resume/stale.ts')).warnOfStaleResults(io, client, accepted.runId);
   if (flags.detach === true) return printDetached(io, accepted, flags.output);
   const ending = await followRun(client, io, accepted.runId, {
     format: flags.output,

@@ -326,3 +326,28 @@ test('a module runs if and only if no execution has observed the same [both]', (
   });
   fc.assert(property, { numRuns: byTier(40, 600), seed: 1 });
 });
+
+test('a result that a resumed run took over is neither cached nor compared with', () => {
+  const bed = new Bed();
+  const [before, after] = [{ env: { A: '1' } }, { env: { A: '2' } }];
+  bed.run([cached('a')], before);
+  const { runId } = bed.cell.state.runs.get(bed.last)!;
+  const resumes = { run: runId, modules: [{ module: 0, earlier: 0, forced: false }] };
+  assert.deepEqual(bed.run([cached('a')], { ...after, resumes }), []);
+  assert.deepEqual(bed.run([cached('a')], after), ['a']);
+  assert.deepEqual(bed.explain(0), ['changed', 'environment variable A changed']);
+});
+
+test('a changed command is explained with the git facts that differ', () => {
+  const bed = new Bed();
+  for (const branch of ['main', 'topic'])
+    bed.run([cached('a', [], command(`echo ${branch}`))], {
+      git: { branch, tag: '', commit: 'abc', dirty: false },
+    });
+  const record = bed.cell.module(bed.last, 0);
+  const { changes } = runToCompletion((slice) => explainCache(bed.cell.state, record, slice))!;
+  assert.deepEqual(
+    changes.map(({ text }) => text),
+    ['the command or function changed (it may use `git.branch`, which changed)'],
+  );
+});

@@ -11,7 +11,7 @@ import { needsDecision, SUCCESS } from '../state/conditions.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { isOutdated } from './foreign-results.ts';
 import { valuesBytes } from './summary.ts';
-import { appendItems, countItems } from '../state/foreach.ts';
+import { appendItems, countItems, producersOf } from '../state/foreach.ts';
 import { orderInSlices } from '../spec/needs.ts';
 import { cachedNote, reused } from './reuse.ts';
 import { needsEvaluation, newRunInSlices } from '../state/run-record.ts';
@@ -64,7 +64,7 @@ export function* prepareRerun(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec: withoutResumes(command.keepFailed === true ? { ...spec, keepFailed: true } : spec),
+      spec: specOfRerun(spec, before, command),
       requestKey: command.requestKey,
       at: timeAfter(state, command.now),
       revision: index,
@@ -90,10 +90,24 @@ export function* prepareRerun(
   return run;
 }
 
-/** A rerun of a resumed run takes results only from that run. */
-function withoutResumes(spec: RunSpec): RunSpec {
-  const { resumes, ...rest } = spec;
-  return resumes === undefined ? spec : rest;
+/**
+ * A rerun of a resumed run takes results only from that run, so it keeps no more of `resumes` than
+ * the record of which results are out of date.
+ */
+function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec {
+  const { resumes, ...rest } = command.keepFailed === true ? { ...spec, keepFailed: true } : spec;
+  if (resumes?.stale === undefined || (!command.failedOnly && command.modules.length === 0))
+    return rest;
+  const wasReused = (position: number): boolean =>
+    position < spec.modules.length &&
+    producersOf(before, position).some(({ reusedFrom }) => reusedFrom !== 0);
+  const { oldSource, oldParams, params } = resumes.stale;
+  const stale = {
+    oldSource: [...new Set(oldSource)].filter(wasReused),
+    oldParams: [...new Set(oldParams)].filter(wasReused),
+    params,
+  };
+  return { ...rest, resumes: { run: resumes.run, modules: [], stale } };
 }
 
 /**
