@@ -322,6 +322,8 @@ const cacheHints = struct({
   sourceDigest: text(limits.NAME_LENGTH_MAX),
   /** For a `foreach` over a file parameter, 32 hex digits for each file. Otherwise ''. */
   itemDigests: text(32 * limits.FOREACH_ITEMS_MAX),
+  /** The parameters that decide which items the run has. They count only if the module uses them. */
+  listParams: names,
 });
 
 /**

@@ -20,6 +20,7 @@ import type { BlobPlace } from '../files/param-files.ts';
 import { isIn } from '../files/source-tree.ts';
 import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
+import { listParamsOf } from './list-params.ts';
 
 /** Larger source files are taken for data, and are not searched for the names of variables. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -27,7 +28,7 @@ const SEARCHED_BYTES_MAX = 1024 * 1024;
 const SEARCHED_AT_ONCE = 32;
 
 type Reads = CacheHints['reads'];
-type CodeHints = Omit<CacheHints, 'itemDigests'>;
+type CodeHints = Omit<CacheHints, 'itemDigests' | 'listParams'>;
 
 /** What a source file may read if it contains the name of a variable. */
 const variableReads: readonly (readonly [string, Reads])[] = [
@@ -52,9 +53,11 @@ export interface HintSources {
 
 /** Returns the hints by module name. A module that has nothing to report has no entry. */
 export async function cacheHintsOf(
-  { modules, origin }: Pipeline,
+  pipeline: Pipeline,
   sources: HintSources,
 ): Promise<ReadonlyMap<string, CacheHints>> {
+  const { modules, origin } = pipeline;
+  const listParams = modules.some(({ cache }) => cache) ? listParamsOf(pipeline) : [];
   const file = path.resolve(origin.directory ?? '', path.basename(origin.file));
   const ofFolder = once((folder) => sourceHints(folder, file, sources));
   const ofList = once((param) => itemDigestsOf(param, sources));
@@ -63,13 +66,20 @@ export async function cacheHintsOf(
     if (!module.cache) continue;
     const list = listParam(module, sources);
     const action = fileActionOf(module.action);
-    if (module.source === null && list === undefined && action === undefined) continue;
+    if (
+      module.source === null &&
+      action === undefined &&
+      list === undefined &&
+      listParams.length === 0
+    )
+      continue;
     const files = module.source === null ? noCode : await ofFolder(module.source);
     const bundle = action && sources.bundles?.get(action.file);
     const reads = action === undefined ? files.reads : functionReads(bundle?.source, list);
     all.set(module.name, {
       ...(own(sources.earlier, module.name) ?? { ...files, reads }),
       itemDigests: list === undefined ? '' : await ofList(list),
+      listParams,
     });
   }
   return all;

@@ -29,7 +29,14 @@ const command = (text: string): ModuleSketch => ({ action: { type: 'run', comman
 const cached = (name: string, needs: number[] = [], more: ModuleSketch = {}): ModuleSpec =>
   module(name, needs, { cache: true, ...command(name), ...more });
 const hints = (more: Partial<CacheHints>): ModuleSketch => ({
-  cacheHints: { reads: [], pipelineFile: '', sourceDigest: '', itemDigests: '', ...more },
+  cacheHints: {
+    reads: [],
+    pipelineFile: '',
+    sourceDigest: '',
+    itemDigests: '',
+    listParams: ['rate', 'unused'],
+    ...more,
+  },
 });
 const tree = (cid: string, count = 1): Json => ({ kind: 'tree', cid, name: '', size: 1, count });
 
@@ -132,7 +139,7 @@ test('the sources of a `foreach` have no field that the key overlooks', () => {
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
-test('a parameter counts if the module refers to it, or may have read the parameters file', () => {
+test('a parameter that decides a list counts if the module refers to it, or may have read the parameters file', () => {
   const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
   const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
   const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
@@ -144,6 +151,8 @@ test('a parameter counts if the module refers to it, or may have read the parame
     [uses('toJSON(params)'), PARAMS_FILE, true],
     [command('cp "$SKEIN_PARAMS_FILE" .'), PARAMS_FILE, true],
     [hints({ reads: ['params'] }), PARAMS_FILE, true],
+    [hints({ listParams: [] }), PARAMS_FILE, true],
+    [{ action: code, ...hints({ listParams: [] }) }, 0, true],
     [{ action: code }, 0, true],
     [{ action: code, ...hints({ reads: ['params'] }) }, 0, true],
     [{ action: code, ...hints({}) }, 0, false],
@@ -151,7 +160,11 @@ test('a parameter counts if the module refers to it, or may have read the parame
   for (const [sketch, unread, runsAgain] of table) {
     const bed = new Bed();
     const run = (rate: number): string[] =>
-      bed.run([cached('a', [], sketch)], { params: { rate, other: 0 } }, () => ({ unread }));
+      bed.run(
+        [cached('a', [], { ...(sketch.action !== code && hints({})), ...sketch })],
+        { params: { rate, other: 0 } },
+        () => ({ unread }),
+      );
     run(1);
     assert.deepEqual(run(2), runsAgain ? ['a'] : [], JSON.stringify(sketch));
     assert.deepEqual(bed.explain(0), runsAgain ? ['changed', 'parameter rate changed'] : ['hit']);
@@ -288,9 +301,9 @@ test('a module runs if and only if no execution has observed the same [both]', (
     const modules = [
       module('plan'),
       module('tool'),
-      cached('first', [0, 1], { ...over(valueOf(0)), env }),
-      cached('second', [0, 2], over(valueOf(2, 'made'))),
-      cached('gather', [3]),
+      cached('first', [0, 1], { ...over(valueOf(0)), env, ...hints({}) }),
+      cached('second', [0, 2], { ...over(valueOf(2, 'made')), ...hints({}) }),
+      cached('gather', [3], hints({})),
     ];
     const bed = new Bed();
     const seen = new Set<string>();

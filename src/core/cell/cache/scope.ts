@@ -71,7 +71,10 @@ export interface CacheScope {
   readonly runFields: RunRest;
   /** The parameters that the module receives. */
   readonly visibleParams: RunSpec['params'];
-  /** Whether the module uses a parameter even if it never reads `SKEIN_PARAMS_FILE`. */
+  /**
+   * Whether a parameter counts even if the module never reads `SKEIN_PARAMS_FILE`. Only one that
+   * decides a list may not: users change any other parameter to make a module run again.
+   */
   readonly usesParam: (name: string) => boolean;
   /** Whether the module uses its dependencies' output values of this name. */
   readonly usesValue: (name: string) => boolean;
@@ -140,6 +143,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const isListHidden = itemDigests !== '' && !reads('list') && !text.includes('SKEIN_PARAMS_FILE');
   const hidden = list?.type === 'param' && isListHidden ? list.param : undefined;
   const seen = seenParams(spec, template);
+  const listParams = new Set(hints?.listParams);
   const file = hints?.pipelineFile.split('/').at(-1) ?? '';
   return {
     fields,
@@ -149,7 +153,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
         ([name]) => isNamed(name) || (Object.hasOwn(seen, name) && name !== hidden),
       ),
     ),
-    usesParam: (name) => readsAllParams || isNamed(name),
+    usesParam: (name) => readsAllParams || isNamed(name) || !listParams.has(name),
     usesValue: (name) => values?.has(name.toLowerCase()) ?? true,
     hasParamsFile: !isFunction,
     usesIndex: usesName || reads('index') || mentionsIndex(text),
