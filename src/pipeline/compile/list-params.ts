@@ -9,11 +9,10 @@ export function listParamsOf({ modules, params }: Pipeline): string[] {
   const byName = new Map(modules.map((module) => [module.name, module]));
   const texts: string[] = [];
   const producers = new Set<string>();
-  for (const { foreach, needs } of modules) {
-    const text = JSON.stringify(foreach ?? null);
-    texts.push(text);
-    if (/\bneeds\b/i.test(text))
-      for (const need of needs) if (text.includes(need)) producers.add(need);
+  for (const { foreach } of modules) {
+    if (foreach === null) continue;
+    texts.push(JSON.stringify(foreach.source));
+    if ('module' in foreach.source) producers.add(foreach.source.module);
   }
   // A set also visits the entries that are added while it is iterated.
   for (const name of producers) {
