@@ -117,8 +117,8 @@ async function bundle() {
 }
 
 /**
- * Emits only the declarations that are reachable from `index.d.ts`. None of those refers to a
- * package that is not installed with Skein.
+ * Emits only the declarations that are reachable from `index.d.ts`. Fails if one of them imports a
+ * package, because packages are bundled and their types are not installed with Skein.
  */
 function writeTypes() {
   const all = path.join(dist, 'all-types');
@@ -132,6 +132,9 @@ function writeTypes() {
   const reached = new Set([path.join(all, 'index.d.ts')]);
   for (const file of reached) {
     const text = readFileSync(file, 'utf8');
+    const [, name] = /^(?:import|export) .*from '(?!\.|node:)(.+)';$/m.exec(text) ?? [];
+    if (name !== undefined)
+      throw new Error(`The published types reach ${name} through ${path.relative(all, file)}`);
     for (const [, to = ''] of text.matchAll(/(?:from |import\()['"](\.[^'"]+)\.[jt]s['"]/g))
       reached.add(path.resolve(path.dirname(file), `${to}.d.ts`));
     const target = path.join(dist, path.relative(all, file));

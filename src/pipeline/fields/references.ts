@@ -105,7 +105,10 @@ interface WrittenCondition {
 export function isLocalPath({
   context,
   path: [name],
-}: Pick<Reference, 'context' | 'path'>): boolean {
+}: {
+  readonly context: string;
+  readonly path: readonly (string | undefined)[];
+}): boolean {
   return context === 'item' && (name === undefined || name === WHOLE_ITEM || name === 'path');
 }
 
