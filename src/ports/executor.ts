@@ -41,6 +41,11 @@ export interface Execution {
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
+  /**
+   * The secrets that the module names. All values are masked in what it reports. If a name occurs
+   * twice, the first entry is the current value and the other is a conflicting version.
+   */
+  readonly secrets?: readonly SecretValue[];
   /** The output values of each dependency, by module name. */
   readonly needs: Readonly<Record<string, Readonly<Record<string, Json>>>>;
   /**
@@ -146,6 +151,11 @@ export interface Progress {
   readonly message: string;
   /** The name of the service that the execution is waiting for, if any. */
   readonly awaitedService?: string;
+}
+
+export interface SecretValue {
+  readonly name: string;
+  readonly value: string;
 }
 
 /** A range of an execution's log output. */

@@ -133,6 +133,7 @@ export class SupervisedExecutions {
         ...(execution.keepFailed === true && {
           keepAs: keptName(execution.runId, execution.spec.name, execution.module),
         }),
+        ...(execution.secrets !== undefined && { secrets: execution.secrets }),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
       };

@@ -8,6 +8,7 @@
  */
 import type { FileMarks, ModuleAction } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
+import type { SecretValue } from '../../../ports/executor.ts';
 import type { KeyedCache } from '../../../records/module.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
 
@@ -55,6 +56,7 @@ export interface JobHead {
   readonly outputsOnFailure?: boolean;
   /** The name under which the working directory is kept if the module fails. */
   readonly keepAs?: string;
+  readonly secrets?: readonly SecretValue[];
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
   /** Set for a cached module: the path of the pipeline file in its working directory, or ''. */
