@@ -1,0 +1,53 @@
+/** Decrypts secrets on the node that uses them. */
+import { describeUnusable, type SealedSecret } from '../../core/cell/secrets/lookup.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import type { Sealer } from '../../ports/sealer.ts';
+import { keyIdOf, openText } from './sealed-text.ts';
+
+export interface OpenedSecret {
+  readonly value: string;
+  /** The values that lost in a merge. They are never used, but they are masked. */
+  readonly conflicts: readonly string[];
+}
+
+/** The parts of `NodeRuntime` that reading a secret needs. */
+interface Reader {
+  readonly context: { readonly ports: { readonly sealer: Sealer } };
+  read(
+    query: string,
+    argument: Json,
+    strong: boolean,
+    done: (error: SkeinError | undefined, value?: Json) => void,
+  ): void;
+}
+
+/** Returns the error SECRET_UNAVAILABLE if the secret is missing, ambiguous or unreadable. */
+export function openSecret(sealer: Sealer, secret: SealedSecret): OpenedSecret | SkeinError {
+  const { name, sealed } = secret;
+  if (sealed[0] === undefined)
+    return new SkeinError('SECRET_UNAVAILABLE', describeUnusable(secret));
+  const [value, ...others] = sealed.map((one) =>
+    openText(sealer, { table: 'secrets', key: name }, one),
+  );
+  if (value !== undefined) return { value, conflicts: others.filter((one) => one !== undefined) };
+  return new SkeinError(
+    'SECRET_UNAVAILABLE',
+    `the secret ${name} is encrypted with the cluster key ${keyIdOf(sealed[0])}, which this node does not have; start a node that had that key, or run \`skein secret set ${name}\``,
+  );
+}
+
+/**
+ * Reads and decrypts a secret through any node, with or without a log.
+ * @param strong Whether the read must see every write that has completed.
+ */
+export function readSecret(
+  runtime: Reader,
+  name: string,
+  strong: boolean,
+  done: (result: OpenedSecret | SkeinError) => void,
+): void {
+  runtime.read('secret', name, strong, (error, found) =>
+    done(error ?? openSecret(runtime.context.ports.sealer, found as unknown as SealedSecret)),
+  );
+}
