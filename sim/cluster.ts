@@ -242,6 +242,7 @@ export class Cluster {
         executor,
         evaluateCondition,
         blobs: new SimBlobStore(node.blobs, process),
+        sealer: node.sealer,
         compressor: node.compresses
           ? new SimCompressor(process, () => node.compressSlowness)
           : undefined,

@@ -25,6 +25,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   REQUEST_KEY_USED:
     'Use a new request key for different work, or omit the key to have one generated.',
   LIMIT_EXCEEDED: 'Wait for runs to finish. See the limits in docs/reference/limits.md.',
+  SECRET_UNAVAILABLE: 'List the secrets with `skein secret list`.',
   UNAUTHORISED:
     "Set SKEIN_HTTP_TOKEN to the node's token, or connect through its Unix socket as the same user.",
   NO_LEADER:

@@ -24,6 +24,8 @@ export const errorCodes = {
   KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',
   REQUEST_KEY_USED: 'The request key was already used for a different run.',
   LIMIT_EXCEEDED: 'The request would exceed a limit of the cluster (see docs/reference/limits.md).',
+  SECRET_UNAVAILABLE:
+    'A secret does not exist, shares its name with another one, or cannot be decrypted.',
   UNAUTHORISED:
     'The request has no valid token (401), or its role, Host or Origin is not allowed (403).',
   // Cluster

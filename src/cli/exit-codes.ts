@@ -55,6 +55,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   DATA_DIR_LOCKED: conflict,
   NODE_CLONED: conflict,
   NODE_ONLINE: conflict,
+  SECRET_UNAVAILABLE: usage,
   BACKUP_INVALID: usage,
   SERVICE_FAILED: conflict,
   LOG_DAMAGED: conflict,

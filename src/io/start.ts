@@ -47,6 +47,7 @@ import { chooseKey } from './key/choose-key.ts';
 import type { ClusterKey } from './key/cluster-key.ts';
 import type { Keyring } from './key/keyring.ts';
 import { KeyRotator } from './key/rotation.ts';
+import { KeyringSealer } from './key/sealer.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
@@ -353,7 +354,7 @@ async function openPorts(
 
 /** @param exited Called when the node has to stop by itself. */
 function createRuntime(
-  { options, extras: { observer }, dataDir, name, clock, troubles, capabilities }: Basis,
+  { options, extras: { observer }, keyring, dataDir, name, clock, troubles, capabilities }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
@@ -375,6 +376,7 @@ function createRuntime(
       transport,
       executor,
       blobs: blobStore,
+      sealer: new KeyringSealer(keyring),
       compressor: zstdCompressor(),
       toolFinder: new PathToolFinder({
         path: () => process.env['PATH'] ?? '',

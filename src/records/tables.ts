@@ -3,6 +3,7 @@
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
 import { tokenValue } from './access.ts';
+import { SECRETS_MAX, secretValue } from './automation/secret.ts';
 import { CPU_PER_MODULE_MAX, NAME_LENGTH_MAX, OFFLINE_NODES_MAX } from './limits.ts';
 import { flag, struct, text, whole, type StructShape } from './shape.ts';
 
@@ -25,6 +26,11 @@ export interface TableDefinition {
   readonly isWriteOnce?: true;
   /** Set if the table has its own routes, and the generic ones must neither show nor change it. */
   readonly isPrivate?: true;
+  /**
+   * The top-level fields of the value that hold encrypted text or ''. After the cluster key has
+   * changed, they are encrypted again (`runtime/secrets/resealer.ts`).
+   */
+  readonly sealedFields?: readonly string[];
 }
 
 /** Maximum length of the reason for a pause, in characters. */
@@ -68,6 +74,14 @@ export const tables = {
     keysMax: TOKENS_MAX,
     isWriteOnce: true,
     isPrivate: true,
+  },
+  secrets: {
+    kind: 'object',
+    key: 'secret name',
+    value: secretValue,
+    keysMax: SECRETS_MAX,
+    isPrivate: true,
+    sealedFields: ['sealed'],
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 

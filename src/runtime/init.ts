@@ -26,6 +26,7 @@ import type { Executor } from '../ports/executor.ts';
 import type { EnsureOff } from '../ports/fencing.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { Random } from '../ports/random.ts';
+import type { Sealer } from '../ports/sealer.ts';
 import type { ToolFinder } from '../ports/tools.ts';
 import type { Transport } from '../ports/transport.ts';
 import type { BlobQuota } from './blobs/quota.ts';
@@ -42,6 +43,7 @@ export interface NodePorts {
   readonly transport: Transport;
   readonly executor: Executor;
   readonly blobs: BlobStore;
+  readonly sealer: Sealer;
   /** Undefined if the platform has no compressor. Files are then sent and received uncompressed. */
   readonly compressor: Compressor | undefined;
   /**

@@ -1,4 +1,5 @@
 /** A node context on virtual time whose transport only records what is sent. */
+import { SimSealer } from '../../sim/ports/sealer.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
@@ -63,6 +64,7 @@ export class FakeContext {
         transport: this.#transport(nodeId(init.self ?? 'self')),
         executor: init.executor ?? (undefined as never),
         blobs: undefined as never,
+        sealer: new SimSealer(),
         compressor: init.compressor?.(process),
         ...(init.toolFinder === undefined ? {} : { toolFinder: init.toolFinder }),
         observer: { notify: (note) => void this.notes.push(note) },

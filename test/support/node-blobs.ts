@@ -1,4 +1,5 @@
 /** Blobs of a node that knows no other, on a real folder. */
+import { SimSealer } from '../../sim/ports/sealer.ts';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,6 +40,7 @@ export function testBlobs(folder: string, more: Partial<HousekeeperInit> = {}): 
       transport,
       executor: undefined as never,
       blobs: store,
+      sealer: new SimSealer(),
       compressor: undefined,
       observer: { notify: () => undefined },
       fatal: (error) => {

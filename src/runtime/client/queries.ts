@@ -14,6 +14,7 @@ import {
   moduleTitle,
 } from '../../core/cell/state/item-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
+import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
 import { explainCache } from '../../core/plan/explain/cache.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
@@ -204,6 +205,8 @@ function answerAtOnce(
       const items = (query === 'tokens' ? listTokens : listAudit)(state, argument);
       return items instanceof SkeinError ? items : plain(items);
     }
+    case 'secret':
+      return plain(sealedSecret(state, typeof argument === 'string' ? argument : ''));
     case 'acceptedWrites':
       return typeof argument === 'string'
         ? acceptedWrites(state, argument)

@@ -37,6 +37,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   RUN_NOT_FOUND: 404,
   NODE_NOT_FOUND: 404,
   NODE_ONLINE: 409,
+  SECRET_UNAVAILABLE: 409,
   BLOB_INVALID: 400,
   BLOB_NOT_FOUND: 404,
   BLOB_TOO_LARGE: 413,
