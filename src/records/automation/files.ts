@@ -1,0 +1,41 @@
+/** Declares the settings of a file trigger (`on.files`), and their limits. */
+import { NAME_LENGTH_MAX, PATTERN_LENGTH_MAX, SOURCE_NAME_LENGTH_MAX } from '../limits.ts';
+import { struct, text, values, whole, type Infer } from '../shape.ts';
+
+/** Patterns in `on.files.glob`, and labels in `on.files.labels`. @limit pipeline */
+export const WATCH_PATTERNS_MAX = 16;
+/**
+ * The minimum of `settled`. Files are identified by their modification time in whole seconds, so
+ * a shorter time could hide a change that follows a run.
+ */
+export const SETTLED_MS_MIN = 1000;
+export const POLL_MS_MIN = 100;
+/** The `settled` and `poll` times of a file trigger. @limit pipeline */
+export const WATCH_INTERVAL_MS_MAX = 24 * 3_600_000;
+/** File triggers in a cluster. @limit cluster */
+export const FILE_TRIGGERS_MAX = 32;
+/** Files that one file trigger remembers. Beyond it, new files wait. @limit cluster */
+export const SEEN_FILES_MAX = 100_000;
+/** A file trigger that remembers this many files forgets the deleted ones. @limit cluster */
+export const SEEN_FILES_KEPT = 20_000;
+/** The maximum number of file digests in one query or command. */
+export const FILE_BATCH_MAX = 2000;
+export const WATCH_PROBLEM_LENGTH_MAX = 600;
+
+export const filesTrigger = struct({
+  /** The absolute path of the directory on the watching nodes. */
+  path: text(SOURCE_NAME_LENGTH_MAX, 1),
+  /** Patterns for paths relative to the directory. One that starts with `!` excludes files. */
+  glob: values(text(PATTERN_LENGTH_MAX, 1), WATCH_PATTERNS_MAX),
+  /** How long a file must stay unchanged before it counts as complete. */
+  settledMs: whole(SETTLED_MS_MIN, WATCH_INTERVAL_MS_MAX),
+  /** The pause between two scans of the directory. */
+  pollMs: whole(POLL_MS_MIN, WATCH_INTERVAL_MS_MAX),
+  /** The parameter of type `file` that receives the file. */
+  param: text(NAME_LENGTH_MAX, 1),
+  /** Every node that has all these labels watches. If there are none, only `node` does. */
+  labels: values(text(NAME_LENGTH_MAX, 1), WATCH_PATTERNS_MAX),
+  /** The ID of the node on which the trigger was added; '' in a pipeline that is not stored. */
+  node: text(NAME_LENGTH_MAX),
+});
+export type FilesTrigger = Infer<typeof filesTrigger>;
