@@ -14,6 +14,7 @@ import type { ModuleExpressionContext } from '../shared/environment.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import type { Values } from '../shared/values.ts';
 import type { JobFactory, JobTools } from './job.ts';
+import type { SecretMask } from '../shared/secret-mask.ts';
 
 export type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
@@ -61,6 +62,8 @@ export interface Runner<Action extends ModuleAction = ModuleAction> {
 /** One execution for a runner to start. The runner either calls `startJob`, or calls `end` later. */
 export interface Task<Action extends ModuleAction = ModuleAction> {
   readonly execution: Execution;
+  /** The mask for the execution's secrets, which a runner applies to any log that it keeps itself. */
+  readonly mask: SecretMask | undefined;
   readonly action: Action;
   /** The `env` of the pipeline and the module, with expressions evaluated. */
   readonly env: Readonly<Record<string, string>>;

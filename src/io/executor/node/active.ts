@@ -9,6 +9,7 @@ import type { KeptLog, LiveLog } from '../process/output-log.ts';
 import type { Times } from './outcome.ts';
 import type { ServiceLogs } from './service-logs.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
+import type { SecretMask } from '../shared/secret-mask.ts';
 import { clipText } from '../shared/tail.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
@@ -17,6 +18,7 @@ export interface ActiveExecution {
   readonly execution: Execution;
   /** The outputs with their expressions evaluated, once the execution has begun. */
   outputs?: readonly ResolvedOutput[];
+  readonly mask: SecretMask | undefined;
   readonly done: (outcome: Outcome) => void;
   /**
    * A note for the user about the values or files that the module reads, such as a dependency's

@@ -20,6 +20,8 @@ import { failedOutcome, timesOf, type ActiveExecution } from './active.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
+import { maskOf } from '../shared/secret-mask.ts';
+import { hideSecrets } from './hide-secrets.ts';
 import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
 import {
@@ -95,10 +97,15 @@ class NodeExecutor implements ProcessExecutor {
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
   ): void {
+    const mask = maskOf(execution.secrets);
     const active: ActiveExecution = {
       id: this.#nextId++,
       execution,
-      done: (outcome) => done(withRemark(outcome, active.remark)),
+      mask,
+      done: (outcome) => {
+        const whole = withRemark(outcome, active.remark);
+        done(mask === undefined ? whole : hideSecrets(whole, mask));
+      },
       remark: '',
       checkpointed,
       startedWall: this.#clock.wall(),
@@ -164,6 +171,7 @@ class NodeExecutor implements ProcessExecutor {
         execution,
         action,
         env,
+        mask: active.mask,
         needs: () => needsOf(execution),
         expressionContext: () =>
           expressionContextOf(execution, () => this.#supervised.folderOf(active.id)),
@@ -205,7 +213,9 @@ class NodeExecutor implements ProcessExecutor {
   }
 
   progress(fence: Fence): Progress | undefined {
-    return this.#active.get(fence)?.handle?.progress();
+    const { handle, mask } = this.#active.get(fence) ?? {};
+    const progress = handle?.progress();
+    return progress && mask ? { ...progress, message: mask.message(progress.message) } : progress;
   }
 
   readLog(

@@ -26,6 +26,7 @@ import {
   LOG_PENDING_BYTES_MAX,
   LOG_SEGMENT_BYTES,
 } from '../shared/limits.ts';
+import type { SecretMask } from '../shared/secret-mask.ts';
 import { Tail } from '../shared/tail.ts';
 import { LogIndexWriter } from './log-index-writer.ts';
 
@@ -75,6 +76,8 @@ const NEWLINE = 0x0a;
 
 export class OutputLog {
   readonly tail = new Tail();
+  /** The mask for the execution's secrets. Each writer applies it to its own stream before `append`. */
+  readonly mask: SecretMask | undefined;
   readonly #path: string;
   readonly #onLive: (live: LiveLog) => void;
   readonly #sizes: LogSizes;
@@ -101,7 +104,13 @@ export class OutputLog {
   /**
    * @param onLive Called when the file is created, and whenever its oldest segment is deleted.
    */
-  constructor(path: string, onLive: (live: LiveLog) => void, sizes: LogSizes = logSizes) {
+  constructor(
+    path: string,
+    onLive: (live: LiveLog) => void,
+    sizes: LogSizes = logSizes,
+    mask?: SecretMask,
+  ) {
+    this.mask = mask;
     this.#path = path;
     this.#onLive = onLive;
     this.#sizes = sizes;
@@ -159,7 +168,8 @@ export class OutputLog {
 
   #mark(boundary: StepBoundary): void {
     if (this.#finished || this.#problem !== '') return;
-    this.#index.step(this.#length, Date.now(), boundary);
+    const name = this.mask?.message(boundary.name) ?? boundary.name;
+    this.#index.step(this.#length, Date.now(), { ...boundary, name });
     this.#writeSoon();
   }
 

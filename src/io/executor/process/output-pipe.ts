@@ -9,6 +9,7 @@ import { closeSync, constants, openSync, readSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import type { SecretMask } from '../shared/secret-mask.ts';
 
 const MADE_AT_ONCE = 32;
 /**
@@ -80,6 +81,8 @@ export class OutputPipe {
   readonly #stock: PipePool;
   readonly #onData: (bytes: Buffer) => void;
   readonly #onEnd: () => void;
+  /** Passes on the output that the mask holds back. */
+  readonly #flush: () => void;
   #path: string | undefined;
   #readers: Readable[] = [];
   /** The read end of the pipe, until a stream takes it over. */
@@ -93,10 +96,20 @@ export class OutputPipe {
    * @param onEnd Called after every writer has closed the pipe and all output has been passed to
    * `onData`.
    */
-  constructor(stock: PipePool, onData: (bytes: Buffer) => void, onEnd: () => void) {
+  constructor(
+    stock: PipePool,
+    onData: (bytes: Uint8Array) => void,
+    onEnd: () => void,
+    mask?: SecretMask,
+  ) {
     this.#stock = stock;
-    this.#onData = onData;
-    this.#onEnd = onEnd;
+    const masked = mask?.stream();
+    this.#onData = masked === undefined ? onData : (bytes) => onData(masked.write(bytes));
+    this.#flush = () => masked && onData(masked.end());
+    this.#onEnd = () => {
+      this.#flush();
+      onEnd();
+    };
     const [path, readFd] = openForReading(stock);
     this.#path = path;
     if (path === undefined) return;
@@ -168,6 +181,7 @@ export class OutputPipe {
   /** Stops reading, even if a writer remains. */
   close(): void {
     if (this.#closed) return;
+    this.#flush();
     this.#closed = true;
     this.#closeWriter();
     this.#closeReader();

@@ -25,7 +25,8 @@ import { JobFiles } from '../job-files.ts';
 import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
 import type { CancelMode, EndHead, JobHead } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
-import { OutputLog } from '../../process/output-log.ts';
+import { logSizes, OutputLog } from '../../process/output-log.ts';
+import { maskOf } from '../../shared/secret-mask.ts';
 import { valuesAfterFailure } from '../../workdir/output-file.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
@@ -89,7 +90,12 @@ export class CommandJob implements Job {
     this.exclusive = head.exclusive;
     this.#head = head;
     this.#tools = tools;
-    this.#log = new OutputLog(join(tools.folder, `l${id}`), (live) => tools.onLive(id, live));
+    this.#log = new OutputLog(
+      join(tools.folder, `l${id}`),
+      (live) => tools.onLive(id, live),
+      logSizes,
+      maskOf(head.secrets),
+    );
     this.#files = new JobFiles(id, head, tools);
     const { services: specs, graceMs = tools.init.graceMs } = head;
     this.#services = specs && new Services({ id, specs, graceMs, log: this.#log, tools });

@@ -49,7 +49,7 @@ export interface CommandInit {
   readonly mark: string;
   /** Whether other shells have the same mark, so that killing this one must not follow the mark. */
   readonly sharesMark?: boolean;
-  readonly log: Pick<OutputLog, 'append' | 'whenDrained'>;
+  readonly log: Pick<OutputLog, 'append' | 'whenDrained' | 'mask'>;
   readonly tools: Pick<CommandTools, 'init' | 'shell' | 'pipes' | 'killer' | 'memory'> & {
     readonly launchers: Pick<Launchers, 'launch'>;
   };
@@ -76,6 +76,7 @@ export function startCommand(init: CommandInit): ShellProcess | undefined {
       log.whenDrained(() => pipe.resume());
     },
     init.onOutputEnd,
+    log.mask,
   );
   const onEnd = (end: CommandEnd): void => {
     process?.ended(end);

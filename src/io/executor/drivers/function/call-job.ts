@@ -28,7 +28,8 @@ import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
 import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
-import { OutputLog } from '../../process/output-log.ts';
+import { logSizes, OutputLog } from '../../process/output-log.ts';
+import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import type { CallHead } from './messages.ts';
@@ -83,6 +84,9 @@ export class CallJob implements Job {
   readonly #files: JobFiles | undefined;
   /** The output of the function, including that of native code and child processes. */
   readonly log: OutputLog;
+  /** Only jobs with the same key share a process, since a function can leave a secret in memory. */
+  readonly poolKey: string;
+  readonly #masked: MaskedStream | undefined;
   readonly waitingSince = performance.now();
   readonly #queue: JobQueue;
   readonly #tools: JobTools;
@@ -102,7 +106,14 @@ export class CallJob implements Job {
     this.headText = headText;
     this.head = head;
     this.exclusive = head.exclusive;
-    this.log = new OutputLog(join(folder, `l${id}`), (live) => onLive(id, live));
+    this.log = new OutputLog(
+      join(folder, `l${id}`),
+      (live) => onLive(id, live),
+      logSizes,
+      maskOf(head.secrets),
+    );
+    this.#masked = this.log.mask?.stream();
+    this.poolKey = head.bundle + (this.#masked === undefined ? '' : JSON.stringify(head.secrets));
     this.#queue = queue;
     this.#tools = tools;
     const files = new JobFiles(id, head, tools);
@@ -199,10 +210,19 @@ export class CallJob implements Job {
       return this.lost(excuse.code, excuse.message, null);
     const told = this.#withStarved(head);
     if (this.#files !== undefined) return this.#leave(this.#files, told, values);
-    this.#end(
-      this.log.tail.empty ? told : withChange(told, { tail: this.log.tail.text() }),
-      values,
-    );
+    const tail = this.#finalTail();
+    this.#end(tail === '' ? told : withChange(told, { tail }), values);
+  }
+
+  /** Adds the function's output to the log. Returns false if the caller should stop reading. */
+  print(bytes: Uint8Array): boolean {
+    return this.log.append(this.#masked?.write(bytes) ?? bytes);
+  }
+
+  /** Returns the end of the log, once the function has stopped printing. */
+  #finalTail(): string {
+    if (this.#masked !== undefined) this.log.append(this.#masked.end());
+    return this.log.tail.text();
   }
 
   /**
@@ -221,7 +241,7 @@ export class CallJob implements Job {
 
   /** Runs the hooks after the function has returned or thrown, and then ends the job. */
   #leave(files: JobFiles, head: string, values: string): void {
-    const told = withChange(head, { tail: this.log.tail.text() });
+    const told = withChange(head, { tail: this.#finalTail() });
     if (!isSuccess(told)) {
       this.#take();
       return void files.afterFailure().then((taken) => this.#end(told, values, taken));
@@ -305,7 +325,7 @@ export class CallJob implements Job {
   #headOf(code: ErrorCode | '', message: string, exitCode: number | null): EndHead {
     const startedAt = this.#startedAt;
     const durationMs = startedAt === undefined ? 0 : performance.now() - startedAt;
-    const tail = tailAtEnd(this.log.tail.text(), code, message, startedAt !== undefined);
+    const tail = tailAtEnd(this.#finalTail(), code, message, startedAt !== undefined);
     return { code, message, exitCode, durationMs, tail };
   }
 

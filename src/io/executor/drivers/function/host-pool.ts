@@ -1,7 +1,7 @@
 /**
  * The pool of processes that run bundled functions. A process loads one bundle for its whole life
- * and runs its functions one at a time, for any run that has the same bundle hash. Modules that
- * must not share memory should use `run:`.
+ * and runs its functions one at a time, for any run that has the same bundle hash and secrets.
+ * Modules that must not share memory should use `run:`.
  *
  * Up to one process per core starts immediately. More are added one by one, up to the maximum,
  * while jobs wait longer than GROW_MS. Idle processes exit after HOST_IDLE_MS. If a job needs
@@ -57,7 +57,7 @@ export class HostPool implements JobQueue {
    * missing then could not be written to disk, so the job fails.
    */
   call(job: CallJob, isSentAgain = false): void {
-    const host = this.#idleHost(job.head.bundle);
+    const host = this.#idleHost(job.poolKey);
     if (host !== undefined) return host.run(job);
     const arriving = this.bundles.arriving(job.head.bundle);
     if (arriving !== undefined) void arriving.then(() => !job.ended && this.call(job, isSentAgain));
@@ -96,9 +96,9 @@ export class HostPool implements JobQueue {
     this.#waiting.delete(job);
   }
 
-  #idleHost(bundle: string): PooledHost | undefined {
+  #idleHost(poolKey: string): PooledHost | undefined {
     for (const host of this.#hosts)
-      if (host.usable && !host.busy && !host.directoryLost && host.bundle === bundle) return host;
+      if (host.usable && !host.busy && !host.directoryLost && host.poolKey === poolKey) return host;
     return undefined;
   }
 
@@ -106,7 +106,7 @@ export class HostPool implements JobQueue {
   #serve(countMax = this.#base): void {
     if (this.#stopped) return;
     for (const job of this.#waiting) {
-      const host = this.#idleHost(job.head.bundle) ?? this.#newHost(job, countMax);
+      const host = this.#idleHost(job.poolKey) ?? this.#newHost(job, countMax);
       if (host === undefined) {
         this.#growLater();
         return;
@@ -141,7 +141,7 @@ export class HostPool implements JobQueue {
       if (idle === undefined) return undefined;
       idle.kill();
     }
-    const host = new PooledHost(`h${++this.#started}`, job.head.bundle, this.#tools, {
+    const host = new PooledHost(`h${++this.#started}`, job.poolKey, this.#tools, {
       free: (freed) => this.#freed(freed),
       gone: (gone) => this.#gone(gone),
     });
@@ -185,7 +185,7 @@ export class HostPool implements JobQueue {
   #nextFor(host: PooledHost): CallJob | undefined {
     const turnOver = host.idleSince - host.turnSince > TURN_MS;
     for (const job of this.#waiting) {
-      if (job.head.bundle === host.bundle) return job;
+      if (job.poolKey === host.poolKey) return job;
       if (turnOver) return undefined;
     }
     return undefined;

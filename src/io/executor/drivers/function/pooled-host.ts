@@ -29,7 +29,8 @@ export interface HostEvents {
 }
 
 export class PooledHost implements JobHost {
-  readonly bundle: string;
+  /** The `poolKey` of the jobs that this process may run. */
+  readonly poolKey: string;
   /**
    * The process's name, such as `h3`. It is also the name of its directory and the suffix of its
    * SKEIN_EXECUTION value.
@@ -63,9 +64,9 @@ export class PooledHost implements JobHost {
    */
   turnSince = 0;
 
-  constructor(name: string, bundle: string, tools: JobTools, events: HostEvents) {
+  constructor(name: string, poolKey: string, tools: JobTools, events: HostEvents) {
     this.name = name;
-    this.bundle = bundle;
+    this.poolKey = poolKey;
     this.#tools = tools;
     this.#events = events;
     this.#folder = join(tools.folder, name);
@@ -197,11 +198,11 @@ export class PooledHost implements JobHost {
    * and the function blocks.
    */
   #output(bytes: Uint8Array): void {
-    const log = this.#job?.log;
-    if (log === undefined || log.append(bytes)) return;
+    const job = this.#job;
+    if (job === undefined || job.print(bytes)) return;
     this.#pipe?.pause();
     this.#channel?.pause();
-    log.whenDrained(() => {
+    job.log.whenDrained(() => {
       this.#pipe?.resume();
       this.#channel?.resume();
     });

@@ -106,7 +106,8 @@ class RegisteredCall implements ModuleContext {
     return (...parts) => {
       if (this.#done === undefined) return;
       this.#tail ??= new Tail();
-      this.#tail.appendText(`${format(...parts)}\n`);
+      const line = `${format(...parts)}\n`;
+      this.#tail.appendText(this.#task.mask?.message(line) ?? line);
     };
   }
 

@@ -46,6 +46,7 @@ export class StepProcess {
           return log.append(bytes);
         },
         whenDrained: (callback) => log.whenDrained(callback),
+        mask: log.mask,
       },
       onStartFailed: this.#exited.reject,
       onExit: this.#exited.resolve,

@@ -210,7 +210,8 @@ export class StepSequence implements CommandProcess {
     }
     state.record(step.id, result, isExcused ? 'success' : result, exports);
     // Only the first failure becomes the module's error, so the others are explained in the log.
-    if (error !== undefined) log.append(Buffer.from(`skein: ${error.message}\n`));
+    if (error !== undefined)
+      log.append(Buffer.from(`skein: ${log.mask?.message(error.message) ?? error.message}\n`));
     const exitCode = process?.shell?.exit.code ?? null;
     log.endStep(name, { result, exitCode, durationMs: performance.now() - startedAt });
   }

@@ -128,6 +128,7 @@ export class Service {
           return true;
         },
         whenDrained: (callback) => callback(),
+        mask: this.#init.log.mask,
       },
     });
     this.#check = check;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { SkeinError } from '../../../../../errors.ts';
 import type { ServiceSpec } from '../../../../../records/stored-services.ts';
 import type { Variables } from '../../../hooks/hook.ts';
-import { OutputLog } from '../../../process/output-log.ts';
+import { logSizes, OutputLog } from '../../../process/output-log.ts';
 import { clipText } from '../../../shared/tail.ts';
 import type { ExecutionDirectory } from '../../../workdir/working-directory.ts';
 import type { CommandTools } from '../command-process.ts';
@@ -45,8 +45,11 @@ export class Services {
     this.#init = init;
     this.#logs = specs.map(
       ({ name }, at) =>
-        new OutputLog(join(tools.folder, `l${id}-service${at}`), (live) =>
-          tools.onService(id, { name, live }),
+        new OutputLog(
+          join(tools.folder, `l${id}-service${at}`),
+          (live) => tools.onService(id, { name, live }),
+          logSizes,
+          init.log.mask,
         ),
     );
   }

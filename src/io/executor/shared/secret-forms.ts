@@ -1,0 +1,49 @@
+/** Lists the forms in which a program is likely to print a secret. */
+
+/** Shorter lines and encodings of a secret are not masked, because they occur everywhere. */
+const PART_BYTES_MIN = 6;
+
+/** Returns the value itself, its lines, and its URL and JSON encodings. */
+export function textForms(value: string): string[] {
+  const text = value.toWellFormed();
+  const parts = [...text.split(/[\r\n]+/), text.replaceAll(/\s+/g, ' ')].map((line) => line.trim());
+  const long = parts.filter((part) => Buffer.byteLength(part) >= PART_BYTES_MIN);
+  return [text, ...long, ...urlForms(text), ...jsonForms(text)].filter((form) => form !== '');
+}
+
+/** Encoders differ in the characters that they leave alone, and in the case of the hex digits. */
+function urlForms(text: string): string[] {
+  const loose = encodeURIComponent(text);
+  const strict = loose.replaceAll(/[!'()*]/g, (char) => `%${hex(char, 2).toUpperCase()}`);
+  const form = new URLSearchParams([['', text]]).toString().slice(1);
+  const forms = [loose, strict, form, encodeURI(text)];
+  forms.push(strict.replaceAll('%20', '+'), strict.replaceAll('%2F', '/'));
+  return [...forms, ...forms.map((each) => each.replaceAll(/%../g, (code) => code.toLowerCase()))];
+}
+
+/** Returns what JavaScript, Python, PHP and Go write between the quotes. */
+function jsonForms(text: string): string[] {
+  const escape = (char: string): string => `\\u${hex(char, 4)}`;
+  const plain = JSON.stringify(text).slice(1, -1);
+  const ascii = plain.replaceAll(/[^ -~]/g, escape);
+  return [plain, ascii, ascii.replaceAll('/', '\\/'), plain.replaceAll(/[<>&]/g, escape)];
+}
+
+function hex(char: string, digits: number): string {
+  return char.charCodeAt(0).toString(16).padStart(digits, '0');
+}
+
+/**
+ * Returns the base64 encodings of a value that follows 0, 1 or 2 other bytes, as a password does in
+ * `user:password`. The characters at the edges are left out, since they depend on the neighbours.
+ */
+export function base64Forms(value: string): string[] {
+  const bytes = Buffer.from(value);
+  const forms = [0, 1, 2].map((before) =>
+    Buffer.concat([Buffer.alloc(before), bytes])
+      .toString('base64')
+      .slice(Math.ceil((before * 4) / 3), Math.floor(((before + bytes.length) * 4) / 3)),
+  );
+  const long = forms.filter((form) => form.length >= PART_BYTES_MIN);
+  return [...long, ...long.map((form) => form.replaceAll('+', '-').replaceAll('/', '_'))];
+}
