@@ -25,8 +25,8 @@ const LINE = 'a line of a long log that says something each time, and a bit more
 const FOLDER = new URL('../dist/web/', import.meta.url).pathname;
 const MIB = 2 ** 20;
 /**
- * The number of the log line to search for. It is near the start, because the node drops the middle
- * of a long log.
+ * The number of the log line to search for. It is near the start, because the node drops the
+ * middle of a long log.
  */
 const LOOKED_FOR = 1000;
 

@@ -126,8 +126,8 @@ function rank(values: readonly number[], share: number): number {
 }
 
 /**
- * Returns whether a measurement is of a frequent event, such as a frame. Users notice the slowest
- * of those, so the 95th percentile is reported.
+ * Returns whether a measurement is of a frequent event, such as a frame. Users notice the
+ * slowest of those, so the 95th percentile is reported.
  */
 const isOften = (what: Measured): boolean => /frame time$|event delay$/.test(what);
 

@@ -1,6 +1,6 @@
 /**
- * Checks liveness (L1, L2, L3, L4, L6, L9) after the last fault. The "core" is a healthy majority
- * of the nodes; the other nodes may stay broken. Each time limit is the one in
+ * Checks liveness (L1, L2, L3, L4, L6, L9) after the last fault. The "core" is a healthy
+ * majority of the nodes; the other nodes may stay broken. Each time limit is the one in
  * docs/internals/invariants.md, plus the time needed to detect broken connections and redial.
  */
 import { isRunFinal } from '../../src/core/cell/state/state.ts';

@@ -1,7 +1,7 @@
 /**
  * Checks S23 on a client history: each run is linearizable, and stale reads never go backwards
- * within a session. Runs are checked separately, since a history is linearizable exactly when each
- * of its objects is linearizable (Herlihy & Wing).
+ * within a session. Runs are checked separately, since a history is linearizable exactly when
+ * each of its objects is linearizable (Herlihy & Wing).
  */
 import {
   describeOperation,

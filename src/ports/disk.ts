@@ -77,8 +77,8 @@ const DISK_SHORT_INODES = 1000;
 export const DISK_LOW_FRACTION = 0.05;
 
 /**
- * Whether a disk is nearly full. On such a disk, the next file may not fit even after the remains
- * of a failed write are deleted.
+ * Whether a disk is nearly full. On such a disk, the next file may not fit even after the
+ * remains of a failed write are deleted.
  * @param margin A multiplier for the minimum free space.
  */
 export function isDiskLow(room: DiskSpace, margin = 1): boolean {

@@ -139,8 +139,8 @@ const clientRequest = union({
    */
   adopt: struct({ cell, key: name }),
   /**
-   * Reports that a merge is complete: `cell` has closed, and the recipient's cell has imported all
-   * of its state.
+   * Reports that a merge is complete: `cell` has closed, and the recipient's cell has imported
+   * all of its state.
    */
   closed: struct({ cell, write }),
   vouch: struct({ node, by: longText, write }),

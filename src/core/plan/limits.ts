@@ -5,8 +5,8 @@ export const NAMES_SHOWN_MAX = 4;
 /** Maximum number of groups of ready modules in the explanation of a run. */
 export const EXPLAIN_GROUPS_MAX = 20;
 /**
- * Maximum number of modules that `explain` scans when it counts the higher-priority modules ahead
- * of a waiting one.
+ * Maximum number of modules that `explain` scans when it counts the higher-priority modules
+ * ahead of a waiting one.
  */
 export const EXPLAIN_SCAN_MODULES_MAX = 20_000;
 /** Maximum number of module names listed per group in an explanation. */

@@ -77,8 +77,8 @@ export interface MatrixScope {
 
 export interface CheckContext {
   /**
-   * The names that expressions may use. `scope.label` names the module, and is '' at the top level
-   * of the pipeline.
+   * The names that expressions may use. `scope.label` names the module, and is '' at the top
+   * level of the pipeline.
    */
   readonly scope: Scope;
   /** The text of the pipeline file, or '' for a pipeline that was defined in TypeScript. */

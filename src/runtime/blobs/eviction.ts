@@ -14,8 +14,8 @@ export interface BlobUsage {
    */
   readonly founded: number;
   /**
-   * How many milliseconds of a blob's apparent age are not real, because this node's clock is ahead
-   * of the log's clock or the log's clock has jumped forward.
+   * How many milliseconds of a blob's apparent age are not real, because this node's clock is
+   * ahead of the log's clock or the log's clock has jumped forward.
    */
   readonly aheadMs: number;
 }

@@ -56,8 +56,8 @@ export function requestAtLevel(request: ClientRequest, level: number): ClientReq
 }
 
 /**
- * Selects the old format of idempotency keys while any worker runs an older version. All executions
- * of a module must get the same key, whichever node runs them.
+ * Selects the old format of idempotency keys while any worker runs an older version. All
+ * executions of a module must get the same key, whichever node runs them.
  */
 function keyScheme(leader: Leader): { readonly legacyKeys?: true } {
   return leader.level >= TABLES_LEVEL && leader.hasOlderWorker ? { legacyKeys: true } : {};

@@ -36,8 +36,8 @@ export class Merge {
   readonly into: CellId;
   touchedAt = 0;
   /**
-   * The number of runs that the merge target does not have yet. `bytesLeft` counts the unsent bytes
-   * of the runs being transferred.
+   * The number of runs that the merge target does not have yet. `bytesLeft` counts the unsent
+   * bytes of the runs being transferred.
    */
   runsLeft = 0;
   bytesLeft = 0;

@@ -19,8 +19,8 @@ const SLOTS_DRAWN_MAX = 4;
  */
 const LARGE_MAX = 7;
 /**
- * The maximum length of a node's label when nodes are drawn small. A shortened label keeps the end
- * of the name, because that is where names usually differ.
+ * The maximum length of a node's label when nodes are drawn small. A shortened label keeps the
+ * end of the name, because that is where names usually differ.
  */
 const NAME_MAX = 6;
 

@@ -153,8 +153,8 @@ export class OutputLog {
   }
 
   /**
-   * Marks that the following output belongs to a step. Boundaries add nothing to the output; readers
-   * of the log show them.
+   * Marks that the following output belongs to a step. Boundaries add nothing to the output;
+   * readers of the log show them.
    */
   beginStep(name: string): void {
     this.#mark({ name });

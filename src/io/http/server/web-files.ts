@@ -78,8 +78,8 @@ function bytesOf(file: string, suffix: string): Promise<Buffer> {
 }
 
 /**
- * The scripts to preload for a run's page (see src/web/run/run.tsx). Each pair is a query parameter
- * of the URL and the file name prefix of the script that it needs.
+ * The scripts to preload for a run's page (see src/web/run/run.tsx). Each pair is a query
+ * parameter of the URL and the file name prefix of the script that it needs.
  */
 const runParts = [
   ['view', 'pictures-'],

@@ -53,8 +53,8 @@ export function splitPayload(payload: Uint8Array): Uint8Array[] {
 }
 
 /**
- * The size of the reusable reassembly buffer. It is large enough for a frame that carries one piece
- * of a blob transfer.
+ * The size of the reusable reassembly buffer. It is large enough for a frame that carries one
+ * piece of a blob transfer.
  */
 const REUSED_BYTES_MAX = 320 * 1024;
 

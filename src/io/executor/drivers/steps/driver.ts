@@ -1,6 +1,6 @@
 /**
- * The driver of `steps:` modules. The job is that of a command, with a sequence of shells in place
- * of the single one.
+ * The driver of `steps:` modules. The job is that of a command, with a sequence of shells in
+ * place of the single one.
  */
 import { decodeServices } from '../../../../records/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
