@@ -1,0 +1,26 @@
+/**
+ * Provides `trigger.*` to expressions. A registered run keeps its references, which nodes evaluate
+ * for each occasion. In any other run they are replaced at submission, so that nodes of any version
+ * can run it.
+ */
+import type { TriggerFacts } from '../../ports/conditions.ts';
+import { literal, type Rename } from '../expressions/renaming.ts';
+import { triggerValues } from '../expressions/trigger-values.ts';
+import type { Pipeline } from '../model.ts';
+import { rewritten } from './git-context.ts';
+
+/** Returns the pipeline without references to `trigger`. Without facts, all values are empty. */
+export function resolveTrigger(pipeline: Pipeline, facts: TriggerFacts | undefined): Pipeline {
+  const values = triggerValues(facts);
+  let isRead = false;
+  const rename: Rename = (context, [name]) => {
+    if (context !== 'trigger') return undefined;
+    isRead = true;
+    // The parentheses keep an index after the reference valid.
+    return name !== undefined && Object.hasOwn(values, name)
+      ? { text: `(${literal(values[name as keyof typeof values])})`, parts: 1 }
+      : { text: `fromJSON(${literal(JSON.stringify(values))})`, parts: 0 };
+  };
+  const resolved = rewritten(pipeline, rename);
+  return isRead ? resolved : pipeline;
+}

@@ -1,0 +1,96 @@
+/**
+ * Reads `on`, which says what starts the pipeline once `skein trigger add` has registered it. It is
+ * no part of a compiled run.
+ */
+import type { Json } from '../../../../records/json.ts';
+import type { InputMap, InputNode } from '../../../text/input.ts';
+import { Fields, type Vocabulary } from '../../../text/map-reader.ts';
+import { keysOf, type ValuesOf } from '../../registry.ts';
+import * as types from '../../value-types.ts';
+import { definePipelineField } from '../field.ts';
+import { paramsField } from '../params.ts';
+import type { TriggerKind } from './kind.ts';
+import { scheduleKind } from './schedule.ts';
+
+const triggerKinds = [
+  scheduleKind,
+  // A new kind is one more line here.
+] as const;
+const kinds: readonly TriggerKind[] = triggerKinds;
+
+/** Everything under `on`, with the defaults filled in. */
+export interface PipelineOn extends ValuesOf<typeof triggerKinds> {}
+
+export interface PipelineTriggers {
+  /** What starts the pipeline. It is absent if the file has no `on`. */
+  readonly on?: PipelineOn;
+}
+
+const BY_WEBHOOK = 'use `webhook`, and let the forge send its events to it';
+const BY_HAND = 'remove it; `skein trigger run` starts any trigger, and `params` declares inputs';
+
+/** Hints for the events of GitHub Actions and the words of other tools. */
+const foreign: Readonly<Record<string, string>> = {
+  push: BY_WEBHOOK,
+  pull_request: BY_WEBHOOK,
+  pull_request_target: BY_WEBHOOK,
+  merge_group: BY_WEBHOOK,
+  release: BY_WEBHOOK,
+  create: BY_WEBHOOK,
+  issues: BY_WEBHOOK,
+  issue_comment: BY_WEBHOOK,
+  repository_dispatch: 'use `webhook`',
+  workflow_dispatch: BY_HAND,
+  manual: BY_HAND,
+  workflow_call: 'remove it; any pipeline can be included with `uses`',
+  workflow_run: 'include both pipelines with `uses`, and order them with `needs`',
+  cron: 'write `schedule: "0 3 * * *"`',
+  timezone: 'write `schedule: [{ cron: "0 3 * * *", timezone: Europe/Berlin }]`',
+  catchup: 'use `catch-up`',
+};
+
+const onType = types.map(keysOf(kinds));
+const vocabulary: Vocabulary = { known: types.keyNames(onType), foreign };
+
+export const onField = definePipelineField({
+  keys: {
+    on: {
+      type: onType,
+      description:
+        'What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.',
+    },
+  },
+  dependsOn: [paramsField],
+  read(fields, problems, { pipeline: { params }, file: { directory, text } }): PipelineTriggers {
+    const node = fields.get('on');
+    if (node === undefined) return {};
+    if (node.kind !== 'map') return refuseEvents(fields, node) ?? {};
+    const on = new Fields(node, '`on`', vocabulary, problems);
+    const reading = { params, directory, text };
+    return { on: Object.assign({}, ...kinds.map((kind) => kind.read(on, problems, reading))) };
+  },
+  toJson: ({ on }): Record<string, Json> =>
+    on === undefined ? {} : { on: Object.assign({}, ...kinds.map((kind) => kind.toJson(on))) },
+});
+
+/** Refuses the forms `on: push` and `on: [push, release]` of GitHub Actions. */
+function refuseEvents(fields: Fields, node: Exclude<InputNode, InputMap>): undefined {
+  const [first] = node.kind === 'list' ? node.items : [node];
+  const event = first?.kind === 'scalar' ? first.source : '';
+  return fields.wrong(node, 'on', 'must be a map', {
+    allowed: vocabulary.known.join(', '),
+    hint: Object.hasOwn(foreign, event)
+      ? foreign[event]
+      : 'for example, write `on: { schedule: "0 3 * * *" }`',
+  });
+}
+
+/** Returns the parameters whose values come with each webhook delivery or new file. */
+export function suppliedParams(on: PipelineOn): readonly string[] {
+  return kinds.flatMap((kind) => kind.suppliedParams?.(on) ?? []);
+}
+
+/** Whether the trigger compiles the pipeline again for each run. */
+export function recompiles(on: PipelineOn): boolean {
+  return kinds.some((kind) => kind.recompiles?.(on) === true);
+}
