@@ -18,6 +18,8 @@ export type {
   PipelineDefinition,
   RequiresDefinition,
   RetryDefinition,
+  ScheduleDefinition,
+  TriggersDefinition,
   StepDefinition,
   RetryEnd,
   Size,

@@ -193,6 +193,31 @@ export interface ConcurrencyDefinition {
   readonly queue?: 'single' | 'max';
 }
 
+export interface ScheduleDefinition {
+  /** Five fields: minute, hour, day of month, month and day of week. */
+  readonly cron: string;
+  /**
+   * An IANA time zone, such as `Europe/Berlin`.
+   * @default 'UTC'
+   */
+  readonly timezone?: string;
+}
+
+export interface TriggersDefinition {
+  /** The times at which a run starts. A string is a cron expression in UTC. */
+  readonly schedule?: string | ScheduleDefinition | readonly (string | ScheduleDefinition)[];
+  /**
+   * What happens at a scheduled time if the trigger's previous run has not finished.
+   * @default 'skip'
+   */
+  readonly overlap?: 'skip' | 'allow';
+  /**
+   * How late the last missed time may still start a run after an outage. The minimum is `1m`.
+   * @default '1h'
+   */
+  readonly 'catch-up'?: Duration;
+}
+
 /**
  * A dependency cache: paths in the working directory that are saved under a key and restored in
  * later runs.
@@ -517,6 +542,11 @@ export interface PipelineDefinition<
    * @default runs do not wait for each other
    */
   readonly concurrency?: string | ConcurrencyDefinition;
+  /**
+   * What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.
+   * @default only `skein trigger run` starts it
+   */
+  readonly on?: TriggersDefinition;
   /** The modules, or a function that computes them from the parameters when a run is submitted. */
   readonly modules:
     | ModulesDefinition

@@ -19,6 +19,15 @@ export interface ConditionContext {
     >
   >;
   readonly run: { readonly id: string; readonly name: string };
+  readonly trigger?: TriggerFacts | undefined;
+}
+
+/** What expressions can read about the trigger that started a run. */
+export interface TriggerFacts {
+  readonly name: string;
+  readonly kind: string;
+  /** The nominal time, in Unix milliseconds. */
+  readonly time: number;
 }
 
 /** An item of a `foreach`. For a file, a condition can read only the parts of its path. */

@@ -7,6 +7,7 @@ import { fileNames } from '../../core/cell/spec/file-names.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
+import type { TriggerFacts } from '../../ports/conditions.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
@@ -41,6 +42,7 @@ import { cacheHintsOf } from './cache-hints.ts';
 import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
+import { resolveTrigger } from './trigger-context.ts';
 
 export interface CompileOptions extends FileOptions, GitContextOptions {
   /**
@@ -53,6 +55,11 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    * @default read them from the pipeline's directory
    */
   readonly beside?: AttachedFiles;
+  /**
+   * The values of `trigger.*`, or `deferred` for a run that is registered as a trigger.
+   * @default those of `beside`, or else empty
+   */
+  readonly trigger?: TriggerFacts | 'deferred' | undefined;
   /**
    * The modules or items to run, together with their dependencies.
    * @default all
@@ -98,10 +105,12 @@ export async function compileRun(
       ? await bundleFiles(pipeline)
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
-  const { pipeline: expanded, git } = await resolveGit(
+  const { pipeline: withGit, git } = await resolveGit(
     onlyModules(await expandPipeline(pipeline, params), only),
     { recordsGit: source !== undefined && !isOnlySeen, ...files, earlier: beside, warn: onDoubt },
   );
+  const { trigger = beside?.trigger } = files;
+  const expanded = trigger === 'deferred' ? withGit : resolveTrigger(withGit, trigger);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
   const bundled = beside === undefined ? (early ?? (await bundleFiles(expanded))) : undefined;

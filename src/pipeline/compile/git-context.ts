@@ -89,7 +89,8 @@ function valuesOf({ branch, tag, commit, dirty }: GitFacts): Rename {
   };
 }
 
-function rewritten(pipeline: Pipeline, rename: Rename): Pipeline {
+/** Renames the references in all expressions of a pipeline. */
+export function rewritten(pipeline: Pipeline, rename: Rename): Pipeline {
   const { env, concurrency, modules } = pipeline;
   const inText = (text: string): string => renamedTemplate(text, rename);
   const cancels = concurrency?.cancelInProgress ?? false;

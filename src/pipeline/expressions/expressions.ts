@@ -30,6 +30,8 @@ import {
   textOf,
   type Value,
 } from './values.ts';
+import { triggerValues } from './trigger-values.ts';
+import type { TriggerFacts } from '../../ports/conditions.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 
 /**
@@ -54,6 +56,7 @@ export interface ExpressionContext {
   /** Fallback values for `env.X` if the variables being evaluated do not include X. */
   readonly env?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
+  readonly trigger?: TriggerFacts | undefined;
   /** The current item of a `foreach`: a value, or a file with its path. */
   readonly item?: {
     readonly index: number;
@@ -136,6 +139,7 @@ export class Scope {
     this.set('needs', needsData(meter, needs));
     this.set('run', dataOf(meter, run));
     this.set('item', itemData(meter, item));
+    if (context.trigger) this.set('trigger', dataOf(meter, triggerValues(context.trigger)));
   }
 
   set(name: string, value: Value): void {
@@ -153,6 +157,8 @@ class NameTable extends data.Dictionary {
   override get(name: string): Value | undefined {
     // `git.*` is replaced at submission. A reference that remains must not silently read as null.
     if (name === 'git') throw new Error('`git` is not available here');
+    if (name === 'trigger' && !this.byName.has(name))
+      throw new Error('`trigger` is not available here');
     return this.byName.get(name);
   }
 }

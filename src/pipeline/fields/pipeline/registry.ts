@@ -8,6 +8,7 @@ import { pipelineEnvField } from './env.ts';
 import type { PipelineField } from './field.ts';
 import { modulesField } from './modules.ts';
 import { pipelineNameField } from './name.ts';
+import { onField } from './on/on.ts';
 import { outputsField } from './outputs.ts';
 import { paramsField } from './params.ts';
 import { runPolicyField } from './policy.ts';
@@ -22,6 +23,7 @@ export const pipelineFields = [
   pipelineSourceField,
   runPolicyField,
   concurrencyField,
+  onField,
   outputsField,
   modulesField,
   schemaField,
