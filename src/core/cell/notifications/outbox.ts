@@ -1,0 +1,125 @@
+/**
+ * The outbox holds the notifications that are owed. The entry that causes one adds its row, and the
+ * command `notified` deletes it. The row's ID depends only on the notification's ID, so its
+ * tombstone keeps a merge from bringing a delivered notification back.
+ */
+import type { Occurrence, Owed } from '../../../records/automation/notifications.ts';
+import {
+  NOTIFICATION_TEXT_LENGTH_MAX,
+  OWED_MAX,
+  OWED_PER_RECEIVER_MAX,
+} from '../../../records/limits.ts';
+import { tables } from '../../../records/tables.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { ok, type Applied } from '../spec/reply.ts';
+import type { Command } from '../spec/types.ts';
+import { clip } from '../state/mutate.ts';
+import type { CellState } from '../state/state.ts';
+import type { ValueOf } from '../tables/values.ts';
+import { displayAddress, receiverRow, type Receiver } from './receivers.ts';
+import { erase, read, valueOf, write } from './rows.ts';
+
+type Undelivered = ValueOf<'undelivered'>;
+
+/** @param occasion Names what happened, in terms that are the same in every cell. */
+export function notificationId(occasion: string, receiver: string): string {
+  return new Hasher().text(occasion).text(receiver).hex();
+}
+
+/** Splits a key of the outbox. */
+export function parseKey(key: string): { readonly receiver: string; readonly id: string } {
+  const [receiver = '', id = ''] = key.split(' ');
+  return { receiver, id };
+}
+
+/** Returns the keys of the notifications that are owed to a receiver, oldest first. */
+export function owedTo(state: CellState, receiver: string): string[] {
+  return [...state.tables.outbox.rows.keys()].filter((key) => key.startsWith(receiver));
+}
+
+/** Adds a notification to the outbox, unless it is owed already or was settled before. */
+export function owe(
+  state: CellState,
+  { on: _on, ...to }: Receiver,
+  occasion: string,
+  occurrence: Occurrence,
+): void {
+  const { rows } = state.tables.outbox;
+  const salt = mutant(state.hooks, 'notification-id-of-cell') ? state.cellId : '';
+  const id = notificationId(occasion + salt, to.receiver);
+  const key = `${to.receiver} ${id}`;
+  if (rows.has(key)) return;
+  write(state, 'outbox', key, { ...to, occurrence }, id);
+  if (rows.size <= OWED_PER_RECEIVER_MAX) return;
+  for (const oldest of owedTo(state, to.receiver).slice(0, -OWED_PER_RECEIVER_MAX))
+    drop(state, oldest);
+  while (rows.size > OWED_MAX) drop(state, oldestOfLongest(state));
+}
+
+/** Returns the oldest notification of the receiver that is owed the most. */
+function oldestOfLongest(state: CellState): string {
+  const queues = Map.groupBy(state.tables.outbox.rows.keys(), (key) => parseKey(key).receiver);
+  return [...queues.values()].reduce((a, b) => (b.length > a.length ? b : a))[0]!;
+}
+
+function drop(state: CellState, key: string): void {
+  recordProblem(state, read(state, 'outbox', key)!, ({ dropped }) => ({ dropped: dropped + 1 }));
+  erase(state, 'outbox', key);
+}
+
+/** Applies the command `notified`. A notification that is no longer owed is ignored. */
+export function notified(
+  state: CellState,
+  { key, result, error }: Extract<Command, { type: 'notified' }>,
+): Applied {
+  const owed = read(state, 'outbox', key);
+  if (owed === undefined) return { reply: ok, events: [] };
+  if (result !== 'retrying') erase(state, 'outbox', key);
+  if (result === 'delivered') {
+    // Dropped notifications stay visible until the receiver has caught up.
+    const dropped = read(state, 'undelivered', owed.receiver)?.dropped ?? 0;
+    if (dropped === 0 || owedTo(state, owed.receiver).length === 0)
+      erase(state, 'undelivered', owed.receiver);
+  } else if (!mutant(state.hooks, 'failed-delivery-hidden'))
+    recordProblem(state, owed, ({ failed }) => ({
+      error: clip(error, NOTIFICATION_TEXT_LENGTH_MAX),
+      isFinal: result === 'failed',
+      failed: result === 'failed' ? failed + 1 : failed,
+    }));
+  return { reply: ok, events: [] };
+}
+
+function recordProblem(
+  state: CellState,
+  { receiver, name, listed, occurrence }: Owed,
+  change: (before: Undelivered) => Partial<Undelivered>,
+): void {
+  const row = receiverRow(state, name, receiver);
+  const before: Undelivered = {
+    ...(read(state, 'undelivered', receiver) ?? {
+      error: '',
+      isFinal: false,
+      failed: 0,
+      dropped: 0,
+    }),
+    name,
+    pipeline: listed === undefined ? '' : (occurrence.run?.pipeline ?? ''),
+    display: row ? valueOf('receivers', row).display : displayAddress(listed?.url ?? ''),
+  };
+  write(state, 'undelivered', receiver, { ...before, ...change(before) });
+  const { rows } = state.tables.undelivered;
+  for (const key of rows.keys()) {
+    if (rows.size <= tables.undelivered.keysMax) return;
+    if (read(state, 'undelivered', key)!.name === '') erase(state, 'undelivered', key);
+  }
+}
+
+/** Deletes the notifications and delivery problems of receivers that were removed. */
+export function forgetRemovedReceivers(state: CellState): [] {
+  const { tombstones } = state.tables.receivers;
+  for (const table of ['outbox', 'undelivered'] as const)
+    for (const key of state.tables[table].rows.keys())
+      if (tombstones.has(parseKey(key).receiver)) erase(state, table, key);
+  return [];
+}

@@ -1,0 +1,35 @@
+/** Sends notifications to receivers outside the cluster. */
+import type { NotifyFormat, Occurrence } from '../records/automation/notifications.ts';
+
+export interface NotifyTarget {
+  /** The complete address. It is a secret, and must not appear in any error or log line. */
+  readonly url: string;
+  readonly format: NotifyFormat;
+}
+
+export interface Notification extends Occurrence {
+  /** 32 hex digits. A notification that is sent again has the same ID, whichever node sends it. */
+  readonly id: string;
+  /** The name of the cluster. */
+  readonly cluster: string;
+}
+
+export type SendResult =
+  | { readonly type: 'delivered' }
+  /** A later attempt may succeed. `afterMs` is the delay that the receiver requested, if any. */
+  | { readonly type: 'retry'; readonly error: string; readonly afterMs?: number }
+  /** Sending the notification again would not help. */
+  | { readonly type: 'refused'; readonly error: string };
+
+export interface Notifier {
+  /**
+   * Makes one attempt. It never throws, and calls `done` at most once, in a later turn. The caller
+   * enforces the time limit.
+   * @returns A function that aborts the attempt.
+   */
+  send(
+    target: NotifyTarget,
+    notification: Notification,
+    done: (result: SendResult) => void,
+  ): () => void;
+}

@@ -1,0 +1,117 @@
+/** Declares notifications and their receivers. */
+import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
+import { ADDRESS_LENGTH_MAX, NAME_LENGTH_MAX, NOTIFICATION_TEXT_LENGTH_MAX } from '../limits.ts';
+import { choice, flag, optional, struct, text, values, whole, type Infer } from '../shape.ts';
+
+/** The events of a run. A pipeline may subscribe to these. */
+export const runEventNames = ['failure', 'success', 'recovery', 'approval', 'unplaceable'] as const;
+/** The events of the cluster. Only receivers of the cluster may subscribe to these. */
+export const clusterEventNames = ['offline', 'stalled', 'disk-full'] as const;
+export const eventNames = [...runEventNames, ...clusterEventNames] as const;
+export type EventName = (typeof eventNames)[number];
+
+export const notifyFormats = ['json', 'ntfy', 'slack', 'email'] as const;
+export type NotifyFormat = (typeof notifyFormats)[number];
+
+const name = text(NAME_LENGTH_MAX);
+const detail = text(NOTIFICATION_TEXT_LENGTH_MAX);
+const count = whole(0, Number.MAX_SAFE_INTEGER);
+const format = choice(...notifyFormats);
+
+/** A receiver that a pipeline lists under `notify`. */
+export const runReceiver = struct({
+  /** The address. The leader replaces each `${{ secrets.NAME }}` in it just before sending. */
+  url: text(ADDRESS_LENGTH_MAX, 1),
+  format,
+  on: values(choice(...runEventNames), runEventNames.length),
+});
+export type RunReceiver = Infer<typeof runReceiver>;
+
+/** A row of the table `receivers`. */
+export const receiverValue = struct({
+  /** The address, encrypted with the cluster key. */
+  sealed: text(10 * ADDRESS_LENGTH_MAX, 1),
+  /** The part of the address that is safe to show. */
+  display: name,
+  format,
+  on: values(choice(...eventNames), eventNames.length),
+  /** Restricts the events of runs to the pipeline with this name. It is '' for all pipelines. */
+  pipeline: name,
+  by: text(AUDIT_TEXT_LENGTH_MAX),
+});
+
+/** What happened. A text that does not apply is ''. */
+export const occurrence = struct({
+  /**
+   * `replaced` means that a newer run replaced a run that was waiting behind an approval, and goes
+   * to the subscribers of `approval`. `test` is sent on request.
+   */
+  event: choice(...eventNames, 'replaced', 'test'),
+  /** When it happened, in wall-clock ms. */
+  at: count,
+  run: optional(
+    struct({
+      id: name,
+      shortId: name,
+      pipeline: name,
+      /** The name of the trigger that started the run. */
+      trigger: name,
+      startedBy: name,
+      /** A summary of the parameters, such as `env=prod, version=3`. */
+      params: detail,
+      /** The time since the run was submitted. */
+      durationMs: count,
+    }),
+  ),
+  /** The module that failed, waits for an approval, or cannot be placed. */
+  module: detail,
+  /** The step that failed. */
+  step: detail,
+  /** The node that ran the module, is offline, has a full disk, or reports the stall. */
+  node: name,
+  /** Why the run failed, the question of an approval, or the details of any other event. */
+  reason: detail,
+  /** The error of the failed module. */
+  error: optional(struct({ code: name, message: detail })),
+  /** The last lines of the failed module's log. */
+  lastLines: detail,
+  /** For `failure` and `recovery`, the number of consecutive failed runs. Otherwise 0. */
+  failures: count,
+  /** For `replaced`, the ID of the run that holds the concurrency group. */
+  holder: name,
+});
+export type Occurrence = Infer<typeof occurrence>;
+
+/** A row of the table `outbox`: a notification that is owed to one receiver. */
+export const owedValue = struct({
+  /** Identifies the receiver: the ID of its row, or a digest of `listed`. */
+  receiver: name,
+  /** The receiver's name in the table `receivers`, or '' if the pipeline lists it. */
+  name,
+  listed: optional(runReceiver),
+  occurrence,
+});
+export type Owed = Infer<typeof owedValue>;
+
+/** A row of the table `streaks`: the latest runs of a pipeline or trigger have failed. */
+export const streakValue = struct({
+  failures: count,
+  /** When a failure was last reported, in wall-clock ms. */
+  reportedAt: count,
+});
+
+/** A row of the table `undelivered`: the latest delivery to a receiver did not succeed. */
+export const undeliveredValue = struct({
+  /** The receiver's name, or '' if a pipeline lists it. */
+  name,
+  /** The pipeline that lists the receiver, or ''. */
+  pipeline: name,
+  display: name,
+  error: detail,
+  /** Whether the leader has given up on the latest notification. */
+  isFinal: flag,
+  /** The number of notifications that were given up. */
+  failed: count,
+  /** The number of notifications that were dropped because the outbox was full. */
+  dropped: count,
+});
