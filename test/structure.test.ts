@@ -9,7 +9,16 @@ const FILES_PER_DIRECTORY_MAX = 30;
 
 /** Subdirectories, lowest first. A file may import only from its own layer and from lower ones. */
 const layers = {
-  'src/core/cell': ['spec', 'tables', 'state', 'cache', 'rules', 'snapshot', 'merge'],
+  'src/core/cell': [
+    'spec',
+    'tables',
+    'state',
+    'cache',
+    'notifications',
+    'rules',
+    'snapshot',
+    'merge',
+  ],
   'src/io/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':
     'text expressions params fields git files reusable check print compile import'.split(' '),

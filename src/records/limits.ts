@@ -87,5 +87,18 @@ export const DESCRIPTION_LENGTH_MAX = 1_000;
  */
 export const OFFLINE_NODES_MAX = 256;
 
+/** Receivers of notifications in the cluster. @limit cluster */
+export const RECEIVERS_MAX = 100;
+/** Receivers of notifications in one pipeline. @limit pipeline */
+export const RECEIVERS_PER_RUN_MAX = 10;
+/** The address of a receiver of notifications. @limit cluster */
+export const ADDRESS_LENGTH_MAX = 2000;
+/** Undelivered notifications for one receiver. The oldest are dropped. @limit cluster */
+export const OWED_PER_RECEIVER_MAX = 500;
+/** Undelivered notifications in the cluster. The oldest are dropped. @limit cluster */
+export const OWED_MAX = 2000;
+/** Each text in a notification, such as the last lines of a log. @limit cluster */
+export const NOTIFICATION_TEXT_LENGTH_MAX = 1000;
+
 /** The maximum length of a recorded git branch or tag, which is that of a path. */
 export const GIT_NAME_LENGTH_MAX = 4096;

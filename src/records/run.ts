@@ -20,6 +20,7 @@ import {
   type Infer,
 } from './shape.ts';
 import { scriptOf } from './actions.ts';
+import { runReceiver } from './automation/notifications.ts';
 
 export const runPolicy = struct({
   /**
@@ -130,6 +131,8 @@ export const runRest = struct({
   paths: added(5, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
   /** Whether nodes keep the working directories of failed modules. It is no part of cache keys. */
   keepFailed: added(5, flag),
+  /** The receivers that are notified of this run, besides those of the cluster. */
+  notify: added(5, list(runReceiver, limits.RECEIVERS_PER_RUN_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -4,8 +4,20 @@
  */
 import { tokenValue } from './access.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
-import { CPU_PER_MODULE_MAX, NAME_LENGTH_MAX, OFFLINE_NODES_MAX } from './limits.ts';
+import {
+  CPU_PER_MODULE_MAX,
+  NAME_LENGTH_MAX,
+  OFFLINE_NODES_MAX,
+  OWED_MAX,
+  RECEIVERS_MAX,
+} from './limits.ts';
 import { flag, struct, text, whole, type StructShape } from './shape.ts';
+import {
+  owedValue,
+  receiverValue,
+  streakValue,
+  undeliveredValue,
+} from './automation/notifications.ts';
 
 export interface TableDefinition {
   /**
@@ -82,6 +94,29 @@ export const tables = {
     keysMax: SECRETS_MAX,
     isPrivate: true,
     sealedFields: ['sealed'],
+  },
+  receivers: {
+    kind: 'object',
+    key: 'receiver name',
+    value: receiverValue,
+    keysMax: RECEIVERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes the next three tables (`core/cell/notifications`). */
+  outbox: {
+    kind: 'object',
+    key: 'receiver id and notification id',
+    value: owedValue,
+    keysMax: OWED_MAX,
+    isPrivate: true,
+  },
+  streaks: { kind: 'object', key: 'digest', value: streakValue, keysMax: 10_000, isPrivate: true },
+  undelivered: {
+    kind: 'object',
+    key: 'receiver id',
+    value: undeliveredValue,
+    keysMax: 2 * RECEIVERS_MAX,
+    isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 

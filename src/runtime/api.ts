@@ -44,10 +44,12 @@ import type {
   CacheView,
 } from './api/cluster.ts';
 import type { LogEvent, LogOptions } from './api/logs.ts';
+import type { NotificationsApi } from './api/notifications.ts';
 
 export type * from './api/cluster.ts';
 export type * from './api/events.ts';
 export type * from './api/logs.ts';
+export type * from './api/notifications.ts';
 export type * from './api/queue.ts';
 export type * from './api/requests.ts';
 export type * from './api/runs.ts';
@@ -58,6 +60,8 @@ export type * from './api/runs.ts';
  * REQUEST_TOO_LARGE.
  */
 export interface NodeApi {
+  /** Manages the receivers of notifications. */
+  readonly notifications?: NotificationsApi;
   /** Returns the state of the cluster, as seen by this node. */
   status(): ClusterStatus;
   /**

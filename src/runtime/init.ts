@@ -24,6 +24,7 @@ import type { Compressor } from '../ports/compressor.ts';
 import type { Disk } from '../ports/disk.ts';
 import type { Executor } from '../ports/executor.ts';
 import type { EnsureOff } from '../ports/fencing.ts';
+import type { Notifier, NotifyTarget } from '../ports/notifier.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { Random } from '../ports/random.ts';
 import type { Sealer } from '../ports/sealer.ts';
@@ -60,6 +61,8 @@ export interface NodePorts {
    * its capabilities.
    */
   readonly toolFinder?: ToolFinder;
+  /** Sends notifications. If it is undefined, every delivery by this node fails. */
+  readonly notifier?: Notifier;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as
@@ -146,6 +149,8 @@ export interface NodeRuntimeInit {
    * @default 10 GiB
    */
   readonly cacheQuotaBytes?: number;
+  /** Where this node reports a stalled cluster, besides the receivers in its copy of the log. */
+  readonly stallTarget?: NotifyTarget;
   /** Observation points for the simulator's checkers; absent in production. */
   readonly probe?: Probe;
   /**

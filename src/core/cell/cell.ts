@@ -7,6 +7,8 @@ import { assert, unreachable } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';
 import { importChunk } from './merge/import.ts';
+import { alert } from './notifications/causes.ts';
+import { notified } from './notifications/outbox.ts';
 import { audit } from './rules/audit.ts';
 import { checkpoint } from './rules/checkpoints.ts';
 import { claimBatch, release } from './rules/claims.ts';
@@ -220,6 +222,10 @@ function applyFounded(
       return remove(state, command);
     case 'audit':
       return audit(state, command.changes);
+    case 'notified':
+      return notified(state, command);
+    case 'alert':
+      return alert(state, command);
     default:
       return unreachable(command);
   }

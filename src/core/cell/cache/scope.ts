@@ -59,6 +59,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'concurrency',
   'resumes',
   'paths',
+  'notify',
   'keepFailed',
   // The compiler writes the facts that a module uses into its expressions.
   'git',

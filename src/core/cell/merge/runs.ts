@@ -7,6 +7,7 @@ import { forgetResultsOf } from '../rules/cache.ts';
 import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
 import { raiseFences } from './fences.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
+import { notifyRunEnded } from '../notifications/causes.ts';
 import { producersOf } from '../state/foreach.ts';
 import { lastTurn } from '../state/groups.ts';
 import { setOrigins } from '../state/lineage.ts';
@@ -111,7 +112,10 @@ function replace(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   const before = own.modules.map(({ phase }) => phase);
   if (!isRunFinal(own.phase)) {
     const ending: CellEvent[] = [];
+    // The run has succeeded, so a failure that it was cleaning up after must not be notified.
+    if (own.flow !== null) own.flow.ending = null;
     cancelRun(state, own, '', ending, false);
+    notifyRunEnded(state, other);
     for (const event of ending)
       if (event.type === 'runFinal') events.push({ ...event, phase: other.phase });
       else if (event.type === 'claimEnded') events.push({ ...event, why: 'superseded' });

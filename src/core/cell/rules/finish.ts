@@ -27,6 +27,7 @@ import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../s
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/groups.ts';
+import { notifyRunEnded } from '../notifications/causes.ts';
 import { recordDeferred } from './foreign-results.ts';
 import { ownFailure } from './outcome.ts';
 import { titleInLog } from '../state/item-names.ts';
@@ -607,6 +608,7 @@ function endRun(
   writable.reason = clip(reason, REASON_LENGTH_MAX);
   Object.assign(writable, { paused: null, pauses: null, legacyKeyPrefix: '', turn: 0 });
   writable.waves = null;
+  notifyRunEnded(state, run);
   if (run.flow !== null) forgetFlow(run);
   run.unconfirmed.clear();
   const hasNewResults = run.deferred !== null && recordDeferred(state, run);

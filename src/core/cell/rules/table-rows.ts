@@ -9,6 +9,7 @@ import {
 } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { forgetRemovedReceivers } from '../notifications/outbox.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
@@ -130,6 +131,9 @@ const views: Partial<Record<TableName, View>> = {
     if (events.length > 0) lowerAllMemory(state);
     return events;
   },
+  receivers: forgetRemovedReceivers,
+  outbox: forgetRemovedReceivers,
+  undelivered: forgetRemovedReceivers,
   pauses(state) {
     const wasOn = state.queuePaused !== null;
     state.queuePaused = pauseOf(state.tables.pauses);

@@ -322,5 +322,25 @@ export function commandShape(parts: CommandParts) {
     delete: struct({ now: time, table: name, key: name, row: name, write }),
     /** Adds entries to the audit log. */
     audit: struct({ now: time, changes: list(change, AUDIT_BATCH_MAX) }),
+    /** Records the result of an attempt to deliver the notification with this key in `outbox`. */
+    notified: struct({
+      now: time,
+      key: name,
+      result: choice('delivered', 'retrying', 'failed'),
+      error: reason,
+    }),
+    /**
+     * Adds notifications for something that only the leader observes. `run` applies to
+     * `unplaceable`, and `occasion` distinguishes the other events.
+     */
+    alert: struct({
+      now: time,
+      event: choice('offline', 'disk-full', 'unplaceable'),
+      occasion: reason,
+      run,
+      module: reason,
+      node: name,
+      reason,
+    }),
   });
 }

@@ -11,6 +11,21 @@ export const cellMutants = [
       'A deletion from a replicated table leaves no tombstone, so a merge brings the row back.',
   },
   {
+    name: 'notification-id-of-cell',
+    rule: 'notifications',
+    breaks: 'The ID of a notification depends on the cell, so partitioned cells use different IDs.',
+  },
+  {
+    name: 'failed-delivery-hidden',
+    rule: 'notifications',
+    breaks: 'A notification is given up without recording a delivery problem.',
+  },
+  {
+    name: 'cancel-notified',
+    rule: 'notifications',
+    breaks: 'A cancelled run is notified as a failure.',
+  },
+  {
     name: 'offline-nodes-forgotten',
     rule: 'merges: tables',
     breaks: 'A node is no longer listed once its session has ended.',

@@ -105,6 +105,7 @@ const features: readonly VersionedFeature[] = [
     name: "an expression in `outputs`, or a part of a file item's path",
     usage: ofModules((module) => (usesItemPaths(module) ? true : undefined)),
   },
+  { since: 5, name: '`notify`', usage: ({ notify }) => notify },
   { since: 5, name: '`--resume`', usage: ({ resumes }) => resumes?.run },
   {
     since: 5,
