@@ -1,0 +1,144 @@
+/** Decides whether a verified delivery starts a run, and extracts what the run receives. */
+import { SkeinError } from '../../errors.ts';
+import { isObjectId, isRefName, splitRef } from '../../pipeline/git/ref-names.ts';
+import type { WebhookProvider, WebhookSettings } from '../../records/automation/webhook.ts';
+import type { Json } from '../../records/json.ts';
+import { isSelected } from './ref-patterns.ts';
+import { giteaHeaderOf, headerOf, type Delivery } from './signatures.ts';
+
+export interface Push {
+  /** The full name of the branch or tag. */
+  readonly ref: string;
+  /** The ID of the pushed commit, or of an annotated tag. */
+  readonly commit: string;
+}
+
+export interface WantedDelivery {
+  /** The body, without the form encoding that some senders add. */
+  readonly payload: Uint8Array;
+  readonly params: Readonly<Record<string, Json>>;
+  readonly push: Push | undefined;
+}
+
+/** A reason quotes at most this many characters from a delivery. */
+const QUOTED_LENGTH_MAX = 100;
+
+/**
+ * Returns what the run receives, or the reason why the delivery is ignored.
+ * @throws SkeinError REQUEST_INVALID, PARAM_INVALID
+ */
+export function readDelivery(
+  settings: WebhookSettings,
+  delivery: Delivery,
+): WantedDelivery | string {
+  const payload = payloadOf(delivery);
+  const json = parse(payload);
+  const event = eventOf(settings.provider, delivery, json);
+  if (event === 'ping') return 'a ping starts no run';
+  if (settings.events.length > 0 && !settings.events.includes(event))
+    return `the event ${quoted(event)} is not in \`events\` (${settings.events.join(', ')})`;
+  const push = event === 'push' ? pushOf(json) : undefined;
+  return (push && whyIgnored(push, settings)) ?? { payload, push, params: mapped(settings, json) };
+}
+
+/** GitHub and Gitea can send the JSON as the form field `payload`. */
+function payloadOf(delivery: Delivery): Uint8Array {
+  const { body } = delivery;
+  const isForm =
+    headerOf(delivery, 'content-type').startsWith('application/x-www-form-urlencoded') &&
+    textOf(body.subarray(0, 'payload='.length)) === 'payload=';
+  return isForm ? Buffer.from(new URLSearchParams(textOf(body)).get('payload')!) : body;
+}
+
+function textOf(bytes: Uint8Array): string {
+  return new TextDecoder().decode(bytes);
+}
+
+/** Returns undefined if the payload is not JSON, which matters only if a field is needed. */
+function parse(payload: Uint8Array): Json | undefined {
+  try {
+    return JSON.parse(textOf(payload)) as Json;
+  } catch {
+    return undefined;
+  }
+}
+
+function eventOf(provider: WebhookProvider, delivery: Delivery, json: Json | undefined): string {
+  const named = (path: string): string => {
+    const value = fieldOf(json, path);
+    return typeof value === 'string' ? value : '';
+  };
+  switch (provider) {
+    case 'github':
+      return headerOf(delivery, 'x-github-event');
+    case 'gitea':
+    case 'forgejo':
+      return giteaHeaderOf(delivery, 'event');
+    case 'gitlab':
+      return named('object_kind').replace(/^tag_push$/, 'push');
+    case 'standard':
+      return named('type');
+  }
+}
+
+function pushOf(json: Json | undefined): Push {
+  const ref = fieldOf(json, 'ref');
+  const commit = fieldOf(json, 'after');
+  if (typeof ref !== 'string' || !ref.startsWith('refs/') || !isRefName(ref))
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      'the `ref` of a push must be a valid full ref, such as refs/heads/main',
+    );
+  if (typeof commit !== 'string' || !isObjectId(commit))
+    throw new SkeinError('REQUEST_INVALID', 'the `after` of a push must be a full commit ID');
+  return { ref, commit };
+}
+
+function whyIgnored({ ref, commit }: Push, settings: WebhookSettings): string | undefined {
+  const { branches, tags } = settings;
+  const { branch, tag } = splitRef(ref);
+  if (branch === '' && tag === '') return `${quoted(ref)} is neither a branch nor a tag`;
+  const [what, key, patterns] =
+    tag === ''
+      ? [`the branch ${quoted(branch)}`, 'branches', branches]
+      : [`the tag ${quoted(tag)}`, 'tags', tags];
+  if (/^0+$/.test(commit)) return `${what} was deleted`;
+  if (branches.length + tags.length === 0 || isSelected(patterns, branch || tag)) return undefined;
+  return `${what} is not in \`${key}\``;
+}
+
+/** A field that is null leaves its parameter as it was registered. A missing one is an error. */
+function mapped({ params }: WebhookSettings, json: Json | undefined): Record<string, Json> {
+  const entries = Object.entries(params).flatMap(([param, path]) => {
+    const value = fieldOf(json, path);
+    if (value === null) return [];
+    const fault =
+      json === undefined ? 'cannot be read, because the payload is not JSON' : faultOf(value);
+    if (fault === undefined) return [[param, value!] as const];
+    throw new SkeinError('PARAM_INVALID', `parameter \`${param}\`: the field \`${path}\` ${fault}`);
+  });
+  return Object.fromEntries(entries);
+}
+
+function faultOf(value: Json | undefined): string | undefined {
+  if (value === undefined) return 'is not in the payload';
+  if (typeof value === 'object') return 'is a list or a map; read it from the payload file';
+  if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER)
+    return 'is a number that would be rounded; read it from the payload file';
+  return undefined;
+}
+
+/** Follows a path such as `commits.0.id`. A null on the way makes the result null. */
+function fieldOf(json: Json | undefined, path: string): Json | undefined {
+  let value = json;
+  for (const key of path.split('.')) {
+    if (value === null) return null;
+    if (typeof value !== 'object' || !Object.hasOwn(value, key)) return undefined;
+    value = (value as Readonly<Record<string, Json>>)[key];
+  }
+  return value;
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text.slice(0, QUOTED_LENGTH_MAX));
+}

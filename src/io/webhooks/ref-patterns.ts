@@ -1,0 +1,28 @@
+/** Matches the name of a branch or tag against the patterns of `branches` or `tags`. */
+
+/** The last pattern that matches decides, and one that starts with `!` excludes. */
+export function isSelected(patterns: readonly string[], name: string): boolean {
+  const last = patterns.findLast((pattern) => matches(pattern.replace(/^!/, ''), name));
+  return last !== undefined && !last.startsWith('!');
+}
+
+/**
+ * `*` matches any text without a slash, and `**` matches any text. A regular expression could take
+ * exponential time, and whoever may push chooses the name.
+ */
+function matches(pattern: string, name: string): boolean {
+  // `reached[n]` is whether the tokens so far match the first `n` characters.
+  let reached = Array.from({ length: name.length + 1 }, (_, at) => at === 0);
+  for (const token of pattern.match(/\*+|[^]/g) ?? []) {
+    const isStar = token.startsWith('*');
+    const next = [isStar && reached[0]!];
+    for (let at = 0; at < name.length; at++)
+      next.push(
+        isStar
+          ? reached[at + 1]! || (next[at]! && (token !== '*' || name[at] !== '/'))
+          : reached[at]! && name[at] === token,
+      );
+    reached = next;
+  }
+  return reached[name.length]!;
+}

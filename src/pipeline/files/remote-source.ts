@@ -1,0 +1,69 @@
+/** Provides the source files of a pipeline whose `source` names a remote repository. */
+import path from 'node:path';
+import { sourceParam } from '../../core/cell/spec/source.ts';
+import type { Json } from '../../records/json.ts';
+import { SkeinError } from '../../errors.ts';
+import { withCheckout, type Checkout, type CheckoutRequest } from '../git/remote-checkout.ts';
+import { GitFailure, isWithin, realOf } from '../git/run-git.ts';
+import type { Pipeline } from '../model.ts';
+import { quote } from '../text/problems.ts';
+import { findSource, type FoundSource } from './find-source.ts';
+import type { BlobPlace } from './param-files.ts';
+import { SourceProblem } from './source-problem.ts';
+import { putTree } from './submit-files.ts';
+
+/** What to fetch instead of the pipeline's `ref`, and how. The URL is always the pipeline's. */
+export type FetchOptions = Partial<Omit<CheckoutRequest, 'url' | 'depth'>>;
+
+/**
+ * Calls `use` with a checkout of the pipeline's remote repository.
+ * @throws SkeinError SOURCE_FETCH_FAILED
+ */
+export async function withRemoteSource<T>(
+  { remote, gitDepth = 1 }: Pipeline,
+  options: FetchOptions,
+  use: (checkout: Checkout) => Promise<T>,
+): Promise<T> {
+  const { url, ref } = remote!;
+  const request = { ref, ...options, url, depth: gitDepth };
+  try {
+    return await withCheckout(request, use);
+  } catch (error) {
+    if (!(error instanceof GitFailure)) throw error;
+    throw new SkeinError(
+      'SOURCE_FETCH_FAILED',
+      `cannot fetch ${request.commit ?? request.ref} from ${url}: ${error.message}`,
+    );
+  }
+}
+
+/**
+ * Finds the source files in a fetched checkout. A symlink in the repository must not lead a path
+ * to other files of this machine.
+ * @throws SourceProblem
+ */
+export async function findInCheckout(
+  patterns: readonly string[],
+  checkout: string,
+): Promise<FoundSource> {
+  const found = await findSource(patterns, checkout);
+  const folders = new Set(Array.from(found.files.values(), ({ file }) => path.dirname(file)));
+  for (const folder of folders)
+    if (!isWithin(realOf(folder) ?? folder, checkout))
+      throw new SourceProblem(
+        `includes ${quote(path.relative(checkout, folder))}, which a symlink places outside the repository`,
+      );
+  return found;
+}
+
+/** Returns empty source directories for a preview, which fetches nothing. */
+export async function unfetchedSources(
+  { modules }: Pipeline,
+  place: BlobPlace | undefined,
+): Promise<Record<string, Json>> {
+  if (place === undefined) return {};
+  const empty = { ...(await putTree({ files: [], folders: [] }, place)) };
+  return Object.fromEntries(
+    modules.flatMap(({ source }) => (source === null ? [] : [[sourceParam(source), empty]])),
+  );
+}

@@ -1,0 +1,152 @@
+/** Fetches one commit of a remote repository into a temporary checkout. */
+import { mkdtemp, realpath, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { GitFacts } from '../../records/run.ts';
+import { isObjectId, isRefName, splitRef } from './ref-names.ts';
+import { GitFailure, recordsOf, runGit } from './run-git.ts';
+
+export interface CheckoutRequest {
+  readonly url: string;
+  /** A branch, a tag, a full ref, a commit ID, or `HEAD` for the default branch. */
+  readonly ref: string;
+  /** The object that was pushed to `ref`, which must then be a full ref. It may have moved since. */
+  readonly commit?: string | undefined;
+  /** The number of generations of history, or 0 for all. */
+  readonly depth: number;
+  /** `USER:PASSWORD` or an access token, for an HTTP URL. */
+  readonly credentials?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Checkout {
+  readonly directory: string;
+  readonly git: GitFacts;
+}
+
+type Git = (...args: string[]) => Promise<string>;
+
+/** An HTTP transfer that makes no progress for this long is aborted. */
+const STALL_SECONDS_MAX = 60;
+
+/**
+ * Calls `use` with a checkout that exists on disk until `use` has finished.
+ * @throws GitFailure
+ */
+export async function withCheckout<T>(
+  request: CheckoutRequest,
+  use: (checkout: Checkout) => Promise<T>,
+): Promise<T> {
+  const { ref, commit, signal } = request;
+  if (!isRefName(ref) || (commit !== undefined && !isObjectId(commit)))
+    throw new GitFailure('the ref or the commit is not valid');
+  const directory = await realpath(await mkdtemp(path.join(tmpdir(), 'skein-fetch-')));
+  const env = environmentOf(request, directory);
+  const git: Git = (...args) => runGit(directory, args, { env, signal });
+  try {
+    const facts = await checkOut(git, request).catch((error: unknown) => {
+      if (!(error instanceof GitFailure) || error.isMissing) throw error;
+      const message = error.message.replace(`git failed in ${directory}: `, '');
+      throw new GitFailure(message + credentialsHint(message, request));
+    });
+    return await use({ directory, git: facts });
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function checkOut(git: Git, request: CheckoutRequest): Promise<GitFacts> {
+  const { url, depth } = request;
+  const { ref, object } =
+    request.commit === undefined
+      ? await lookUp(git, request)
+      : { ref: request.ref, object: request.commit };
+  const format = object.length === 64 ? 'sha256' : 'sha1';
+  await git('init', '--quiet', '--template=', `--object-format=${format}`);
+  const history = depth === 0 ? ['--tags'] : ['--no-tags', `--depth=${depth}`];
+  await git('fetch', '--quiet', '--no-recurse-submodules', ...history, '--', url, object);
+  const commit = (await git('rev-parse', '--verify', `${object}^{commit}`)).trim();
+  const { branch, tag } = splitRef(ref);
+  if (tag !== '') await git('update-ref', ref, object);
+  await git('checkout', '--quiet', '--detach', commit);
+  if (branch !== '') {
+    await git('update-ref', ref, commit);
+    await git('symbolic-ref', 'HEAD', ref);
+  }
+  return { branch, tag, commit, dirty: false };
+}
+
+/** Asks the remote for the full name of a ref and for the object that it points to. */
+async function lookUp(
+  git: Git,
+  { url, ref }: CheckoutRequest,
+): Promise<{ readonly ref: string; readonly object: string }> {
+  if (isObjectId(ref)) return { ref: '', object: ref };
+  const names =
+    ref === 'HEAD' || ref.startsWith('refs/') ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
+  const rows = recordsOf(await git('ls-remote', '--symref', '--', url, ...names), '\n')
+    .map((line) => line.split('\t') as [string, string])
+    .filter(([, name]) => names.includes(name));
+  const [found, other] = rows.filter(([value]) => isObjectId(value));
+  if (found === undefined)
+    throw new GitFailure(
+      ref === 'HEAD' ? 'it has no default branch' : `it has no branch or tag named ${ref}`,
+    );
+  if (other !== undefined)
+    throw new GitFailure(`${ref} is both a branch and a tag; write ${names.join(' or ')}`);
+  const target = rows.find(([value]) => value.startsWith('ref: '))?.[0].slice('ref: '.length);
+  return { ref: target ?? found[1], object: found[0] };
+}
+
+/** Settings are passed in the environment, so that they reach neither argv nor any file. */
+function environmentOf(
+  { url, credentials }: CheckoutRequest,
+  directory: string,
+): Record<string, string | undefined> {
+  const settings: (readonly [string, string])[] = [
+    ['core.hooksPath', path.join(directory, '.git', 'hooks')],
+    // The files must not depend on which machine fetched them.
+    ['core.autocrlf', 'false'],
+    ['gc.auto', '0'],
+    ['maintenance.auto', 'false'],
+    // Earlier protocols serve only the current commit of each ref.
+    ['protocol.version', '2'],
+    ['http.lowSpeedLimit', '1'],
+    ['http.lowSpeedTime', String(STALL_SECONDS_MAX)],
+  ];
+  if (credentials !== undefined) {
+    const pair = credentials.includes(':') ? credentials : `x-access-token:${credentials}`;
+    settings.push(
+      [`http.${url}.extraHeader`, `Authorization: Basic ${Buffer.from(pair).toString('base64')}`],
+      // git would send the header to the target of a redirect, too.
+      [`http.${url}.followRedirects`, 'false'],
+      ['credential.helper', ''],
+    );
+  }
+  const first = Number(process.env['GIT_CONFIG_COUNT']) || 0;
+  // Traces can contain the header, and would end up in error messages.
+  const traces = Object.keys(process.env).filter((name) =>
+    /^GIT_(?:TRACE|CURL_VERBOSE)/.test(name),
+  );
+  return {
+    ...Object.fromEntries(traces.map((name) => [name, undefined])),
+    GIT_ALLOW_PROTOCOL: 'https:http:ssh:git:file',
+    GIT_TERMINAL_PROMPT: '0',
+    GIT_CEILING_DIRECTORIES: path.dirname(directory),
+    GIT_CONFIG_COUNT: String(first + settings.length),
+    ...Object.fromEntries(
+      settings.flatMap(([key, value], at) => [
+        [`GIT_CONFIG_KEY_${first + at}`, key],
+        [`GIT_CONFIG_VALUE_${first + at}`, value],
+      ]),
+    ),
+  };
+}
+
+/** git reports a rejected or missing login as a failure to prompt for one. */
+function credentialsHint(message: string, { credentials }: CheckoutRequest): string {
+  if (!message.includes('terminal prompts disabled')) return '';
+  return credentials === undefined
+    ? ' (the server requires credentials)'
+    : ' (the server rejected the credentials)';
+}

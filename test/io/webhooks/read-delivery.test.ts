@@ -1,0 +1,103 @@
+/** Goal: a delivery starts a run only if the filters accept it, and gives it only declared data. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { readDelivery } from '../../../src/io/webhooks/read-delivery.ts';
+import { isSelected } from '../../../src/io/webhooks/ref-patterns.ts';
+import type { WebhookSettings } from '../../../src/records/automation/webhook.ts';
+
+const plain: WebhookSettings = {
+  provider: 'github',
+  secret: 'HOOK',
+  events: [],
+  branches: [],
+  tags: [],
+  payload: '',
+  params: {},
+  runsMax: 1,
+};
+const after = 'a'.repeat(40);
+
+function read(settings: Partial<WebhookSettings>, json: unknown, event = 'push') {
+  const body = Buffer.from(JSON.stringify(json));
+  return readDelivery({ ...plain, ...settings }, { headers: { 'x-github-event': event }, body });
+}
+
+function outcome(...args: Parameters<typeof read>): string {
+  const result = read(...args);
+  return typeof result === 'string' ? result : 'run';
+}
+
+test('pings, other events, other refs and deletions are ignored with a reason', () => {
+  const main = { ref: 'refs/heads/main', after };
+  const tag = { ref: 'refs/tags/v1', after };
+  assert.deepEqual(
+    [
+      outcome({}, {}, 'ping'),
+      outcome({}, {}, 'issues'),
+      outcome({ events: ['push'] }, {}, 'issues'),
+      outcome({}, { ...main, after: '0'.repeat(40) }),
+      outcome({}, { ref: 'refs/notes/commits', after }),
+      outcome({}, tag),
+      outcome({ branches: ['main'] }, main),
+      outcome({ branches: ['**'] }, tag),
+      outcome({ tags: ['v*'] }, main),
+      outcome({ provider: 'gitlab', events: ['push'] }, { ...tag, object_kind: 'tag_push' }, ''),
+    ],
+    [
+      'a ping starts no run',
+      'run',
+      'the event "issues" is not in `events` (push)',
+      'the branch "main" was deleted',
+      '"refs/notes/commits" is neither a branch nor a tag',
+      'run',
+      'run',
+      'the tag "v1" is not in `tags`',
+      'the branch "main" is not in `branches`',
+      'run',
+    ],
+  );
+});
+
+test('a push with an invalid ref or commit is refused', () => {
+  for (const ref of ['main', '--all', 'refs/heads/a:b', 'refs/heads/../x', 'refs/heads/a\nb', 1])
+    assert.throws(() => read({}, { ref, after }), /valid full ref/);
+  for (const commit of ['HEAD', 'abc123', `${after}\n`, null])
+    assert.throws(() => read({}, { ref: 'refs/heads/a', after: commit }), /full commit ID/);
+});
+
+test('patterns match as in GitHub Actions, and quickly', () => {
+  const names = ['main', 'release/1', 'release/1/fix', 'release/old', 'mainly', 'v1x0', 'v1.0'];
+  const selected = (...patterns: string[]) => names.filter((name) => isSelected(patterns, name));
+  assert.deepEqual(selected('main', 'v1.*'), ['main', 'v1.0']);
+  assert.deepEqual(selected('release/*'), ['release/1', 'release/old']);
+  assert.deepEqual(selected('release/**', '!**/old'), ['release/1', 'release/1/fix']);
+  assert.deepEqual(selected('*', '!main*', 'mainly'), ['mainly', 'v1x0', 'v1.0']);
+  assert.equal(isSelected([`${'*a'.repeat(50)}b`], 'a'.repeat(1000)), false);
+});
+
+test('only mapped fields become parameters, and a missing one is refused', () => {
+  const json = { list: [{ id: 7 }], none: null, big: 2 ** 60, other: 'x' };
+  const paramsOf = (path: string) => {
+    const result = read({ params: { p: path } }, json, 'issues');
+    return typeof result === 'string' ? result : result.params;
+  };
+  assert.deepEqual(paramsOf('list.0.id'), { p: 7 });
+  assert.deepEqual(paramsOf('none.id'), {});
+  for (const path of ['lost', 'constructor', 'other.length'])
+    assert.throws(() => paramsOf(path), /is not in the payload/);
+  assert.throws(() => paramsOf('list'), /is a list or a map/);
+  assert.throws(() => paramsOf('big'), /would be rounded/);
+});
+
+test('a payload that is sent as a form is decoded', () => {
+  const payload = JSON.stringify({ ref: 'refs/heads/a+b&c', after });
+  const result = readDelivery(plain, {
+    headers: { 'x-github-event': 'push', 'content-type': 'application/x-www-form-urlencoded' },
+    body: Buffer.from(new URLSearchParams({ payload }).toString()),
+  });
+  assert.deepEqual(result, {
+    payload: Buffer.from(payload),
+    params: {},
+    push: { ref: 'refs/heads/a+b&c', commit: after },
+  });
+});

@@ -1,0 +1,142 @@
+/** Goal: a remote `source` gives a run exactly one commit of the pipeline's URL, and leaks nothing. */
+import assert from 'node:assert/strict';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { symlinkSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
+import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
+import { isRefName } from '../../../src/pipeline/git/ref-names.ts';
+import { withCheckout } from '../../../src/pipeline/git/remote-checkout.ts';
+import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { checkout, commit, git, home, skip, write } from './checkout.ts';
+
+async function compiled(source: object, directory: string, options: CompileOptions = {}) {
+  const text = JSON.stringify({ source, modules: { a: { run: 'true' } } });
+  const pipeline = await loadPipeline({ text, directory });
+  return compileRun(pipeline, {}, { place: new DryRunUploads(), ...options });
+}
+
+test(
+  '`ref` is a branch, a tag or a commit, and a push names its own commit [full]',
+  { skip },
+  async (t) => {
+    const folder = await home(t);
+    const url = checkout(folder, 'remote', { a: '1' });
+    const first = git(url, 'rev-parse', 'HEAD');
+    git(url, 'tag', '-am', 'One', 'v1');
+    commit(url, { a: '2' });
+    const second = git(url, 'rev-parse', 'HEAD');
+    const facts = async (ref?: string, options?: CompileOptions) =>
+      Object.values((await compiled({ git: url, ref }, folder, options)).git!);
+    assert.deepEqual(await facts(), ['main', '', second, false]);
+    assert.deepEqual(await facts('v1'), ['', 'v1', first, false]);
+    assert.deepEqual(await facts(first), ['', '', first, false]);
+    const fetch = { ref: 'refs/heads/main', commit: first };
+    assert.deepEqual(await facts('other', { fetch }), ['main', '', first, false]);
+    await assert.rejects(facts('other'), { code: 'SOURCE_FETCH_FAILED', message: /named other/ });
+    await assert.rejects(facts('main', { fetch: { ...fetch, commit: 'f'.repeat(40) } }), {
+      code: 'SOURCE_FETCH_FAILED',
+    });
+    git(url, 'tag', 'main');
+    await assert.rejects(facts('main'), /both a branch and a tag/);
+  },
+);
+
+test('a preview fetches nothing', async (t) => {
+  const folder = await home(t);
+  const spec = await compiled({ git: path.join(folder, 'none') }, folder, { isOnlySeen: true });
+  assert.equal(spec.modules.length, 1);
+});
+
+test('a symlink in the repository cannot select other files [full]', { skip }, async (t) => {
+  const folder = await home(t);
+  write(folder, { 'private/src/key': 'key' });
+  const url = checkout(folder, 'remote', { a: '1' });
+  symlinkSync(path.join(folder, 'private'), path.join(url, 'app'));
+  git(url, 'add', 'app');
+  git(url, 'commit', '-qm', 'Link');
+  for (const paths of ['.', 'app/src', 'app/src/key'])
+    await assert.rejects(compiled({ git: url, paths }, folder), /outside/, paths);
+});
+
+/** Serves the repositories in a directory with git's own CGI program, to clients with a password. */
+async function serve(t: TestContext, root: string, login: string): Promise<string> {
+  const server = createServer((request, response) => {
+    const { pathname, search } = new URL(request.url!, 'http://127.0.0.1');
+    if (pathname.startsWith('/moved'))
+      return void response.writeHead(301, { location: `/remote/info/refs${search}` }).end();
+    if (request.headers.authorization !== `Basic ${btoa(login)}`)
+      return void response.writeHead(401, { 'www-authenticate': 'Basic realm="git"' }).end();
+    const env = {
+      ...process.env,
+      GIT_PROJECT_ROOT: root,
+      GIT_HTTP_EXPORT_ALL: '1',
+      GIT_PROTOCOL: String(request.headers['git-protocol']),
+      PATH_INFO: pathname,
+      QUERY_STRING: search.slice(1),
+      REQUEST_METHOD: request.method,
+      CONTENT_TYPE: request.headers['content-type'],
+    };
+    const cgi = execFile('git', ['http-backend'], { env, encoding: 'latin1' }, (_error, output) => {
+      const type = /^Content-Type: (.*)/m.exec(output)![1];
+      response.writeHead(200, { 'content-type': type });
+      response.end(output.slice(output.indexOf('\r\n\r\n') + 4), 'latin1');
+    });
+    request.pipe(cgi.stdin!.on('error', () => undefined));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test(
+  'credentials reach the server, but no argument, file or message [full]',
+  { skip },
+  async (t) => {
+    const folder = await home(t);
+    checkout(folder, 'remote', { a: '1' });
+    const login = 'x-access-token:hunter2hunter2';
+    const base = await serve(t, folder, login);
+    const real = execFileSync('sh', ['-c', 'command -v git'], { encoding: 'utf8' }).trim();
+    write(folder, { 'bin/git': `#!/bin/sh\necho "$@" >> ${folder}/argv\nexec ${real} "$@"\n` });
+    execFileSync('chmod', ['+x', `${folder}/bin/git`]);
+    const before = process.env;
+    const tracing = { GIT_TRACE_CURL: `${folder}/trace`, GIT_TRACE_REDACT: '0' };
+    process.env = { ...before, ...tracing, PATH: `${folder}/bin:${before['PATH']}` };
+    t.after(() => void (process.env = before));
+    const fetched = (name: string, credentials?: string) =>
+      withCheckout(
+        { url: `${base}/${name}`, ref: 'main', depth: 1, credentials },
+        async ({ directory }) =>
+          spawnSync('grep', [
+            '-rlF',
+            '-e',
+            'hunter2',
+            '-e',
+            btoa(login),
+            directory,
+            folder,
+          ]).stdout.toString(),
+      );
+    assert.equal(await fetched('remote', 'hunter2hunter2'), '');
+    assert.equal(await fetched('remote', login), '');
+    await assert.rejects(fetched('remote'), /requires credentials/);
+    await assert.rejects(fetched('remote', 'wrong'), /rejected the credentials/);
+    await assert.rejects(fetched('moved', login), /301/);
+  },
+);
+
+test('ref names are judged as git judges them [full]', { skip }, () => {
+  const names = 'a a/b ü a.b a@b a..b a/.b a.lock a. a/ /a a//b a~ a^ a:b a? a* a[ a\\b a@{b';
+  for (const name of [...names.split(' '), 'a b', 'a\tb', ''])
+    assert.equal(
+      isRefName(name),
+      spawnSync('git', ['check-ref-format', `refs/heads/${name}`]).status === 0,
+      name,
+    );
+  assert.equal(isRefName('--upload-pack=x'), false);
+});
