@@ -20,6 +20,7 @@ export type {
   RetryDefinition,
   ScheduleDefinition,
   TriggersDefinition,
+  WebhookDefinition,
   StepDefinition,
   RetryEnd,
   Size,

@@ -203,7 +203,31 @@ export interface ScheduleDefinition {
   readonly timezone?: string;
 }
 
+export interface WebhookDefinition {
+  /** Who sends the deliveries. `standard` is any sender of Standard Webhooks. */
+  readonly provider: 'github' | 'gitlab' | 'gitea' | 'forgejo' | 'standard';
+  /** The name of the secret that deliveries are verified with. */
+  readonly secret: string;
+  /** The events that start a run. */
+  readonly events?: string | readonly string[];
+  /** Patterns for the branches whose pushes start a run. */
+  readonly branches?: string | readonly string[];
+  /** Patterns for the tags whose pushes start a run. */
+  readonly tags?: string | readonly string[];
+  /** The `file` parameter that receives the body of the delivery. */
+  readonly payload?: string;
+  /** The path of a payload field, such as `pusher.name`, by the parameter that receives it. */
+  readonly params?: Readonly<Record<string, string>>;
+  /**
+   * Refuses deliveries while the trigger has this many unfinished runs.
+   * @default 100
+   */
+  readonly 'max-runs'?: number;
+}
+
 export interface TriggersDefinition {
+  /** Starts a run for each signed request to `/hooks/NAME` on any node. */
+  readonly webhook?: WebhookDefinition;
   /** The times at which a run starts. A string is a cron expression in UTC. */
   readonly schedule?: string | ScheduleDefinition | readonly (string | ScheduleDefinition)[];
   /**
@@ -518,7 +542,9 @@ export interface PipelineDefinition<
     | readonly string[]
     | {
         readonly paths?: string | readonly string[];
-        readonly git?: boolean;
+        readonly git?: boolean | string;
+        readonly ref?: string;
+        readonly secret?: string;
         readonly depth?: number;
       };
   /**

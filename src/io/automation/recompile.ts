@@ -4,20 +4,11 @@
  */
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { compileRun } from '../../pipeline/compile/compile.ts';
-import {
-  attachedFilesOf,
-  paramsForRerun,
-  withOrigin,
-  type AttachedFiles,
-} from '../../pipeline/compile/origin.ts';
-import type { BlobPlace } from '../../pipeline/files/param-files.ts';
-import { checkMissingSources } from '../../pipeline/files/missing-sources.ts';
-import { foundSource, putSource } from '../../pipeline/files/submit-source.ts';
+import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
+import { attachedFilesOf, paramsForRerun, withOrigin } from '../../pipeline/compile/origin.ts';
+import type { RemoteSource } from '../../pipeline/fields/pipeline/remote-source.ts';
+import type { FetchOptions } from '../../pipeline/files/remote-source.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
-import type { Pipeline } from '../../pipeline/model.ts';
-import type { CacheHints } from '../../records/module.ts';
-import type { GitFacts } from '../../records/run.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { textOfRun } from '../http/routes/run-origin.ts';
 
@@ -29,13 +20,10 @@ export interface Changes {
    */
   readonly params?: Readonly<Record<string, Json>>;
   /**
-   * A directory on this node that stands for the directory of the pipeline file. The pipeline's
-   * `source` patterns select files in it, which replace the registered source files. The pipeline
-   * and its bundles stay as they were registered.
+   * Says how to fetch a remote `source`. The pipeline and its bundles stay as they were registered.
+   * @default fetch the pipeline's `ref` without credentials
    */
-  readonly sourceDirectory?: string;
-  /** The values of `git.*`, if they differ from the registered ones. */
-  readonly git?: GitFacts;
+  readonly fetch?: (remote: RemoteSource) => Promise<FetchOptions>;
 }
 
 /**
@@ -45,7 +33,7 @@ export interface Changes {
 export async function recompile(
   spec: RunSpec,
   placeholders: readonly string[],
-  { params = {}, sourceDirectory, git }: Changes,
+  { params = {}, fetch }: Changes,
   blobs: NodeBlobs,
 ): Promise<RunSpec> {
   const text = await textOfRun(spec, blobs);
@@ -63,38 +51,12 @@ export async function recompile(
     ...Object.fromEntries(registered.filter(([name]) => !placeholders.includes(name))),
     ...params,
   };
-  const attached = { ...attachedFilesOf(spec), ...(git && { git }) };
-  const beside =
-    sourceDirectory === undefined
-      ? attached
-      : await withSource(attached, pipeline, sourceDirectory, blobs);
-  const options = { place: blobs, directory: null, beside, trigger: 'deferred' } as const;
-  return withOrigin(await compileRun(pipeline, given, options), pipeline, given, blobs);
-}
-
-/** What is known about source files that were not searched: they may read anything. */
-const UNKNOWN_SOURCE: Omit<CacheHints, 'itemDigests' | 'listParams'> = {
-  reads: ['params', 'index', 'name', 'list'],
-  pipelineFile: '',
-  sourceDigest: '',
-};
-
-async function withSource(
-  attached: AttachedFiles,
-  pipeline: Pipeline,
-  directory: string,
-  place: BlobPlace,
-): Promise<AttachedFiles> {
-  const located = { ...pipeline, origin: { ...pipeline.origin, directory } };
-  const found = await foundSource(located);
-  checkMissingSources(located, found);
-  // The registered hints have the digest of the old files, which must not reach a cache key.
-  const hints = Object.entries(attached.cacheHints ?? {}).map(
-    ([module, old]) => [module, { ...old, ...UNKNOWN_SOURCE }] as const,
-  );
-  return {
-    ...attached,
-    sources: await putSource(located, found, place),
-    cacheHints: Object.fromEntries(hints),
+  const options: CompileOptions = {
+    place: blobs,
+    directory: null,
+    beside: attachedFilesOf(spec),
+    trigger: 'deferred',
+    ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
   };
+  return withOrigin(await compileRun(pipeline, given, options), pipeline, given, blobs);
 }

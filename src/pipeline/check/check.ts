@@ -129,7 +129,14 @@ export function checkPipeline(
         },
       );
   for (const [name, { pipeline: part, file, span }] of parts)
-    if (part.gitDepth !== undefined && pipeline.gitDepth === undefined)
+    if (
+      part.remote !== undefined &&
+      JSON.stringify(part.remote) !== JSON.stringify(pipeline.remote)
+    )
+      problems.add(span, `module ${quote(name)}: ${quote(file)} fetches other source files`, {
+        hint: 'move its `source` to this pipeline; all modules of a run share the same source files',
+      });
+    else if (part.gitDepth !== undefined && pipeline.gitDepth === undefined)
       problems.add(span, `module ${quote(name)}: ${quote(file)} needs \`.git\``, {
         hint: 'set `git: true` in the `source` of this pipeline; all modules of a run share the same source files',
       });

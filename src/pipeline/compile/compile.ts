@@ -16,6 +16,7 @@ import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import { bundleWithin, type Bundle } from '../files/bundle.ts';
 import { checkMissingSources } from '../files/missing-sources.ts';
+import { unfetchedSources, withRemoteSource, type FetchOptions } from '../files/remote-source.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 import {
   pathsOfFiles,
@@ -61,6 +62,11 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    */
   readonly trigger?: TriggerFacts | 'deferred' | undefined;
   /**
+   * Fetches a remote `source` even if `beside` has source files.
+   * @default fetch the pipeline's `ref`, unless the run is a preview or has `beside`
+   */
+  readonly fetch?: FetchOptions;
+  /**
    * The modules or items to run, together with their dependencies.
    * @default all
    */
@@ -87,8 +93,25 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
 export async function compileRun(
   whole: Pipeline,
   given: Readonly<Record<string, Json>> = {},
-  { isOnlySeen = false, only = [], beside, onDoubt, ...files }: CompileOptions = {},
+  options: CompileOptions = {},
 ): Promise<RunSpec> {
+  const { beside, isOnlySeen = false, fetch } = options;
+  const isFetched = fetch !== undefined || (beside === undefined && !isOnlySeen);
+  if (whole.remote === undefined || !isFetched) return compileWith(whole, given, options);
+  return withRemoteSource(whole, fetch ?? {}, ({ directory, git }) =>
+    compileWith(whole, given, { ...options, git }, directory),
+  );
+}
+
+/** @param checkout The directory into which the remote `source` was fetched. */
+async function compileWith(
+  whole: Pipeline,
+  given: Readonly<Record<string, Json>>,
+  { isOnlySeen = false, only = [], beside, onDoubt, ...files }: CompileOptions,
+  checkout?: string,
+): Promise<RunSpec> {
+  const kept = checkout === undefined ? beside : undefined;
+  const isUnfetched = whole.remote !== undefined && checkout === undefined;
   const standIns = isOnlySeen ? placeholdersFor(whole, given) : {};
   const pipeline = onlyModules(
     expandReusableForParams(whole, { ...given, ...standIns }, standIns, onDoubt),
@@ -97,7 +120,10 @@ export async function compileRun(
   const resolved = resolveParams(pipeline, { ...given, ...standIns });
   const wanted = await findParamFiles(pipeline, resolved, given, files);
   // Report every error that can be found locally before uploading any files.
-  const source = beside === undefined ? await foundSource(pipeline, files.out) : undefined;
+  const source =
+    kept === undefined && !isUnfetched
+      ? await foundSource(pipeline, files.out, checkout)
+      : undefined;
   for (const warning of source?.warnings ?? []) onDoubt?.(`\`source\` ${warning}`);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
   const early =
@@ -114,13 +140,14 @@ export async function compileRun(
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
   const bundled = beside === undefined ? (early ?? (await bundleFiles(expanded))) : undefined;
-  const { bundles, sources } =
-    beside === undefined
-      ? {
-          bundles: await putBundles(bundled!, files.place),
-          sources: await putSource(expanded, source, files.place, files.onSource),
-        }
-      : takenFrom(beside, expanded);
+  const taken = beside && takenFrom(beside, expanded, kept !== undefined);
+  const bundles = taken?.bundles ?? (await putBundles(bundled!, files.place));
+  const sources =
+    kept !== undefined
+      ? taken!.sources
+      : isUnfetched
+        ? await unfetchedSources(expanded, files.place)
+        : await putSource(expanded, source, files.place, files.onSource);
   const paths = await pathsOfLists(expanded, wanted, files.place);
   const context: CompileContext = {
     params,
@@ -140,7 +167,7 @@ export async function compileRun(
     wanted,
     source,
     bundles: bundled,
-    earlier: beside?.cacheHints,
+    earlier: kept?.cacheHints,
     place: files.place,
   });
   const items = selectedItems(expanded, only);
@@ -201,6 +228,7 @@ async function pathsOfLists(
 function takenFrom(
   beside: AttachedFiles,
   { modules, origin }: Pipeline,
+  takesSources: boolean,
 ): { readonly bundles: Map<string, AttachedBundle>; readonly sources: Record<string, Json> } {
   const bundles = new Map<string, AttachedBundle>();
   const sources: Record<string, Json> = {};
@@ -218,7 +246,7 @@ function takenFrom(
       if (bundle === undefined) refuse(quote(file));
       else bundles.set(file, bundle);
     }
-    if (source === null) continue;
+    if (source === null || !takesSources) continue;
     const param = sourceParam(source);
     if (Object.hasOwn(beside.sources, param)) sources[param] = beside.sources[param]!;
     else refuse(source === '' ? '`source`' : `the source directory ${quote(source)}`);

@@ -25,7 +25,7 @@ const wrappers = /^(?:exec|time|command|nohup|env|sudo|[A-Za-z_]\w*=.*)$/;
 /** @throws SkeinError PIPELINE_INVALID */
 export function checkMissingSources(pipeline: Pipeline, source: FoundSource | undefined): void {
   const { directory, file, text, actionSpans } = pipeline.origin;
-  if (directory === null) return;
+  if (directory === null || (pipeline.remote !== undefined && source === undefined)) return;
   const problems = new Problems(file, text);
   for (const module of pipeline.modules) {
     const action = firstCommandOf(module.action);

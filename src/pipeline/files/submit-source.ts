@@ -7,6 +7,7 @@ import type { Pipeline } from '../model.ts';
 import { Problems, quote } from '../text/problems.ts';
 import { findSource, type FoundSource, type LocalFile } from './find-source.ts';
 import type { BlobPlace, NamedBlob } from './param-files.ts';
+import { findInCheckout } from './remote-source.ts';
 import { SourceProblem } from './source-problem.ts';
 import { withRepository } from './source-repository.ts';
 import { isIn, sourceTree } from './source-tree.ts';
@@ -18,16 +19,19 @@ export type { SourceProgress };
  * Finds the local files that the pipeline's `source` selects. Returns undefined if no module uses
  * source files.
  * @param out The directory for downloaded artifacts, which is left out.
+ * @param checkout The directory with the pipeline's remote repository, if it has one.
  * @throws SkeinError PIPELINE_INVALID
  */
 export async function foundSource(
   pipeline: Pipeline,
   out?: string,
+  checkout?: string,
 ): Promise<FoundSource | undefined> {
   const { source, origin, modules, generate } = pipeline;
   const isTaken = generate !== undefined || modules.some((module) => module.source !== null);
   if (source.length === 0 || !isTaken) return undefined;
   try {
+    if (checkout !== undefined) return await findInCheckout(source, checkout);
     return await findSource(source, origin.directory ?? '.', out);
   } catch (error) {
     if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
@@ -58,7 +62,9 @@ export async function putSource(
   const put = (files: FoundSource | undefined): Promise<Record<string, Json>> =>
     putFound(pipeline, files, place, told);
   if (found === undefined || gitDepth === undefined) return put(found);
-  if (!modules.some(({ source }) => source === ''))
+  const hasRoot = modules.some(({ source }) => source === '');
+  if (!hasRoot && pipeline.remote !== undefined) return put(found);
+  if (!hasRoot)
     return refuse(
       pipeline,
       'has `git: true`, but no module would receive `.git`',

@@ -22,7 +22,9 @@ export class GitFailure extends Error {
 
 export interface GitOptions {
   readonly input?: string;
-  readonly env?: Readonly<Record<string, string>>;
+  /** Changes to the environment. Undefined removes a variable. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly signal?: AbortSignal | undefined;
   /**
    * The encoding of input and output. `latin1` preserves the bytes of any name.
    * @default 'utf8'
@@ -37,7 +39,7 @@ export interface GitOptions {
 export function runGit(
   directory: string,
   args: readonly string[],
-  { input = '', env = {}, encoding = 'utf8' }: GitOptions = {},
+  { input = '', env = {}, encoding = 'utf8', signal }: GitOptions = {},
 ): Promise<string> {
   const inherited = Object.entries(process.env).filter(
     ([name]) => !repositoryVariables.has(name) && !/^GIT_\w+_PATHSPECS$/.test(name),
@@ -45,6 +47,7 @@ export function runGit(
   const options = {
     env: { ...Object.fromEntries(inherited), GIT_OPTIONAL_LOCKS: '0', ...env },
     encoding,
+    signal,
     maxBuffer: OUTPUT_BYTES_MAX,
     timeout: GIT_MS_MAX,
     windowsHide: true,

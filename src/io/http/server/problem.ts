@@ -32,6 +32,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   PIPELINE_INVALID: 422,
   PARAM_INVALID: 422,
   BUNDLE_FAILED: 422,
+  SOURCE_FETCH_FAILED: 502,
   OPTION_INVALID: 400,
   REQUEST_INVALID: 400,
   RUN_NOT_FOUND: 404,

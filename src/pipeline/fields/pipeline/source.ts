@@ -7,6 +7,7 @@ import { quote, type Problems } from '../../text/problems.ts';
 import { pathFault } from '../module/source.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField, type CommonSource } from './field.ts';
+import { readRemote, remoteKeys, type RemoteSource } from './remote-source.ts';
 
 const FORM = '. (the directory of the pipeline file), a path or a pattern in it, or a list of them';
 
@@ -15,6 +16,8 @@ export interface SourcePatterns {
   readonly source: readonly string[];
   /** The generations of history in the modules' `.git`, or 0 for all. Absent if they get none. */
   readonly gitDepth?: number;
+  /** The repository that the files come from. Absent if they are next to the pipeline file. */
+  readonly remote?: RemoteSource;
 }
 
 const DEPTH_MAX = 1_000_000;
@@ -29,15 +32,16 @@ const optionsType = types.map({
     default: '`.`',
   },
   git: {
-    type: types.boolean,
+    type: types.anyOf(types.boolean, types.nonEmptyText(PATTERN_LENGTH_MAX)),
     description:
-      'Adds a `.git` directory with the current branch, its history and its tags, so that git commands work.',
+      '`true` adds a `.git` directory with the current branch, its history and its tags, so that git commands work. A URL fetches the files and `.git` from that repository instead.',
     default: '`false`',
   },
+  ...remoteKeys,
   depth: {
     type: types.integer(0, DEPTH_MAX),
     description: 'Limits the history in `.git`, like `git clone --depth`. 0 means no limit.',
-    default: '`0`',
+    default: '`0`, or `1` with a URL',
   },
 });
 
@@ -54,7 +58,11 @@ export const pipelineSourceField = definePipelineField({
     if (common === undefined) return own;
     return { ...own, source: commonSource(fields, own.source, directory, common, problems) };
   },
-  toJson({ source, gitDepth }) {
+  toJson({ source, gitDepth, remote }) {
+    if (remote !== undefined) {
+      const { url, ...rest } = remote;
+      return { source: { paths: source, git: url, ...rest, depth: gitDepth ?? 1 } };
+    }
     if (gitDepth !== undefined) return { source: { paths: source, git: true, depth: gitDepth } };
     return source.length === 0 ? {} : { source };
   },
@@ -66,6 +74,12 @@ function readSource(fields: Fields, problems: Problems): SourcePatterns {
   const map = new Fields(node, '`source`', { known: types.keyNames(optionsType) }, problems);
   const source = map.get('paths') === undefined ? ['.'] : checkPatterns(map, 'paths', problems);
   const depth = map.integer('depth', { min: 0, max: DEPTH_MAX });
+  const remote = readRemote(map, problems);
+  if (remote !== undefined) {
+    if (source.some((pattern) => pattern.replace(/^!/, '').split('/').includes('..')))
+      problems.add(map.keySpan('paths'), '`source`: `paths` points outside the repository');
+    return { source, gitDepth: depth ?? 1, remote };
+  }
   if (map.flag('git') === true) return { source, gitDepth: depth ?? 0 };
   if (depth !== undefined)
     problems.add(map.keySpan('depth'), '`source`: `depth` needs `git: true`');

@@ -11,6 +11,8 @@ import type { Keys } from '../../value-types.ts';
 /** What a kind can know about the rest of the pipeline. */
 export interface TriggerReading {
   readonly params: ParamSpecs;
+  /** Whether `source` names a git URL. */
+  readonly hasRemoteSource: boolean;
   /** The directory of the pipeline file, or null if only its text is available. */
   readonly directory: string | null;
   /** The text of the pipeline file, or '' for a pipeline that was defined in TypeScript. */

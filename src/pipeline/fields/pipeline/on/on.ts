@@ -9,11 +9,14 @@ import { keysOf, type ValuesOf } from '../../registry.ts';
 import * as types from '../../value-types.ts';
 import { definePipelineField } from '../field.ts';
 import { paramsField } from '../params.ts';
+import { pipelineSourceField } from '../source.ts';
 import type { TriggerKind } from './kind.ts';
 import { scheduleKind } from './schedule.ts';
+import { webhookKind } from './webhook.ts';
 
 const triggerKinds = [
   scheduleKind,
+  webhookKind,
   // A new kind is one more line here.
 ] as const;
 const kinds: readonly TriggerKind[] = triggerKinds;
@@ -60,13 +63,17 @@ export const onField = definePipelineField({
         'What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.',
     },
   },
-  dependsOn: [paramsField],
-  read(fields, problems, { pipeline: { params }, file: { directory, text } }): PipelineTriggers {
+  dependsOn: [paramsField, pipelineSourceField],
+  read(
+    fields,
+    problems,
+    { pipeline: { params, remote }, file: { directory, text } },
+  ): PipelineTriggers {
     const node = fields.get('on');
     if (node === undefined) return {};
     if (node.kind !== 'map') return refuseEvents(fields, node) ?? {};
     const on = new Fields(node, '`on`', vocabulary, problems);
-    const reading = { params, directory, text };
+    const reading = { params, directory, text, hasRemoteSource: remote !== undefined };
     return { on: Object.assign({}, ...kinds.map((kind) => kind.read(on, problems, reading))) };
   },
   toJson: ({ on }): Record<string, Json> =>

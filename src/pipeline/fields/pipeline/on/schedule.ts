@@ -64,8 +64,16 @@ export const scheduleKind = defineTriggerKind({
       default: '`1h`',
     },
   },
-  read(on, problems): ScheduleSettings {
+  read(on, problems, { hasRemoteSource }): ScheduleSettings {
     const node = on.get('schedule');
+    if (node !== undefined && hasRemoteSource)
+      problems.add(
+        on.keySpan('schedule'),
+        `${on.label('schedule')} cannot fetch a remote \`source\``,
+        {
+          hint: 'remove the URL from `source`, and run `git clone` in a module',
+        },
+      );
     if (node === undefined)
       for (const key of ['overlap', 'catch-up'])
         if (on.get(key) !== undefined)
