@@ -18,6 +18,7 @@ export type {
   PipelineDefinition,
   RequiresDefinition,
   RetryDefinition,
+  FilesTriggerDefinition,
   ScheduleDefinition,
   TriggersDefinition,
   WebhookDefinition,

@@ -225,9 +225,41 @@ export interface WebhookDefinition {
   readonly 'max-runs'?: number;
 }
 
+export interface FilesTriggerDefinition {
+  /** The absolute path of the directory on the watching nodes. */
+  readonly path: string;
+  /**
+   * Patterns for the paths of the files, relative to the directory. A leading `!` excludes files.
+   * @default '*'
+   */
+  readonly glob?: string | readonly string[];
+  /**
+   * How long a file must stay unchanged before it counts as complete.
+   * @default '10s'
+   */
+  readonly settled?: Duration;
+  /**
+   * The pause between two scans of the directory.
+   * @default '5s'
+   */
+  readonly poll?: Duration;
+  /**
+   * The parameter of type `file` that receives the file.
+   * @default the only parameter of that type
+   */
+  readonly param?: string;
+  /**
+   * Every node with all these labels watches.
+   * @default only the node on which the trigger was added watches
+   */
+  readonly labels?: string | readonly string[];
+}
+
 export interface TriggersDefinition {
   /** Starts a run for each signed request to `/hooks/NAME` on any node. */
   readonly webhook?: WebhookDefinition;
+  /** Starts a run for each new, complete file in a watched directory. */
+  readonly files?: FilesTriggerDefinition;
   /** The times at which a run starts. A string is a cron expression in UTC. */
   readonly schedule?: string | ScheduleDefinition | readonly (string | ScheduleDefinition)[];
   /**

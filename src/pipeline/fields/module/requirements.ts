@@ -155,8 +155,8 @@ export function textsIn(node: InputNode): string[] {
   return node.kind === 'scalar' && typeof node.value === 'string' ? [node.value] : [];
 }
 
-function checkLabels(fields: Fields, problems: Problems): string[] {
-  const labels = fields.texts('labels', REQUIRES_MAX) ?? [];
+export function checkLabels(fields: Fields, problems: Problems, max = REQUIRES_MAX): string[] {
+  const labels = fields.texts('labels', max) ?? [];
   return labels.flatMap(({ text, span }) => {
     if (/^[A-Za-z0-9_][A-Za-z0-9_./-]{0,62}(=\P{Cc}{0,63})?$/u.test(text)) return [text];
     problems.add(span, `${fields.label('labels')}: ${quote(text)} is not a valid label`, {

@@ -10,6 +10,7 @@ import * as types from '../../value-types.ts';
 import { definePipelineField } from '../field.ts';
 import { paramsField } from '../params.ts';
 import { pipelineSourceField } from '../source.ts';
+import { filesKind } from './files.ts';
 import type { TriggerKind } from './kind.ts';
 import { scheduleKind } from './schedule.ts';
 import { webhookKind } from './webhook.ts';
@@ -17,6 +18,7 @@ import { webhookKind } from './webhook.ts';
 const triggerKinds = [
   scheduleKind,
   webhookKind,
+  filesKind,
   // A new kind is one more line here.
 ] as const;
 const kinds: readonly TriggerKind[] = triggerKinds;
