@@ -1,0 +1,10 @@
+/** The limits of a notification as it is sent. */
+
+/** The title of a notification, beyond which it is cut. @limit cluster */
+export const TITLE_BYTES_MAX = 150;
+/** The text of an ntfy notification, beyond which it is cut. @limit cluster */
+export const NTFY_TEXT_BYTES_MAX = 4000;
+/** The text of a chat notification, beyond which it is cut. @limit cluster */
+export const CHAT_TEXT_BYTES_MAX = 1900;
+/** The largest reply that is accepted from a mail server. */
+export const MAIL_REPLY_BYTES_MAX = 64 * 1024;

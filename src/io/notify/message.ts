@@ -1,0 +1,139 @@
+/** Words a notification for people. The result is plain text, which each format then escapes. */
+import { unreachable } from '../../core/lib/assert.ts';
+import { secondsText } from '../../core/lib/seconds-text.ts';
+import { shellQuote } from '../../core/lib/shell-quote.ts';
+import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
+import type { Notification } from '../../ports/notifier.ts';
+import { sanitize } from '../../terminal/sanitize.ts';
+import { TITLE_BYTES_MAX } from './limits.ts';
+
+export interface Message {
+  /** One line. */
+  readonly title: string;
+  /** The facts, most important first. This part is cut if the message is too long. */
+  readonly details: string;
+  /** The commands to type next. */
+  readonly commands: readonly string[];
+}
+
+export function messageOf(notification: Notification): Message {
+  const [title, ...commands] = headline(notification);
+  return {
+    title: cut(oneLine(title), TITLE_BYTES_MAX),
+    details: detailsOf(notification),
+    commands: commands.map(oneLine),
+  };
+}
+
+/** Returns the title, followed by the commands. */
+function headline(notification: Notification): [string, ...string[]] {
+  const { event, run, node, failures, holder, cluster } = notification;
+  const { pipeline = '', id = '' } = run ?? {};
+  const module = shellQuote(notification.module);
+  const view = `skein runs view ${id}`;
+  switch (event) {
+    case 'failure': {
+      const title = `${pipeline} failed${failures > 1 ? ` ${failures} times in a row` : ''}`;
+      const logs = notification.module === '' ? [] : [`skein logs ${id} ${module}`];
+      return [title, view, ...logs];
+    }
+    case 'success':
+      return [`${pipeline} succeeded`, view];
+    case 'recovery':
+      return [
+        `${pipeline} recovered after ${failures} failed run${failures === 1 ? '' : 's'}`,
+        view,
+      ];
+    case 'approval':
+      return [
+        `${pipeline} is waiting for approval`,
+        `skein runs approve ${id} ${module}`,
+        `skein runs reject ${id} ${module}`,
+      ];
+    case 'replaced':
+      return [
+        `A waiting run of ${pipeline} was replaced by a newer one`,
+        `skein runs view ${holder}`,
+      ];
+    case 'unplaceable':
+      return [
+        `${pipeline} needs something that no node has`,
+        `skein module explain ${id} ${module}`,
+      ];
+    case 'offline':
+      return [`Node ${node} is offline`, 'skein status'];
+    case 'stalled':
+      return [`Cluster ${cluster} is stalled`, 'skein status'];
+    case 'disk-full':
+      return [`The disk of node ${node} is full`, `skein node view ${shellQuote(node)}`];
+    case 'test':
+      return ['Test notification from Skein', 'skein notify list'];
+    default:
+      return unreachable(event);
+  }
+}
+
+function detailsOf(notification: Notification): string {
+  const { run, module, step, node, reason, error, lastLines, holder, cluster, at } = notification;
+  const facts = {
+    Module: module,
+    Step: step,
+    Error: error?.message === reason ? '' : error?.message,
+    Node: node,
+    Run: run && `${run.shortId}, ${secondsText(run.durationMs)} after it was submitted`,
+    'Waiting behind': holder,
+    Trigger: run?.trigger,
+    'Started by': run?.startedBy,
+    Parameters: run?.params,
+    Cluster: cluster,
+    Time: `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+  };
+  const lines = Object.entries(facts).flatMap(([label, value = '']) =>
+    value === '' ? [] : [`${label}: ${oneLine(value)}`],
+  );
+  // The prefix keeps a line of the log from passing for a line of the message.
+  const log = plainText(lastLines).trimEnd().replaceAll(/^/gm, '| ');
+  const parts = [oneLine(reason), lines.join('\n'), log === '| ' ? '' : `End of the log:\n${log}`];
+  return parts.filter((part) => part !== '').join('\n\n');
+}
+
+/** Removes terminal codes and other control characters, except for tabs and line feeds. */
+export function plainText(text: string): string {
+  return sanitize(collapseOverwrites(text)).toWellFormed();
+}
+
+function oneLine(text: string): string {
+  return plainText(text.replaceAll(/[\r\n\t]+/g, ' ')).trim();
+}
+
+/**
+ * Joins the details and the commands. It shortens the details so that the commands fit, and omits a
+ * long command, because a command that was cut could do something else.
+ * @param sizeOf Returns the size of a text as the receiver counts it.
+ */
+export function bodyOf(
+  { details, commands }: Message,
+  sizeMax = Infinity,
+  sizeOf: (text: string) => number = Buffer.byteLength,
+): string {
+  const fitting = commands.filter((command) => sizeOf(command) <= sizeMax / 4);
+  const end = fitting.length === 0 ? '' : `\n\nNext:\n${fitting.join('\n')}`;
+  return cut(details, sizeMax - sizeOf(end), sizeOf) + end;
+}
+
+/** Cuts a text between two characters, and marks the cut. */
+function cut(
+  text: string,
+  sizeMax: number,
+  sizeOf: (text: string) => number = Buffer.byteLength,
+): string {
+  if (sizeOf(text) <= sizeMax) return text;
+  let size = sizeOf('…');
+  let kept = '';
+  for (const character of text) {
+    size += sizeOf(character);
+    if (size > sizeMax) break;
+    kept += character;
+  }
+  return `${kept}…`;
+}

@@ -1,0 +1,43 @@
+/** The real notifier, which sends over HTTP and SMTP. */
+import { ADDRESS_FORMS, parseAddress } from '../../pipeline/text/notify-address.ts';
+import type { Notification, Notifier, NotifyTarget, SendResult } from '../../ports/notifier.ts';
+import { chatBody, ntfyBody, webhookBody } from './bodies.ts';
+import { connectionFailure } from './connection-failure.ts';
+import { bodyOf, messageOf } from './message.ts';
+import { post } from './post.ts';
+
+export const realNotifier: Notifier = {
+  send(target, notification, done) {
+    const controller = new AbortController();
+    void deliver(target, notification, controller.signal)
+      .catch(connectionFailure)
+      .then((result) => {
+        if (!controller.signal.aborted) done(result);
+      });
+    return () => controller.abort();
+  },
+};
+
+async function deliver(
+  { url, format }: NotifyTarget,
+  notification: Notification,
+  signal: AbortSignal,
+): Promise<SendResult> {
+  const address = parseAddress(url, format);
+  if ('fault' in address)
+    return { type: 'refused', error: `the address ${address.fault} (use ${ADDRESS_FORMS})` };
+  const { id } = notification;
+  if (address.format === 'email') {
+    const { sendMail } = await import('./mail.ts');
+    const message = messageOf(notification);
+    const mail = { id, subject: `[Skein] ${message.title}`, text: `${bodyOf(message)}\n` };
+    return sendMail(address, mail, signal);
+  }
+  const body =
+    address.format === 'ntfy'
+      ? ntfyBody(notification, address.topic)
+      : address.format === 'slack'
+        ? chatBody(notification)
+        : webhookBody(notification);
+  return post({ url: address.url, credentials: address.credentials, id, body }, signal);
+}

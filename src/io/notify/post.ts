@@ -1,0 +1,70 @@
+/**
+ * Posts JSON to a receiver. It uses `node:http` because `fetch` refuses some ports. The body of the
+ * reply is never read: it may be endless, and error pages often repeat the secret path.
+ */
+import http, { type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import type { Credentials } from '../../pipeline/text/notify-address.ts';
+import type { SendResult } from '../../ports/notifier.ts';
+import { VERSION } from '../../version.ts';
+import { connectionFailure } from './connection-failure.ts';
+
+/** Client errors that may pass: Request Timeout, Too Early and Too Many Requests. */
+const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 425, 429]);
+
+export interface Post {
+  readonly url: URL;
+  readonly credentials: Credentials | undefined;
+  readonly id: string;
+  readonly body: object;
+}
+
+export function post(
+  { url, credentials, id, body }: Post,
+  signal: AbortSignal,
+): Promise<SendResult> {
+  const headers = {
+    'content-type': 'application/json',
+    'user-agent': `skein/${VERSION}`,
+    'webhook-id': id,
+    ...(credentials && { authorization: authorization(credentials) }),
+  };
+  return new Promise((resolve) => {
+    (url.protocol === 'https:' ? https : http)
+      .request(url, { method: 'POST', headers, signal }, (reply) => {
+        resolve(resultOf(reply));
+        reply.destroy();
+      })
+      .on('error', (error) => resolve(connectionFailure(error)))
+      .end(JSON.stringify(body));
+  });
+}
+
+/** A password without a user is a bearer token. */
+function authorization({ user, password }: Credentials): string {
+  return user === ''
+    ? `Bearer ${password}`
+    : `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
+}
+
+function resultOf({ statusCode: status = 0, headers }: IncomingMessage): SendResult {
+  if (status >= 200 && status < 300) return { type: 'delivered' };
+  const error = `the receiver answered ${status} ${http.STATUS_CODES[status] ?? ''}`.trim();
+  if (status < 500 && !TEMPORARY_STATUSES.has(status))
+    return { type: 'refused', error: `${error}; ${advice(status)}` };
+  const afterMs = retryAfterMs(headers['retry-after'] ?? '');
+  return { type: 'retry', error, ...(afterMs !== undefined && { afterMs }) };
+}
+
+function advice(status: number): string {
+  if (status < 400) return 'redirects are not followed, so use the final address';
+  if (status === 401 || status === 403) return 'check the token or password in the address';
+  return 'check the address and its format';
+}
+
+/** Reads `Retry-After`, which is a number of seconds or a date. */
+function retryAfterMs(header: string): number | undefined {
+  if (/^\d{1,9}$/.test(header)) return Number(header) * 1000;
+  const at = header.endsWith(' GMT') ? Date.parse(header) : Number.NaN;
+  return Number.isNaN(at) ? undefined : Math.max(0, at - Date.now());
+}
