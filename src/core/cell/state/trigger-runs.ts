@@ -1,0 +1,61 @@
+/** Finds the runs of a trigger by their request keys, and orders them for `overlap: queue`. */
+import type { TriggerKind } from '../../../records/automation/trigger.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { isRunFinal, type CellState, type RunRecord } from './state.ts';
+
+/** HTTP clients cannot put a slash into a request key, so these keys are never theirs. */
+const PREFIX = 'trigger/';
+
+/**
+ * Returns the request key of an occasion. It leaves out the trigger's version, so runs that two
+ * cells made from different versions are duplicates and have the same idempotency keys.
+ */
+export function occasionKey(id: string, kind: TriggerKind, occasion: string): string {
+  return `${PREFIX}${id}/${kind}/${kind === 'schedule' ? occasion : new Hasher().text(occasion).hex()}`;
+}
+
+/** Returns the ID of the trigger that fired a run, or '' if none did. A rerun has none. */
+export function triggerIdOf({ requestKey, spec }: RunRecord): string {
+  if (spec.trigger === undefined || !requestKey.startsWith(PREFIX)) return '';
+  return requestKey.slice(PREFIX.length, requestKey.indexOf('/', PREFIX.length));
+}
+
+/** Returns the unfinished runs of a trigger, oldest first. */
+export function liveRunsOf({ runs }: CellState, id: string): RunRecord[] {
+  const live: RunRecord[] = [];
+  for (const run of runs.values())
+    if (!isRunFinal(run.phase) && triggerIdOf(run) === id) live.push(run);
+  return live.sort((a, b) => a.number - b.number);
+}
+
+/** The run that each queued run was last found to wait for, which saves a scan per claim. */
+const lastAhead = new WeakMap<RunRecord, RunRecord>();
+
+/** Returns a run of the same trigger that must end before `run` may start. */
+export function queuedBehind(state: CellState, run: RunRecord): RunRecord | undefined {
+  if (run.spec.trigger?.queued !== true || run.startedAt !== 0) return undefined;
+  const known = lastAhead.get(run);
+  if (known !== undefined && !isRunFinal(known.phase) && state.runs.get(known.number) === known)
+    return known;
+  const id = triggerIdOf(run);
+  if (id === '' || mutant(state.hooks, 'trigger-queue-ignored')) return undefined;
+  // A concurrency group orders its own runs. After a merge, a second order could contradict it.
+  const ahead = liveRunsOf(state, id).findLast(
+    (other) =>
+      (other.number < run.number || other.startedAt !== 0) &&
+      (run.group === null || other.group !== run.group),
+  );
+  if (ahead !== undefined) lastAhead.set(run, ahead);
+  return ahead;
+}
+
+/** Emits `runTurn` for the queued runs that the end of a run has unblocked. */
+export function announceQueued(state: CellState, ended: RunRecord, events: CellEvent[]): void {
+  const id = triggerIdOf(ended);
+  if (id === '') return;
+  for (const run of liveRunsOf(state, id))
+    if (run.spec.trigger!.queued && run.startedAt === 0 && queuedBehind(state, run) === undefined)
+      events.push({ type: 'runTurn', run: run.number, runId: run.runId, at: state.now });
+}

@@ -1,0 +1,206 @@
+/**
+ * The log command `fire`, which starts the run for one occasion of a trigger or records why there is
+ * none. See docs/internals/triggers.md.
+ */
+import {
+  CATCH_UP_DEFAULT_MS,
+  LIVE_RUNS_PER_TRIGGER_MAX,
+  OCCASION_LENGTH_MAX,
+  TRIGGER_TIME_MAX,
+} from '../../../records/automation/trigger-limits.ts';
+import type { Occasion, SkipReason } from '../../../records/automation/trigger.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { cancelRun } from '../rules/finish.ts';
+import { submit } from '../rules/submit.ts';
+import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
+import { specProblem } from '../spec/run-spec.ts';
+import { sentence } from '../spec/sentences.ts';
+import type { Command } from '../spec/types.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import type { Origin } from '../state/lineage-state.ts';
+import { numberOf, setOrigins } from '../state/lineage.ts';
+import { clip } from '../state/mutate.ts';
+import { answerForKey } from '../state/requests.ts';
+import { newRun } from '../state/run-record.ts';
+import { isRunFinal, type CellState } from '../state/state.ts';
+import { liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
+import type { Row } from '../tables/table.ts';
+import { advance, isTrusted, progressOf, record } from './progress.ts';
+import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './rows.ts';
+import { decodeStoredRun } from './stored-run.ts';
+
+export type Fire = Extract<Command, { type: 'fire' }>;
+
+export function fire(state: CellState, command: Fire): Applied {
+  const { name, row: id, version, kind, occasion } = command;
+  const row = triggerRow(state, name, id);
+  if (row === undefined) return only({ type: 'skipped', reason: 'removed', detail: '' });
+  if (kind === 'schedule' && !(/^[1-9]\d*$/.test(occasion) && Number(occasion) <= TRIGGER_TIME_MAX))
+    return only(refuse('REQUEST_INVALID', 'the occasion of a schedule must be a time'));
+  if (!occasion.isWellFormed()) return only(refuse('REQUEST_INVALID', 'the occasion is not valid'));
+  const earlier = kind === 'schedule' ? undefined : earlierRun(state, command);
+  if (earlier !== undefined) return only(earlier);
+  if (row.versions[0].id !== version)
+    return only({ type: 'skipped', reason: 'changed', detail: '' });
+  if (kind === 'schedule') return fireScheduled(state, row, command);
+  const isPaused = kind !== 'manual' && isTriggerPaused(state, id);
+  return isPaused ? skip(state, command, 'paused') : start(state, row, command);
+}
+
+function only(reply: Reply): Applied {
+  return { reply, events: [] };
+}
+
+function timeOf({ kind, occasion, wall }: Fire): number {
+  return kind === 'schedule' ? Number(occasion) : wall;
+}
+
+/** Returns the reply for an occasion that already has a run. The history outlasts request keys. */
+function earlierRun(state: CellState, { row, kind, occasion }: Fire): Reply | undefined {
+  const known = answerForKey(state, occasionKey(row, kind, occasion));
+  if (known !== undefined) return known;
+  const fired = firedEntry(state, row, { kind, occasion });
+  return fired && { type: 'run', run: 0, runId: fired.run as RunId, duplicate: true };
+}
+
+function firedEntry(
+  state: CellState,
+  id: string,
+  { kind, occasion }: Pick<Fire, 'kind' | 'occasion'>,
+): Occasion | undefined {
+  return progressOf(state, id).history.find(
+    (entry) => entry.outcome === 'fired' && entry.kind === kind && entry.id === occasion,
+  );
+}
+
+function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
+  const { wall, missed } = command;
+  const time = timeOf(command);
+  const { firedUpTo } = progressOf(state, row.id);
+  const doneUpTo = isTrusted(firedUpTo, wall) ? firedUpTo : 0;
+  if (time <= doneUpTo) return only(ok);
+  const reason = scheduleSkip(state, row, command);
+  if (missed !== undefined && missed.last > doneUpTo && missed.first <= missed.last) {
+    const outcome = reason === 'paused' || reason === 'elsewhere' ? reason : 'late';
+    const range = { id: String(missed.last), time: missed.last, since: missed.first };
+    record(state, row.id, { ...entryOf(command), ...range, outcome });
+  }
+  // A time that is left to another cell stays due, because that cell may not fire it either.
+  if (reason !== 'elsewhere') advance(state, row.id, time, wall);
+  const earlier = earlierRun(state, command);
+  if (earlier !== undefined && reason !== 'elsewhere') return only(earlier);
+  return reason === undefined ? start(state, row, command) : skip(state, command, reason);
+}
+
+function scheduleSkip(state: CellState, row: Row, command: Fire): SkipReason | undefined {
+  const { catchUpMs } = triggerValueOf(row.versions[0]).on;
+  if (leavesSchedules(state)) return 'elsewhere';
+  if (isTriggerPaused(state, row.id) && !mutant(state.hooks, 'trigger-pause-ignored'))
+    return 'paused';
+  if (command.wall - timeOf(command) > (catchUpMs || CATCH_UP_DEFAULT_MS)) return 'late';
+  return hasEqualTrigger(state, row, command) ? 'duplicate' : undefined;
+}
+
+/**
+ * Whether another trigger with the same name, schedule and run fires this time. That is the oldest
+ * one that is not paused, unless a newer one has already fired in its own cell.
+ */
+function hasEqualTrigger(state: CellState, row: Row, command: Fire): boolean {
+  const rows = state.tables.triggers.rows.get(command.name)!;
+  if (rows.length === 1 || mutant(state.hooks, 'equal-triggers-both-fire')) return false;
+  const work = ({ versions }: Row): string => {
+    const { on, spec } = triggerValueOf(versions[0]);
+    return JSON.stringify(on.schedule) + spec;
+  };
+  return rows.some((other, position) => {
+    if (other === row || work(other) !== work(row)) return false;
+    const isFirst = position < rows.indexOf(row) && !isTriggerPaused(state, other.id);
+    return isFirst || firedEntry(state, other.id, command) !== undefined;
+  });
+}
+
+function entryOf(command: Fire): Occasion {
+  const { kind, occasion: id } = command;
+  const time = timeOf(command);
+  return { kind, id, time, since: time, outcome: 'fired', run: '', detail: '' };
+}
+
+function skip(
+  state: CellState,
+  command: Fire,
+  reason: SkipReason,
+  { run = '', detail = '' } = {},
+): Applied {
+  const entry = { outcome: reason, run, detail: clip(detail, OCCASION_LENGTH_MAX) };
+  record(state, command.row, { ...entryOf(command), ...entry });
+  return only({ type: 'skipped', reason, detail: run || detail });
+}
+
+function start(state: CellState, row: Row, command: Fire): Applied {
+  const { name, kind, occasion, legacyKeys, by } = command;
+  const { on, spec: stored } = triggerValueOf(row.versions[0]);
+  const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
+  const live = liveRunsOf(state, row.id);
+  if (overlap === 'skip' && live.length > 0 && !mutant(state.hooks, 'overlap-ignored'))
+    return skip(state, command, 'overlap', { run: live[0]!.runId });
+  const current = live.filter((run) => cancelledFor(run) === undefined);
+  const staying = overlap === 'replace' ? live.length - current.length : live.length;
+  if (staying >= LIVE_RUNS_PER_TRIGGER_MAX) return skip(state, command, 'full');
+
+  const given = decodeStoredRun(command.spec || stored);
+  if (given === undefined)
+    return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
+  // A replacing run waits too, because the run that it cancels may still be cleaning up.
+  const queued = overlap === 'queue' || overlap === 'replace';
+  const spec = { ...given, trigger: { name, kind, time: timeOf(command), queued } };
+  const problem = specProblem(spec);
+  if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
+
+  const number = runOfEntry(state.appliedIndex);
+  const origin = sharedOrigin(state, command);
+  const home = origin ?? { cell: state.cellId as CellId, number };
+  const requestKey = occasionKey(row.id, kind, occasion);
+  const run = newRun(home, number, spec, requestKey, state.now, state.appliedIndex);
+  const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
+  if (origin !== undefined) setOrigins(state, number, [origin]);
+  const request = { requestKey, spec, ...(legacyKeys && { legacyKeys }), ...(by && { by }) };
+  const { reply, events } = submit(
+    state,
+    { type: 'submit', now: state.now, ...request },
+    Object.assign(run, { shared }),
+  );
+  if (reply.type === 'error') {
+    setOrigins(state, number, []);
+    return skip(state, command, 'refused', { detail: reply.message });
+  }
+  record(state, row.id, { ...entryOf(command), run: run.runId });
+  if (overlap === 'replace')
+    for (const other of current.toReversed())
+      if (!isRunFinal(other.phase) && cancelledFor(other) === undefined)
+        cancelRun(state, other, sentence('replacedByTrigger', { run: run.shortId }), events);
+  return { reply, events };
+}
+
+/** The first run number whose short ID has eight digits. */
+const ORIGIN_NUMBER_MIN = 2 ** 35;
+
+/**
+ * Derives the origin that every cell gives to the run of this occasion, so that a merge finds one
+ * run. It covers everything that the spec is made from, because a merge pairs the modules of two
+ * records by position. The cell is the same for all runs of a trigger.
+ * @returns undefined if the run needs an origin of this cell.
+ */
+function sharedOrigin(state: CellState, command: Fire): Origin | undefined {
+  const { row, version, kind, occasion, spec, name } = command;
+  if (kind === 'manual' || mutant(state.hooks, 'trigger-origin-local')) return undefined;
+  const { value } = triggerRow(state, name, row)!.versions[0];
+  const hasher = new Hasher().text(version).text(value).text(kind).text(occasion).text(spec);
+  const origin = {
+    cell: new Hasher().text('trigger').text(row).hex() as CellId,
+    number:
+      ORIGIN_NUMBER_MIN + Number.parseInt(hasher.number(timeOf(command)).hex().slice(0, 9), 16),
+  };
+  return numberOf(state, origin) === undefined ? origin : undefined;
+}

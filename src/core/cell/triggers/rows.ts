@@ -1,0 +1,35 @@
+/** Reads triggers and their pauses from the replicated tables. */
+import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import type { CellState } from '../state/state.ts';
+import type { Row, Version } from '../tables/table.ts';
+import { decodeValue } from '../tables/values.ts';
+
+/** The level that introduced triggers. */
+export const TRIGGERS_LEVEL = 5;
+
+const decoded = new WeakMap<Version, TriggerValue>();
+
+/** Returns the value of a trigger's version. The result is memoised. */
+export function triggerValueOf(version: Version): TriggerValue {
+  let value = decoded.get(version);
+  if (value === undefined) decoded.set(version, (value = decodeValue('triggers', version.value)!));
+  return value;
+}
+
+export function triggerRow({ tables }: CellState, name: string, id: string): Row | undefined {
+  return tables.triggers.rows.get(name)?.find((row) => row.id === id);
+}
+
+export function isTriggerPaused({ tables }: CellState, id: string): boolean {
+  return tables.triggerPauses.rows.has(id);
+}
+
+/**
+ * Whether this cell leaves its schedules to the cell that it split from. A cell that is being
+ * imported does not count, because it fires nothing while it moves.
+ */
+export function leavesSchedules({ lineage }: CellState): boolean {
+  for (const { yields, after, over } of lineage.divergedCells.values())
+    if (yields && after === 0 && !over) return true;
+  return false;
+}

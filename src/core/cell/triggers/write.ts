@@ -1,0 +1,83 @@
+/** The log command `trigger`, which adds, edits, pauses, resumes or removes a trigger. */
+import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import { tables } from '../../../records/tables.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { putRow, writeOf } from '../rules/table-rows.ts';
+import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
+import { specProblem } from '../spec/run-spec.ts';
+import type { Command } from '../spec/types.ts';
+import type { CellState } from '../state/state.ts';
+import { deleteRows } from '../tables/table.ts';
+import { decodeValue, encodeValue } from '../tables/values.ts';
+import { advance, settleProgress } from './progress.ts';
+import { isTriggerPaused, triggerRow, TRIGGERS_LEVEL, triggerValueOf } from './rows.ts';
+import { decodeStoredRun } from './stored-run.ts';
+
+type Write = Extract<Command, { type: 'trigger' }>;
+
+export function writeTrigger(state: CellState, command: Write): Applied {
+  const reply = perform(state, command);
+  if (reply === ok) {
+    state.sharedRevision = state.appliedIndex;
+    state.established = true;
+  }
+  return { reply, events: [] };
+}
+
+function perform(state: CellState, command: Write): Reply {
+  const { action, name, row: id, value, wall } = command;
+  if (state.level < TRIGGERS_LEVEL)
+    return refuse('VERSION_MISMATCH', `triggers need protocol level ${TRIGGERS_LEVEL}`);
+  if (action === 'put') return put(state, command);
+  if (triggerRow(state, name, id) === undefined)
+    return action === 'remove' ? ok : refuse('REQUEST_INVALID', `trigger ${name} was removed`);
+  const { triggers, triggerPauses } = state.tables;
+  switch (action) {
+    case 'pause': {
+      if (decodeValue('triggerPauses', value) === undefined)
+        return refuse('REQUEST_INVALID', 'the pause is not valid');
+      const pause = { table: '', key: id, row: '', value, write: writeOf(state, command) };
+      return putRow(triggerPauses, tables.triggerPauses, pause, state.now);
+    }
+    case 'resume':
+      if (isTriggerPaused(state, id)) advance(state, id, wall, wall);
+      deleteRows(triggerPauses, id);
+      return ok;
+    case 'remove':
+      deleteRows(triggers, name, id);
+      if (mutant(state.hooks, 'removed-trigger-returns')) triggers.tombstones.clear();
+      settleProgress(state);
+      return ok;
+  }
+}
+
+function put(state: CellState, command: Write): Reply {
+  const { name, row: id, value: text, wall } = command;
+  const value = decodeValue('triggers', text);
+  const spec = value && decodeStoredRun(value.spec);
+  if (value === undefined || spec === undefined || name === '' || !name.isWellFormed())
+    return refuse('REQUEST_INVALID', 'the trigger is not valid');
+  const problem = specProblem(spec);
+  if (problem !== undefined) return refuse(problem.code, problem.message);
+  const table = state.tables.triggers;
+  const named = () => (table.rows.get(name) ?? []).filter((row) => id === '' || row.id === id);
+  const [before, another] = named();
+  const old = before && triggerValueOf(before.versions[0]);
+  // Adding the same trigger again is not a write, so it cannot conflict with a real edit.
+  const isSingle = another === undefined && before?.versions.length === 1;
+  if (isSingle && isSameTrigger(old!, value)) return ok;
+  const row = { key: name, row: id, value: text, write: writeOf(state, command) };
+  const reply = putRow(table, tables.triggers, row, state.now);
+  const [after] = named();
+  if (reply !== ok || after === undefined) return reply;
+  // A new schedule starts now. An unchanged one keeps the times that are still due.
+  const isNew = JSON.stringify(old?.on.schedule) !== JSON.stringify(value.on.schedule);
+  if (isNew && !(old && mutant(state.hooks, 'edit-fires-the-past')))
+    advance(state, after.id, wall, wall);
+  return ok;
+}
+
+/** Whether two values differ at most in who wrote them. */
+function isSameTrigger(a: TriggerValue, b: TriggerValue): boolean {
+  return encodeValue('triggers', { ...a, by: '' }) === encodeValue('triggers', { ...b, by: '' });
+}

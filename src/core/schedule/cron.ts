@@ -1,0 +1,93 @@
+/**
+ * Computes the times of cron schedules. The results depend on this node's time zone data, so the
+ * reducer must never call these functions.
+ */
+import { Cron } from 'croner';
+import type { Schedule } from '../../records/automation/trigger.ts';
+import { wallText } from '../lib/wall-text.ts';
+
+const MINUTE_MS = 60_000;
+/** 2024-01-01. Any time serves to find out whether a schedule ever fires. */
+const SOME_TIME = 1_704_067_200_000;
+const NICKNAME = /^@(?:yearly|annually|monthly|weekly|daily|midnight|hourly)$/;
+
+const parsed = new WeakMap<Schedule, Cron>();
+
+function nextOf(schedule: Schedule, after: number): number | undefined {
+  let cron = parsed.get(schedule);
+  if (cron === undefined) {
+    const options = { timezone: schedule.timezone, mode: '5-part', sloppyRanges: true } as const;
+    parsed.set(schedule, (cron = new Cron(schedule.cron.trim(), options)));
+  }
+  const iso = wallText(Math.max(0, after)).replace(' ', 'T').replace(' UTC', 'Z');
+  return cron.nextRun(iso)?.getTime();
+}
+
+/** Returns why a time zone cannot be used, or undefined if it can. */
+export function timezoneProblem(timezone: string): string | undefined {
+  try {
+    if (timezone !== '' && nextOf({ cron: '0 0 * * *', timezone }, SOME_TIME) !== undefined)
+      return undefined;
+  } catch {
+    // The library's message for an unknown zone does not help users.
+  }
+  return `unknown time zone ${JSON.stringify(timezone)}; use a name such as UTC or Europe/Berlin`;
+}
+
+/** Returns why a cron expression cannot be used, or undefined if it can. */
+export function cronProblem(cron: string): string | undefined {
+  const quoted = JSON.stringify(cron);
+  // The library takes any text with a colon for a date.
+  if (cron.includes(':') || (!NICKNAME.test(cron.trim()) && cron.trim().split(/\s+/).length !== 5))
+    return `${quoted} must have five fields: minute, hour, day of month, month and day of week`;
+  try {
+    const next = nextOf({ cron, timezone: 'UTC' }, SOME_TIME);
+    return next === undefined ? `${quoted} never fires, because no date matches it` : undefined;
+  } catch (error) {
+    const why = (error as Error).message.replace(/^Cron\w*: /, '');
+    return `${quoted} is not a valid cron expression: ${why}`;
+  }
+}
+
+/** Returns why a schedule cannot be used, or undefined if it can. */
+export function scheduleProblem({ cron, timezone }: Schedule): string | undefined {
+  return cronProblem(cron) ?? timezoneProblem(timezone);
+}
+
+/**
+ * Returns the first time after `after` at which any of the schedules fires, in Unix milliseconds.
+ * @throws Error if a schedule is invalid, or if its next time is not after `after`.
+ */
+export function nextTime(schedules: readonly Schedule[], after: number): number | undefined {
+  const times = schedules.flatMap((schedule) => nextOf(schedule, after) ?? []);
+  if (times.length === 0) return undefined;
+  const next = Math.min(...times);
+  if (next > after) return next;
+  throw new Error(`the time after ${wallText(after)} was computed as ${wallText(next)}`);
+}
+
+/** Returns up to `count` times after `after`, as `nextTime` does. */
+export function nextTimes(schedules: readonly Schedule[], after: number, count: number): number[] {
+  const times: number[] = [];
+  while (times.length < count) {
+    const next = nextTime(schedules, times.at(-1) ?? after);
+    if (next === undefined) break;
+    times.push(next);
+  }
+  return times;
+}
+
+/**
+ * Returns the last time from `first` to `until`. It bisects, so a gap of years takes about 25 steps.
+ * @param first A time of the schedules, not after `until`.
+ */
+export function lastTime(schedules: readonly Schedule[], first: number, until: number): number {
+  let last = first;
+  for (let end = until, from = first; ; from = last + Math.floor((end - last) / 2)) {
+    if (end - last <= MINUTE_MS) from = last;
+    const next = nextTime(schedules, from) ?? Infinity;
+    if (next <= end) last = next;
+    else if (from === last) return last;
+    else end = from;
+  }
+}

@@ -1,0 +1,141 @@
+/** Declares the records of triggers. See docs/internals/triggers.md. */
+import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
+import { NAME_LENGTH_MAX } from '../limits.ts';
+import { choice, flag, list, struct, text, whole, type Infer } from '../shape.ts';
+import {
+  CATCH_UP_MAX_MS,
+  CATCH_UP_MIN_MS,
+  CRON_LENGTH_MAX,
+  OCCASION_LENGTH_MAX,
+  SCHEDULES_PER_TRIGGER_MAX,
+  TRIGGER_HISTORY_MAX,
+  TRIGGER_SPEC_LENGTH_MAX,
+  TRIGGER_TIME_MAX,
+} from './trigger-limits.ts';
+
+/** A wall-clock time in Unix milliseconds. */
+const time = whole(0, TRIGGER_TIME_MAX);
+const name = text(NAME_LENGTH_MAX);
+const who = text(AUDIT_TEXT_LENGTH_MAX);
+
+export const triggerKind = choice('schedule', 'webhook', 'files', 'manual');
+export type TriggerKind = Infer<typeof triggerKind>;
+
+const schedule = struct({
+  /** A cron expression with five fields. */
+  cron: text(CRON_LENGTH_MAX, 1),
+  /** An IANA time zone, such as `Europe/Berlin` or `UTC`. */
+  timezone: text(CRON_LENGTH_MAX, 1),
+});
+export type Schedule = Infer<typeof schedule>;
+
+/** The compiled `on` key of a pipeline. */
+export const triggerSettings = struct({
+  schedule: list(schedule, SCHEDULES_PER_TRIGGER_MAX),
+  /**
+   * What happens if a run of the trigger has not finished when the next occasion comes. `default`
+   * means `skip` for a scheduled time and `allow` for any other occasion.
+   */
+  overlap: choice('default', 'skip', 'queue', 'replace', 'allow'),
+  /** How late the last missed time may still fire, or 0 for `CATCH_UP_DEFAULT_MS`. */
+  catchUpMs: whole(CATCH_UP_MIN_MS, CATCH_UP_MAX_MS, 0),
+});
+export type TriggerSettings = Infer<typeof triggerSettings>;
+
+/** A row of the table `triggers`. */
+export const triggerValue = struct({
+  on: triggerSettings,
+  /** The compiled run (`core/cell/triggers/stored-run.ts`). */
+  spec: text(TRIGGER_SPEC_LENGTH_MAX, 1),
+  /** Who wrote this version. */
+  by: who,
+});
+export type TriggerValue = Infer<typeof triggerValue>;
+
+/** A row of the table `triggerPauses`. */
+export const triggerPause = struct({ reason: text(OCCASION_LENGTH_MAX), by: who });
+
+/**
+ * Why an occasion started no run.
+ * - `overlap`: an earlier run of the trigger had not finished.
+ * - `late`: the time was missed, and is outside the catch-up window or not the last missed one.
+ * - `paused`: the trigger was paused.
+ * - `elsewhere`: this side of a partition left the time to the other side.
+ * - `duplicate`: an equal trigger with the same name fired instead.
+ * - `full`: the trigger had `LIVE_RUNS_PER_TRIGGER_MAX` unfinished runs.
+ * - `refused`: the cluster refused the run, for example because of one of its limits.
+ */
+export const skipReasons = [
+  'overlap',
+  'late',
+  'paused',
+  'elsewhere',
+  'duplicate',
+  'full',
+  'refused',
+] as const;
+export type SkipReason = (typeof skipReasons)[number];
+
+/** An entry in the history of a trigger. */
+const occasion = struct({
+  kind: triggerKind,
+  /** Identifies the occasion among those of its kind. */
+  id: text(OCCASION_LENGTH_MAX),
+  /** The nominal time. */
+  time,
+  /** Earlier than `time` if the entry stands for all scheduled times from `since` to `time`. */
+  since: time,
+  outcome: choice('fired', ...skipReasons),
+  /** The ID of the new run, or with `overlap` that of the unfinished one. Otherwise it is ''. */
+  run: name,
+  /** The message of a refusal, or ''. */
+  detail: text(OCCASION_LENGTH_MAX),
+});
+export type Occasion = Infer<typeof occasion>;
+
+/** A row of the table `triggerProgress`. */
+export const triggerProgress = struct({
+  /** No scheduled time up to this one is still due. */
+  firedUpTo: time,
+  /** The latest occasions, newest first. */
+  history: list(occasion, 2 * TRIGGER_HISTORY_MAX),
+});
+export type TriggerProgress = Infer<typeof triggerProgress>;
+
+/** The trigger that started a run. Only the reducer sets it. */
+export const runTrigger = struct({
+  name,
+  kind: triggerKind,
+  /** The scheduled time, or for other kinds the time when the leader received the occasion. */
+  time,
+  /** Whether the run waits for earlier runs of its trigger (`overlap: queue`). */
+  queued: flag,
+});
+export type RunTrigger = Infer<typeof runTrigger>;
+
+/** The fields that the request and the log command `trigger` share. */
+export const triggerWriteFields = {
+  action: choice('put', 'pause', 'resume', 'remove'),
+  name,
+  /** The ID of the trigger. With `put`, '' stands for the only trigger of this name, or a new one. */
+  row: name,
+  /** The encoded `triggerValue` for `put`, the encoded `triggerPause` for `pause`, or ''. */
+  value: text(TRIGGER_SPEC_LENGTH_MAX + 16 * 1024),
+} as const;
+
+/** The fields that the request and the log command `fire` share. */
+export const fireFields = {
+  name,
+  /** The ID of the trigger. */
+  row: name,
+  /** The ID of the version that the sender acted on. */
+  version: name,
+  kind: triggerKind,
+  /** Identifies the occasion among those of its kind. For a schedule, it is the time in decimal. */
+  occasion: text(OCCASION_LENGTH_MAX, 1),
+  /** The run to start instead of the stored one, or ''. */
+  spec: text(TRIGGER_SPEC_LENGTH_MAX),
+} as const;
+
+/** The scheduled times that were missed before the one that a `fire` command is for. */
+export const missedTimes = struct({ first: time, last: time });

@@ -1,0 +1,95 @@
+/** The operations on triggers, and their answers. Times are in Unix milliseconds. */
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import type { RunId } from '../../core/lib/ids.ts';
+import type {
+  Occasion,
+  SkipReason,
+  TriggerKind,
+  TriggerValue,
+} from '../../records/automation/trigger.ts';
+import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
+
+/** What a user defines about a trigger. `by` names that user. */
+export type TriggerDefinition = Omit<TriggerValue, 'spec'> & { readonly spec: RunSpec };
+
+export interface TriggerOccasion extends Occasion {
+  /** Says why the occasion was skipped, as one clause. It is '' if the occasion fired. */
+  readonly message: string;
+}
+
+export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
+  readonly name: string;
+  /** Distinguishes triggers that share a name because two cells each created one. */
+  readonly id: string;
+  /** Changes with every edit. */
+  readonly version: string;
+  readonly createdAt: number;
+  readonly paused: { readonly reason: string; readonly by: string; readonly at: number } | null;
+  /** The edits that lost a merge. The next edit clears them. */
+  readonly conflicts: readonly { readonly version: string; readonly by: string }[];
+  /** The IDs of other triggers with this name. */
+  readonly sameName: readonly string[];
+  /** No scheduled time up to this one is still due. */
+  readonly firedUpTo: number;
+  /** The latest occasion that started a run. */
+  readonly lastFired: TriggerOccasion | null;
+  /** The latest occasion, whether it fired or not. */
+  readonly last: TriggerOccasion | null;
+  /** The unfinished runs, oldest first. */
+  readonly liveRuns: readonly RunId[];
+}
+
+export interface TriggerView extends TriggerSummary {
+  readonly spec: RunSpec;
+  /** The latest fired and skipped occasions, newest first. */
+  readonly history: readonly TriggerOccasion[];
+}
+
+export interface FireRequest extends Pick<SubmitOptions, 'by'> {
+  readonly trigger: { readonly name: string; readonly id: string };
+  /** The version of the trigger that the caller acted on. */
+  readonly version: string;
+  /** An occasion starts at most one run. `id` is any text, such as the ID of a delivery. */
+  readonly occasion: { readonly kind: Exclude<TriggerKind, 'schedule'>; readonly id: string };
+  /** @default the stored run */
+  readonly spec?: RunSpec;
+}
+
+export type FireAnswer =
+  /** `duplicate` means that the occasion had already started this run. */
+  | { readonly outcome: 'fired' | 'duplicate'; readonly runId: RunId }
+  | {
+      readonly outcome: 'skipped';
+      /** After `changed`, read the trigger again and retry. A skipped occasion may be fired again. */
+      readonly reason: SkipReason | 'changed' | 'removed';
+      readonly message: string;
+    };
+
+/**
+ * `trigger` is a name or an ID. An unknown one fails with REQUEST_INVALID and `data.status` 404, and
+ * a name that several triggers have with status 409. Reads are strong by default.
+ */
+export interface TriggerApi {
+  /**
+   * Adds a trigger, or edits the one with this name. No scheduled time of the past fires.
+   * @param options.id Selects one of several triggers with this name.
+   */
+  put(
+    name: string,
+    definition: TriggerDefinition,
+    options?: WriteOptions & { readonly id?: string },
+  ): Promise<TriggerView>;
+  /** Lists all triggers, sorted by name. */
+  list(options?: ReadOptions): Promise<TriggerSummary[]>;
+  get(trigger: string, options?: ReadOptions): Promise<TriggerView>;
+  /** Skips all occasions except manual ones until `resume` is called. */
+  pause(
+    trigger: string,
+    options?: WriteOptions & { readonly reason?: string; readonly by?: string },
+  ): Promise<TriggerView>;
+  resume(trigger: string, options?: WriteOptions): Promise<TriggerView>;
+  /** Removes a trigger for good. Its runs continue. */
+  remove(trigger: string, options?: WriteOptions): Promise<void>;
+  /** Fires one occasion. Resolves once a quorum has stored the outcome. */
+  fire(request: FireRequest): Promise<FireAnswer>;
+}

@@ -1,0 +1,149 @@
+/**
+ * Proposes a `fire` command when a scheduled time comes. The leader's tick compares the wall clock
+ * with the earliest due time, so idle schedules cost one comparison, and a clock that jumps or a
+ * machine that slept is noticed at once. See docs/internals/triggers.md.
+ */
+import type { Command } from '../../core/cell/spec/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { Row } from '../../core/cell/tables/table.ts';
+import { progressOf } from '../../core/cell/triggers/progress.ts';
+import { leavesSchedules, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { nextTime } from '../../core/schedule/cron.ts';
+import { dueAt, openAfter } from '../../core/schedule/due.ts';
+import type { NodeContext } from '../context.ts';
+
+/** The most triggers that one tick plans or fires, because each takes up to a few milliseconds. */
+const TRIGGERS_PER_TICK_MAX = 50;
+/** The wall clock has jumped if it moves by this much against the monotonic clock. */
+const JUMP_MS = 5000;
+/** The time that the leader needs to poll the clocks, besides two keepalives. */
+const POLL_MS = 1000;
+const RETRY_MS = 500;
+
+export type ScheduledFire = Omit<Extract<Command, { type: 'fire' }>, 'now' | 'legacyKeys'>;
+
+export interface SchedulerInit {
+  readonly context: Pick<NodeContext, 'now' | 'note' | 'timing'>;
+  state(): CellState;
+  /** Returns the wall-clock time that most nodes agree on. */
+  wall(): number;
+  propose(command: ScheduledFire, done: () => void): void;
+}
+
+/** The next time of one version of a trigger. */
+interface Plan {
+  readonly version: string;
+  /** The result of `openAfter` that the plan was made for. */
+  readonly after: number | undefined;
+  /** The first open time, or Infinity if there is none. */
+  readonly next: number;
+}
+
+export class Scheduler {
+  readonly #init: SchedulerInit;
+  #plans = new Map<string, Plan>();
+  /** For each trigger with a proposal, the monotonic time before which no other is made. */
+  readonly #proposed = new Map<string, number>();
+  #earliest = Infinity;
+  #revision = -1;
+  #isYielding = false;
+  /** How far the wall clock was ahead of the monotonic clock at the last tick. */
+  #offset: number;
+  /** The monotonic time at which this leader was elected or its wall clock last jumped. */
+  #unsureSince: number;
+
+  constructor(init: SchedulerInit) {
+    this.#init = init;
+    this.#unsureSince = init.context.now();
+    this.#offset = init.wall() - this.#unsureSince;
+  }
+
+  tick(): void {
+    const state = this.#init.state();
+    if (state.tables.triggers.rows.size === 0) return;
+    const wall = this.#init.wall();
+    if (!this.#isClockSettled(state, wall)) return;
+    if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
+    const isYielding = leavesSchedules(state);
+    const isChanged = state.sharedRevision !== this.#revision || isYielding !== this.#isYielding;
+    if (wall < this.#earliest && !isChanged) return;
+    this.#revision = state.sharedRevision;
+    this.#isYielding = isYielding;
+    this.#scan(state, wall);
+  }
+
+  /**
+   * Whether the other nodes have had time to outvote this node's clock. A clock that is an hour
+   * ahead would otherwise fire early, and the real times of that hour would count as done.
+   */
+  #isClockSettled(state: CellState, wall: number): boolean {
+    const { context } = this.#init;
+    const now = context.now();
+    if (Math.abs(wall - now - this.#offset) > JUMP_MS) {
+      this.#unsureSince = now;
+      this.#earliest = 0;
+    }
+    this.#offset = wall - now;
+    // Two other clocks are needed to outvote this one.
+    const canBeOutvoted = state.sessions.size > 2;
+    return !canBeOutvoted || now - this.#unsureSince >= 2 * context.timing.keepaliveMs + POLL_MS;
+  }
+
+  #scan(state: CellState, wall: number): void {
+    const now = this.#init.context.now();
+    for (const [id, until] of this.#proposed) if (until <= now) this.#proposed.delete(id);
+    const plans = new Map<string, Plan>();
+    let budget = TRIGGERS_PER_TICK_MAX;
+    this.#earliest = Infinity;
+    for (const [name, rows] of state.tables.triggers.rows)
+      for (const row of rows) {
+        const after = openAfter(progressOf(state, row.id), this.#isYielding, wall);
+        let plan = this.#plans.get(row.id);
+        if (plan?.version !== row.versions[0].id || plan.after !== after)
+          plan = budget-- > 0 ? this.#plan(name, row, after, wall) : undefined;
+        if (plan !== undefined && plan.next <= wall && !this.#proposed.has(row.id) && budget-- > 0)
+          plan = this.#fire(name, row, plan, wall);
+        if (plan !== undefined) plans.set(row.id, plan);
+        this.#earliest = Math.min(this.#earliest, plan?.next ?? 0);
+      }
+    this.#plans = plans;
+  }
+
+  #plan(name: string, { versions }: Row, after: number | undefined, wall: number): Plan {
+    const { schedule } = triggerValueOf(versions[0]).on;
+    const next = this.#computed(name, () => nextTime(schedule, after ?? wall)) ?? Infinity;
+    return { version: versions[0].id, after, next };
+  }
+
+  #fire(name: string, { id, versions }: Row, plan: Plan, wall: number): Plan {
+    const { schedule } = triggerValueOf(versions[0]).on;
+    const due = this.#computed(name, () => dueAt(schedule, plan.next, wall));
+    if (due === undefined) return { ...plan, next: Infinity };
+    const { time, missed } = due;
+    const trigger = { name, row: id, version: plan.version, spec: '' };
+    const occasion = {
+      kind: 'schedule',
+      occasion: String(time),
+      ...(missed && { missed }),
+    } as const;
+    this.#proposed.set(id, Infinity);
+    this.#init.propose({ type: 'fire', wall, ...trigger, ...occasion }, () =>
+      this.#proposed.set(id, this.#init.context.now() + RETRY_MS),
+    );
+    return plan;
+  }
+
+  /** Reports a schedule that this node cannot compute, such as one in a zone that it lacks. */
+  #computed<T>(name: string, compute: () => T): T | undefined {
+    try {
+      return compute();
+    } catch (error) {
+      this.#init.context.note(
+        'error',
+        'schedule-invalid',
+        `trigger ${name} does not fire while this node leads: ${(error as Error).message}`,
+      );
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,211 @@
+/** Implements `TriggerApi` on any node. */
+import { specProblem } from '../../core/cell/spec/run-spec.ts';
+import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
+import { encodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
+import { Hasher } from '../../core/lib/hash.ts';
+import { scheduleProblem } from '../../core/schedule/cron.ts';
+import { SkeinError } from '../../errors.ts';
+import type { ClientRequest } from '../../protocol/messages.ts';
+import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
+import {
+  OCCASION_LENGTH_MAX,
+  TRIGGER_SPEC_LENGTH_MAX,
+} from '../../records/automation/trigger-limits.ts';
+import { triggerWriteFields } from '../../records/automation/trigger.ts';
+import { NAME_LENGTH_MAX } from '../../records/limits.ts';
+import type { ReadOptions, WriteOptions } from '../api/requests.ts';
+import type {
+  FireAnswer,
+  FireRequest,
+  TriggerApi,
+  TriggerDefinition,
+  TriggerSummary,
+  TriggerView,
+} from '../api/triggers.ts';
+import { gatherSubmitted } from '../blobs/submitted.ts';
+import { writeId } from '../client/write-ids.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+import { skipMessage, triggersUnavailable } from './views.ts';
+
+type Write = Extract<ClientRequest, { type: 'trigger' }>;
+
+export class RuntimeTriggerApi implements TriggerApi {
+  readonly #runtime: NodeRuntime;
+
+  constructor(runtime: NodeRuntime) {
+    this.#runtime = runtime;
+  }
+
+  async put(
+    name: string,
+    definition: TriggerDefinition,
+    { id: row = '', ...options }: WriteOptions & { readonly id?: string } = {},
+  ): Promise<TriggerView> {
+    const value = encodeDefinition(name, definition);
+    await this.#gather(definition.spec);
+    const write = this.#writeId(options, ['put', name, row, value]);
+    await this.#request({ type: 'trigger', action: 'put', name, row, value, write });
+    return this.get(row || name);
+  }
+
+  list(options: ReadOptions = {}): Promise<TriggerSummary[]> {
+    return this.#read('triggers', null, options);
+  }
+
+  async get(trigger: string, options: ReadOptions = {}): Promise<TriggerView> {
+    return onlyOne(trigger, await this.#read('trigger', trigger, options));
+  }
+
+  pause(
+    trigger: string,
+    options: WriteOptions & { readonly reason?: string; readonly by?: string } = {},
+  ): Promise<TriggerView> {
+    const reason = shortened(options.reason ?? '', OCCASION_LENGTH_MAX);
+    const by = shortened(options.by ?? '', AUDIT_TEXT_LENGTH_MAX);
+    return this.#change('pause', trigger, encodeValue('triggerPauses', { reason, by }), options);
+  }
+
+  resume(trigger: string, options: WriteOptions = {}): Promise<TriggerView> {
+    return this.#change('resume', trigger, '', options);
+  }
+
+  async #change(
+    action: Write['action'],
+    trigger: string,
+    value: string,
+    options: WriteOptions,
+  ): Promise<TriggerView> {
+    const { name, id: row } = await this.get(trigger);
+    const write = this.#writeId(options, [action, row]);
+    await this.#request({ type: 'trigger', action, name, row, value, write });
+    return this.get(row);
+  }
+
+  async remove(trigger: string, options: WriteOptions = {}): Promise<void> {
+    // The write ID uses the trigger as given, because a repeated request no longer finds it.
+    const write = this.#writeId(options, ['remove', trigger]);
+    const found = await this.#read<TriggerView>('trigger', trigger, {});
+    if (found.length === 0 && (await this.#read('acceptedWrites', write, {})).length > 0) return;
+    const { name, id: row } = onlyOne(trigger, found);
+    await this.#request({ type: 'trigger', action: 'remove', name, row, value: '', write });
+  }
+
+  async fire({ trigger, version, occasion, spec, by }: FireRequest): Promise<FireAnswer> {
+    const encoded = spec === undefined ? '' : encodeRun(spec);
+    if (spec !== undefined) await this.#gather(spec);
+    const reply = await this.#request({
+      type: 'fire',
+      name: trigger.name,
+      row: trigger.id,
+      version,
+      kind: occasion.kind,
+      occasion: occasionId(occasion.id),
+      spec: encoded,
+      ...(by && { by }),
+    });
+    if (reply.type === 'run')
+      return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
+    if (reply.type !== 'skipped')
+      throw new SkeinError('REQUEST_INVALID', `unexpected reply ${reply.type} to a trigger`);
+    const { reason, detail } = reply;
+    return { outcome: 'skipped', reason, message: skipMessage(reason, detail) };
+  }
+
+  #writeId({ requestKey }: WriteOptions, operation: readonly string[]): string {
+    return writeId(requestKey ?? this.#runtime.context.newWriteId(), ['trigger', ...operation]);
+  }
+
+  /** Stores the files of a run on this node, as a submit does. */
+  #gather(spec: RunSpec): Promise<void> {
+    const { context, blobs } = this.#runtime;
+    return new Promise((resolve, reject) =>
+      gatherSubmitted(context, blobs, spec, (error) => (error ? reject(error) : resolve())),
+    );
+  }
+
+  #request(request: Extract<ClientRequest, { type: 'trigger' | 'fire' }>): Promise<Reply> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.request(request, (error, reply) => {
+        if (error === undefined) resolve(reply!);
+        else reject(error.code === 'VERSION_MISMATCH' ? triggersUnavailable() : error);
+      }),
+    );
+  }
+
+  #read<Item>(query: string, argument: Json, { consistency }: ReadOptions): Promise<Item[]> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.read(query, argument, consistency !== 'local', (error, value) => {
+        if (error === undefined) return resolve(value as unknown as Item[]);
+        // An older leader does not know the query.
+        const isOld = error.code === 'REQUEST_INVALID' || error.code === 'VERSION_MISMATCH';
+        reject(isOld ? triggersUnavailable() : error);
+      }),
+    );
+  }
+}
+
+function onlyOne(trigger: string, found: readonly TriggerView[]): TriggerView {
+  const quoted = JSON.stringify(trigger.slice(0, NAME_LENGTH_MAX));
+  if (found.length === 1) return found[0]!;
+  if (found.length === 0)
+    throw new SkeinError('REQUEST_INVALID', `there is no trigger ${quoted}`, {
+      status: 404,
+      hint: 'Run `skein trigger list` to see the triggers.',
+    });
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    `${found.length} triggers are named ${quoted} since a merge: ${found.map(({ id }) => id).join(', ')}`,
+    { status: 409, hint: 'Use the ID instead of the name, and remove the one you do not need.' },
+  );
+}
+
+function shortened(text: string, lengthMax: number): string {
+  return clip(text.toWellFormed(), lengthMax);
+}
+
+/** Fits any text into an occasion's ID. The digest keeps long texts distinct. */
+export function occasionId(text: string): string {
+  if (text !== '' && text.length <= OCCASION_LENGTH_MAX && text.isWellFormed()) return text;
+  const digest = new Hasher().text(text).hex();
+  return `${shortened(text, OCCASION_LENGTH_MAX - digest.length - 1)}#${digest}`;
+}
+
+function tooLarge(length: number): SkeinError {
+  return new SkeinError(
+    'REQUEST_TOO_LARGE',
+    `the compiled pipeline has ${length} characters, and a trigger can store ${TRIGGER_SPEC_LENGTH_MAX}`,
+    { hint: 'Move long commands into script files, or replace similar modules with a `foreach`.' },
+  );
+}
+
+function encodeRun(spec: RunSpec): string {
+  const problem = specProblem(spec);
+  if (problem !== undefined) throw new SkeinError(problem.code, problem.message);
+  const text = encodeStoredRun(spec);
+  if (text.length > TRIGGER_SPEC_LENGTH_MAX) throw tooLarge(text.length);
+  return text;
+}
+
+/**
+ * Validates a trigger, and encodes it as the value of its row.
+ * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE
+ */
+export function encodeDefinition(name: string, definition: TriggerDefinition): string {
+  if (name === '' || name.length > NAME_LENGTH_MAX || !name.isWellFormed())
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `the name of a trigger must have 1 to ${NAME_LENGTH_MAX} characters`,
+    );
+  const by = shortened(definition.by, AUDIT_TEXT_LENGTH_MAX);
+  const value = encodeValue('triggers', { ...definition, by, spec: encodeRun(definition.spec) });
+  if (value.length > triggerWriteFields.value.max) throw tooLarge(value.length);
+  if (decodeValue('triggers', value) === undefined)
+    throw new SkeinError('REQUEST_INVALID', `the settings of trigger ${name} are out of range`);
+  for (const schedule of definition.on.schedule) {
+    const problem = scheduleProblem(schedule);
+    if (problem !== undefined) throw new SkeinError('REQUEST_INVALID', problem);
+  }
+  return value;
+}

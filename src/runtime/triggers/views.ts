@@ -1,0 +1,119 @@
+/** Answers the queries `triggers` and `trigger`. */
+import { parseRunId } from '../../core/cell/spec/run-id.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
+import { occasionKey, triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
+import type { Row } from '../../core/cell/tables/table.ts';
+import { decodeValue } from '../../core/cell/tables/values.ts';
+import { progressOf } from '../../core/cell/triggers/progress.ts';
+import { TRIGGERS_LEVEL, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
+import type { RunId } from '../../core/lib/ids.ts';
+import { SkeinError } from '../../errors.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../records/automation/trigger-limits.ts';
+import type { Occasion, SkipReason } from '../../records/automation/trigger.ts';
+import type { TriggerOccasion, TriggerSummary, TriggerView } from '../api/triggers.ts';
+
+export function triggersUnavailable(): SkeinError {
+  return new SkeinError(
+    'VERSION_MISMATCH',
+    `triggers need protocol level ${TRIGGERS_LEVEL}, which the cluster has not reached`,
+    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
+  );
+}
+
+/**
+ * Says why an occasion started no run.
+ * @param detail The ID of the unfinished run for `overlap`, or the message for `refused`.
+ */
+export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: string): string {
+  switch (reason) {
+    case 'overlap':
+      return `run ${parseRunId(detail).short} had not finished`;
+    case 'late':
+      return 'too late: only the last missed time fires, and only within the catch-up window';
+    case 'paused':
+      return 'the trigger was paused';
+    case 'elsewhere':
+      return 'left to the other side of a partition';
+    case 'duplicate':
+      return 'left to an equal trigger with the same name';
+    case 'full':
+      return `the trigger had reached its limit of ${LIVE_RUNS_PER_TRIGGER_MAX} unfinished runs`;
+    case 'refused':
+      return `the run was refused: ${detail}`;
+    case 'changed':
+      return 'the trigger was edited in the meantime';
+    case 'removed':
+      return 'the trigger was removed';
+  }
+}
+
+export function listTriggers(state: CellState): TriggerSummary[] | SkeinError {
+  if (state.level < TRIGGERS_LEVEL) return triggersUnavailable();
+  const { rows } = state.tables.triggers;
+  const live = liveRuns(state);
+  return [...rows.keys()]
+    .sort()
+    .flatMap((name) => rows.get(name)!.map((row) => summaryOf(state, name, row, live)));
+}
+
+/** Returns the triggers with a name, or else the one with this ID. */
+export function findTriggers(state: CellState, wanted: Json): TriggerView[] | SkeinError {
+  if (state.level < TRIGGERS_LEVEL) return triggersUnavailable();
+  if (typeof wanted !== 'string') return [];
+  const { rows } = state.tables.triggers;
+  const found =
+    rows.get(wanted)?.map((row) => ({ name: wanted, row })) ??
+    [...rows].flatMap(([name, all]) =>
+      all.filter(({ id }) => id === wanted).map((row) => ({ name, row })),
+    );
+  const live = liveRuns(state);
+  return found.map(({ name, row }) => ({
+    ...summaryOf(state, name, row, live),
+    spec: decodeStoredRun(triggerValueOf(row.versions[0]).spec)!,
+    history: progressOf(state, row.id).history.map((entry) => occasionView(state, row, entry)),
+  }));
+}
+
+type LiveRuns = ReadonlyMap<string, readonly { readonly runId: RunId }[]>;
+
+function liveRuns({ runs }: CellState): LiveRuns {
+  return Map.groupBy(
+    [...runs.values()].filter(({ phase }) => !isRunFinal(phase)),
+    triggerIdOf,
+  );
+}
+
+function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): TriggerSummary {
+  const [version, ...conflicts] = row.versions;
+  const { spec: _spec, ...value } = triggerValueOf(version);
+  const { firedUpTo, history } = progressOf(state, row.id);
+  const pause = state.tables.triggerPauses.rows.get(row.id)?.[0];
+  const view = (entry: Occasion | undefined): TriggerOccasion | null =>
+    entry === undefined ? null : occasionView(state, row, entry);
+  return {
+    ...value,
+    name,
+    id: row.id,
+    version: version.id,
+    createdAt: row.at,
+    paused: pause
+      ? { ...decodeValue('triggerPauses', pause.versions[0].value)!, at: pause.at }
+      : null,
+    conflicts: conflicts.map((one) => ({ version: one.id, by: triggerValueOf(one).by })),
+    sameName: state.tables.triggers.rows.get(name)!.flatMap(({ id }) => (id === row.id ? [] : id)),
+    firedUpTo,
+    lastFired: view(history.find(({ outcome }) => outcome === 'fired')),
+    last: view(history[0]),
+    liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
+  };
+}
+
+function occasionView(state: CellState, row: Row, entry: Occasion): TriggerOccasion {
+  const { kind, id, outcome, run, detail } = entry;
+  if (outcome !== 'fired') return { ...entry, message: skipMessage(outcome, run || detail) };
+  // If two cells made duplicate runs, the request key points to the one that continued.
+  const kept = state.requests.get(occasionKey(row.id, kind, id));
+  return { ...entry, run: kept?.runId ?? run, message: '' };
+}
