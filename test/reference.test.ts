@@ -160,6 +160,7 @@ const limitGroups: Readonly<Record<string, string>> = {
   pipeline: 'Pipelines',
   results: 'Module logs and outputs',
   files: 'Files',
+  triggers: 'Triggers',
   cluster: 'Cluster',
   http: 'HTTP API',
   cli: 'Command line',
@@ -167,7 +168,7 @@ const limitGroups: Readonly<Record<string, string>> = {
 
 test('limits.md lists the user-facing limits', async () => {
   const rows = new Map<string, string[][]>();
-  for (const file of globSync('src/**/limits.ts', { cwd: root.pathname }).toSorted()) {
+  for (const file of globSync('src/**/*limits.ts', { cwd: root.pathname }).toSorted()) {
     const values = (await import(new URL(file, root).href)) as Readonly<Record<string, unknown>>;
     const marked = readFileSync(new URL(file, root), 'utf8').matchAll(
       /\/\*\*((?:(?!\*\/)[^])*?)@limit (\w+)(?:(?!\*\/)[^])*\*\/\nexport const (\w+)/g,

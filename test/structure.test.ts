@@ -16,6 +16,7 @@ const layers = {
     'cache',
     'notifications',
     'rules',
+    'triggers',
     'snapshot',
     'merge',
   ],

@@ -335,6 +335,8 @@ export const otherVariables: readonly string[] = [
   'SKEIN_MODULE',
   'SKEIN_ATTEMPT',
   'SKEIN_FENCE',
+  'SKEIN_TRIGGER',
+  'SKEIN_SCHEDULED_TIME',
   'SKEIN_NODE',
   'SKEIN_INPUT_DIR',
   'SKEIN_OUTPUT_DIR',

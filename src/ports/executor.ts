@@ -41,6 +41,8 @@ export interface Execution {
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
+  /** The trigger that started the run, and the nominal time in Unix milliseconds. */
+  readonly trigger?: { readonly name: string; readonly kind: string; readonly time: number };
   /**
    * The secrets that the module names. All values are masked in what it reports. If a name occurs
    * twice, the first entry is the current value and the other is a conflicting version.

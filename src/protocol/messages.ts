@@ -13,6 +13,7 @@ import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import { actor, change } from '../records/access.ts';
+import { fireFields, triggerWriteFields } from '../records/automation/trigger.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import {
   added,
@@ -152,6 +153,8 @@ const clientRequest = union({
   put: struct({ table: name, key: name, row: name, value: text(ROW_VALUE_LENGTH_MAX), write }),
   delete: struct({ table: name, key: name, row: name, write }),
   audit: struct({ changes: list(change, AUDIT_BATCH_MAX) }),
+  trigger: struct({ ...triggerWriteFields, write }),
+  fire: struct({ ...fireFields, by: added(5, actor) }),
 });
 
 export const workMessage = union({
@@ -504,7 +507,7 @@ export type ClientRequest = Infer<typeof clientRequest>;
  * The requests that are deduplicated by a write ID. The excluded ones have a request key (`submit`,
  * `rerun`) or belong to a merge (`adopt`).
  */
-export type WriteRequest = Exclude<ClientRequest, { type: 'submit' | 'rerun' | 'adopt' }>;
+export type WriteRequest = Exclude<ClientRequest, { type: 'submit' | 'rerun' | 'adopt' | 'fire' }>;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;
 export type StopReason = Extract<WorkMessage, { type: 'stop' }>['reason'];

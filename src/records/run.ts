@@ -21,6 +21,7 @@ import {
 } from './shape.ts';
 import { scriptOf } from './actions.ts';
 import { runReceiver } from './automation/notifications.ts';
+import { runTrigger } from './automation/trigger.ts';
 
 export const runPolicy = struct({
   /**
@@ -133,6 +134,8 @@ export const runRest = struct({
   keepFailed: added(5, flag),
   /** The receivers that are notified of this run, besides those of the cluster. */
   notify: added(5, list(runReceiver, limits.RECEIVERS_PER_RUN_MAX)),
+  /** The trigger that started the run. */
+  trigger: added(5, runTrigger),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -18,6 +18,8 @@ import {
   streakValue,
   undeliveredValue,
 } from './automation/notifications.ts';
+import { TRIGGERS_MAX } from './automation/trigger-limits.ts';
+import { triggerPause, triggerProgress, triggerValue } from './automation/trigger.ts';
 
 export interface TableDefinition {
   /**
@@ -116,6 +118,28 @@ export const tables = {
     key: 'receiver id',
     value: undeliveredValue,
     keysMax: 2 * RECEIVERS_MAX,
+    isPrivate: true,
+  },
+  triggers: {
+    kind: 'object',
+    key: 'trigger name',
+    value: triggerValue,
+    keysMax: TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  triggerPauses: {
+    kind: 'flag',
+    key: 'trigger id',
+    value: triggerPause,
+    keysMax: 2 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows (`core/cell/triggers/progress.ts`). */
+  triggerProgress: {
+    kind: 'object',
+    key: 'trigger id',
+    value: triggerProgress,
+    keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

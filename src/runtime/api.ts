@@ -45,6 +45,7 @@ import type {
 } from './api/cluster.ts';
 import type { LogEvent, LogOptions } from './api/logs.ts';
 import type { NotificationsApi } from './api/notifications.ts';
+import type { TriggerApi } from './api/triggers.ts';
 
 export type * from './api/cluster.ts';
 export type * from './api/events.ts';
@@ -53,6 +54,7 @@ export type * from './api/notifications.ts';
 export type * from './api/queue.ts';
 export type * from './api/requests.ts';
 export type * from './api/runs.ts';
+export type * from './api/triggers.ts';
 
 /**
  * The operations available on every node. They fail with a SkeinError, such as RUN_NOT_FOUND,
@@ -60,6 +62,8 @@ export type * from './api/runs.ts';
  * REQUEST_TOO_LARGE.
  */
 export interface NodeApi {
+  /** Manages and fires triggers. */
+  readonly triggers?: TriggerApi;
   /** Manages the receivers of notifications. */
   readonly notifications?: NotificationsApi;
   /** Returns the state of the cluster, as seen by this node. */

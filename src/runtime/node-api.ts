@@ -66,6 +66,7 @@ import { checkedTable, checkRowAddress, encodedValue } from './client/table-requ
 import { tablesUnavailable } from './client/tables.ts';
 import { oneByOne } from './client/events/watch.ts';
 import { writeId } from './client/write-ids.ts';
+import { RuntimeTriggerApi } from './triggers/trigger-api.ts';
 
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
@@ -93,12 +94,14 @@ interface Resolved extends RunPlace {
 }
 
 export class RuntimeNodeApi implements NodeApi {
+  readonly triggers: RuntimeTriggerApi;
   readonly #runtime: NodeRuntime;
   /** The write ID of the last `recoverCluster` call that made this node take over. */
   #takeoverWrite = '';
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
+    this.triggers = new RuntimeTriggerApi(runtime);
   }
 
   async submit(spec: RunSpec | EncodedSpec, options: SubmitOptions = {}): Promise<SubmitAnswer> {

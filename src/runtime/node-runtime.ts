@@ -4,10 +4,15 @@
  * the simulator.
  */
 import type { CellId, LogIndex, NodeId, RunId, RunNumber } from '../core/lib/ids.ts';
-import type { CellEvent, Json, RunSpec } from '../core/cell/spec/types.ts';
+import type { CellEvent, Json, RunSpec, Reply } from '../core/cell/spec/types.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import { SkeinError } from '../errors.ts';
-import type { LeaderHint, HostResources, WriteRequest } from '../protocol/messages.ts';
+import type {
+  ClientRequest,
+  LeaderHint,
+  HostResources,
+  WriteRequest,
+} from '../protocol/messages.ts';
 import type { Actor } from '../records/access.ts';
 import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
@@ -465,6 +470,11 @@ export class NodeRuntime {
       if (error === undefined) this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done, by);
       else done(error);
     });
+  }
+
+  /** Sends a request that is safe to repeat, and passes on its reply. */
+  request(request: ClientRequest, done: GatewayDone<Reply>): void {
+    this.#gateway.request(request, WRITE_TIMEOUT_MS, done);
   }
 
   /** Performs a write that creates no run, such as a cancel, pause or drain. */

@@ -33,6 +33,8 @@ import { prepareSubmit, submit, submitPart, type PreparedRun } from './rules/sub
 import { put, remove } from './rules/table-rows.ts';
 import type { CellEvent, Command } from './spec/types.ts';
 import { applyOnce } from './state/writes.ts';
+import { fire } from './triggers/fire.ts';
+import { writeTrigger } from './triggers/write.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -120,6 +122,8 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
   'hedgeBatch',
   'reuse',
   'close',
+  'trigger',
+  'fire',
   'audit',
 ]);
 
@@ -144,6 +148,7 @@ const refusedWhenMoving: ReadonlySet<Command['type']> = new Set([
   'reuse',
   'invalidate',
   'adopt',
+  'fire',
 ]);
 
 function applyFounded(
@@ -226,6 +231,10 @@ function applyFounded(
       return notified(state, command);
     case 'alert':
       return alert(state, command);
+    case 'trigger':
+      return writeTrigger(state, command);
+    case 'fire':
+      return fire(state, command);
     default:
       return unreachable(command);
   }

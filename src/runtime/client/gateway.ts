@@ -147,6 +147,11 @@ export class Gateway {
     this.#write(identified, new Uint8Array(0), timeoutMs, (error) => done(error));
   }
 
+  /** Sends a request that is safe to repeat, and passes on its reply. */
+  request(request: ClientRequest, timeoutMs: number, done: GatewayDone<Reply>): void {
+    this.#write(request, new Uint8Array(0), timeoutMs, done);
+  }
+
   #write(
     request: ClientRequest,
     bytes: Uint8Array,

@@ -42,6 +42,7 @@ import { listAudit, listTokens } from './access-queries.ts';
 import { listRows } from './tables.ts';
 import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './views/views.ts';
 import { acceptedWrites } from './write-ids.ts';
+import { findTriggers, listTriggers } from '../triggers/views.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -207,6 +208,11 @@ function answerAtOnce(
     }
     case 'secret':
       return plain(sealedSecret(state, typeof argument === 'string' ? argument : ''));
+    case 'triggers':
+    case 'trigger': {
+      const items = query === 'trigger' ? findTriggers(state, argument) : listTriggers(state);
+      return items instanceof SkeinError ? items : plain(items);
+    }
     case 'acceptedWrites':
       return typeof argument === 'string'
         ? acceptedWrites(state, argument)

@@ -21,6 +21,10 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
     case 'delete':
     case 'audit':
       return [{ ...request, now }];
+    case 'trigger':
+      return [{ ...request, now, wall: leader.wall() }];
+    case 'fire':
+      return [{ ...request, now, wall: leader.wall(), ...keyScheme(leader) }];
     case 'drain':
       return [{ ...request, type: 'nodeDrain', now }];
     case 'pauseRun':

@@ -129,6 +129,8 @@ export class RequestHandler {
       this.#context.defer(() => done(tooOld));
       return;
     }
+    // Times that are due must be in the log before a write that changes their trigger.
+    if (request.type === 'trigger') leader.scheduler.tick();
     let commands: Command[];
     try {
       commands = commandsOf(request, bytes, leader);
@@ -139,7 +141,7 @@ export class RequestHandler {
     }
     const queue = request.type === 'adopt' ? this.#merges : this.#submits;
     queue.append(leader, commands, (reply) => {
-      if (reply?.type !== 'run' || !reply.duplicate) return done(reply);
+      if (reply?.type !== 'run' || !reply.duplicate || request.type === 'fire') return done(reply);
       const run = leader.run(reply.run);
       inTurns(
         this.#context,
@@ -215,6 +217,7 @@ export function levelOf(request: ClientRequest): number {
   if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
     return TABLES_LEVEL;
   if (request.type === 'rerun' && request.keepFailed === true) return TABLES_LEVEL;
+  if (request.type === 'trigger' || request.type === 'fire') return TABLES_LEVEL;
   if (isOfCells(request)) return 3;
   return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
     ? 1
@@ -234,6 +237,7 @@ export const tooOld: Reply = {
  */
 function withWriteId(request: ClientRequest, write: string): ClientRequest {
   const { type } = request;
+  if (type === 'fire') return request;
   return type === 'submit' || type === 'rerun' || type === 'adopt' || type === 'audit'
     ? request
     : { write, ...request };

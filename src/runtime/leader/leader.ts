@@ -32,6 +32,7 @@ import { Reuse } from './reuse.ts';
 import { DivergedCells } from './diverged-cells.ts';
 import { SessionOpenings } from './session-openings.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
+import { Scheduler } from '../triggers/scheduler.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -61,6 +62,7 @@ export class Leader {
   readonly #conditions: Conditions;
   readonly #results: ResultIntake;
   readonly planning: Planning;
+  readonly scheduler: Scheduler;
   readonly #openings: SessionOpenings;
   readonly #expiring = new Set<SessionId>();
   #tickedAt: number;
@@ -138,6 +140,16 @@ export class Leader {
       hint: () => hooks.hint(),
       givenUp: (session) => this.#expiring.has(session.id),
       heard: (session, addresses) => this.#heard(session, addresses),
+    });
+    this.scheduler = new Scheduler({
+      context,
+      state: () => replica.state,
+      wall: () => replica.wall,
+      propose: (fire, done) =>
+        replica.propose(
+          { ...fire, now: replica.stamp(), ...(this.hasOlderWorker && { legacyKeys: true }) },
+          done,
+        ),
     });
     this.#tickedAt = context.now();
     this.sessions.reset(replica.state, context.now(), (node) => context.isThere(node));
@@ -482,6 +494,7 @@ export class Leader {
     this.planning.tick(stamp);
     this.#retirement.tick(now);
     this.#rivals.tick(now);
+    this.scheduler.tick();
     this.#repair.tick(now);
   }
 
@@ -560,6 +573,10 @@ export class Leader {
     }
     if (commands.length > 1 || only?.type !== 'submit' || !this.#replica.mayPlan()) return;
     this.planning.planFirst(only, index);
+  }
+
+  wall(): number {
+    return this.#replica.wall;
   }
 
   stamp(): number {

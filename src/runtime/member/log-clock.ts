@@ -55,10 +55,11 @@ export class LogClock {
    */
   agreed(aheadMs: number): void {
     this.#aheadMs = Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs;
-    if (Math.abs(this.#wall - this.now()) > CLOCKS_AGREE_MS) this.#asksWall = true;
+    if (Math.abs(this.wall - this.now()) > CLOCKS_AGREE_MS) this.#asksWall = true;
   }
 
-  get #wall(): number {
+  /** The wall-clock time that most nodes agree on. */
+  get wall(): number {
     return Math.floor(this.#clock.wall() + this.#aheadMs);
   }
 
@@ -89,14 +90,14 @@ export class LogClock {
   }
 
   #askWall(): void {
-    const wall = this.#wall;
+    const wall = this.wall;
     this.#asksWall = false;
     this.#isAhead = wall < this.now();
     this.#notBefore(wall);
   }
 
   #wait(lastStamp: number): void {
-    const wall = this.#wall;
+    const wall = this.wall;
     this.#isAhead = wall < lastStamp;
     this.#set(Math.max(wall, lastStamp));
   }

@@ -309,6 +309,11 @@ export class Replica {
     return Math.max(this.state.now, this.#logClock.now());
   }
 
+  /** The time of day that most nodes agree on, in Unix milliseconds. It may go backwards. */
+  get wall(): number {
+    return Math.max(0, this.#logClock.wall);
+  }
+
   /** Accounts for time that the machine slept, which the monotonic clock did not count. */
   slept(ms: number): void {
     this.#logClock.slept(ms);

@@ -14,7 +14,7 @@ import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
-import { visibleParams } from '../../core/cell/cache/scope.ts';
+import { visibleParams, visibleTrigger } from '../../core/cell/cache/scope.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 
@@ -25,6 +25,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
   const needs = Object.fromEntries(
     module.needs.map((need, position) => [spec.modules[need]!.name, item.needs[position] ?? {}]),
   );
+  const trigger = visibleTrigger(spec, templateOf(item));
   return {
     runId,
     run: item.run,
@@ -37,6 +38,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     memory: item.memory ?? requiresOfClaim(template, item).memory,
     params: visibleParams(spec, templateOf(item)),
     env: spec.env,
+    ...(trigger && { trigger }),
     ...(spec.keepFailed === true && { keepFailed: true }),
     needs,
     ...(item.needEnds === undefined

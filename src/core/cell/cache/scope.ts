@@ -63,6 +63,8 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'keepFailed',
   // The compiler writes the facts that a module uses into its expressions.
   'git',
+  // The key has it only for a module that names it (`visibleTrigger`).
+  'trigger',
 ];
 
 export interface CacheScope {
@@ -108,6 +110,18 @@ export function visibleParams(spec: RunSpec, template: number): RunSpec['params'
     : declaredParams(spec.params);
 }
 
+/** Matches the expression `trigger` and the environment variables that a trigger sets. */
+const NAMES_TRIGGER = /\btrigger\s*[.[)]|SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME/i;
+
+/**
+ * Returns the trigger that an execution of a module may see. A cached module sees it only if it is
+ * part of its key, so a script cannot make a result from a time that the key leaves out.
+ */
+export function visibleTrigger(spec: RunSpec, template: number): RunSpec['trigger'] {
+  if (spec.trigger === undefined || spec.modules[template]!.cache !== true) return spec.trigger;
+  return cacheScope(spec, template).runFields.trigger;
+}
+
 /** Whether a module has a hashed field or an expression that earlier levels did not understand. */
 export function hasNewerFields(spec: RunSpec, template: number): boolean {
   const { fields, runFields } = cacheScope(spec, template);
@@ -148,7 +162,10 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const file = hints?.pipelineFile.split('/').at(-1) ?? '';
   return {
     fields,
-    runFields: without(restOf(spec), unhashedRunFields),
+    runFields: {
+      ...without(restOf(spec), unhashedRunFields),
+      ...(spec.trigger !== undefined && NAMES_TRIGGER.test(text) && { trigger: spec.trigger }),
+    },
     visibleParams: Object.fromEntries(
       Object.entries(declaredParams(spec.params)).filter(
         ([name]) => isNamed(name) || (Object.hasOwn(seen, name) && name !== hidden),

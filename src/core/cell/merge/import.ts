@@ -58,6 +58,7 @@ import { mergeTables } from '../rules/table-rows.ts';
 import { encodeAuditLog, mergeAuditLog, readAuditEntries } from '../state/audit.ts';
 import { readTables, encodeTables } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, encodeWrites } from '../state/writes.ts';
+import { settleProgress } from '../triggers/progress.ts';
 
 /**
  * From this level on, if both merging cells track the same diverged cell, the merge combines their
@@ -196,6 +197,7 @@ function unpack(state: CellState, cell: CellId, reader: EncodedReader, events: C
     const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
     mergeAuditLog(state.audit, readAuditEntries(reader));
     events.push(...mergeTables(state, tables));
+    settleProgress(state);
     rememberWrites(state, writes);
     state.sharedRevision = state.appliedIndex;
   } else if (what === 'run') {

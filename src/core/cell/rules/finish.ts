@@ -48,6 +48,7 @@ import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
+import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -620,6 +621,7 @@ function endRun(
   events.push({ type: 'runFinal', run: run.number, runId: run.runId, phase, at: state.now });
   if (hasNewResults) events.push({ type: 'runAdopted', run: run.number });
   leaveGroup(state, run, events);
+  announceQueued(state, run, events);
 }
 
 /**
@@ -646,7 +648,7 @@ export function cancelRun(
   cleansUp = true,
 ): void {
   const { flow } = run;
-  const hasTurn = cleansUp && !waitsForTurn(state, run);
+  const hasTurn = cleansUp && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
   const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;
   if (isFirst && !mutant(state.hooks, 'clean-up-cancelled')) {
     const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };

@@ -14,6 +14,7 @@ import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { queuedBehind } from '../state/trigger-runs.ts';
 
 /**
  * Completes a ready module from the run that its run resumes, or from the cache if there is a result
@@ -30,7 +31,7 @@ export function takeCached(
   const spec = specOf(module);
   if (!isCached(spec) && run.spec.resumes === undefined) return false;
   if (module.phase !== 'ready' || openNeeds(module) !== 0) return false;
-  if (aheadOf(state, run) !== undefined) return false;
+  if ((aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined) return false;
   if (takeEarlier(state, module, events)) return true;
   const hits = isCached(spec) ? cacheHits(state, module, session) : [];
   return hits.some(({ source, key }) => takeResult(state, module, source, key, events));

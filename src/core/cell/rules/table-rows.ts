@@ -28,6 +28,7 @@ export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
   if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
   if (name === 'nodes') return invalid('a node is added to this table by joining the cluster');
+  if (name.startsWith('trigger')) return invalid(`${name} is written by the command \`trigger\``);
   if (!isValidKey(name, key))
     return invalid(
       `a key in ${name} must be ${tables[name].key}, and ${JSON.stringify(key)} is not`,

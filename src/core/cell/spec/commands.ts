@@ -7,6 +7,12 @@
  * at the end of its command, as `added(…)`. Propose either only when the cell's level allows it.
  */
 import { actor, change } from '../../../records/access.ts';
+import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
+import {
+  fireFields,
+  missedTimes,
+  triggerWriteFields,
+} from '../../../records/automation/trigger.ts';
 import type { Capabilities } from '../../../records/capabilities.ts';
 import {
   added,
@@ -52,6 +58,9 @@ const write = added(5, name);
 const legacyKeys = added(5, flag);
 /** Who started a run. It is not part of the run's specification or of any key. */
 const by = added(5, actor);
+
+/** The time of day that most nodes agree on, in Unix milliseconds. It can differ from `now`. */
+const wall = whole(0, TRIGGER_TIME_MAX);
 
 /** A claim on a module. The fence identifies one execution. */
 export interface RunningClaim {
@@ -342,5 +351,9 @@ export function commandShape(parts: CommandParts) {
       node: name,
       reason,
     }),
+    /** Adds, edits, pauses, resumes or removes a trigger. */
+    trigger: struct({ now: time, wall, ...triggerWriteFields, write }),
+    /** Starts the run for one occasion of a trigger, or records why there is none. */
+    fire: struct({ now: time, wall, ...fireFields, missed: added(5, missedTimes), legacyKeys, by }),
   });
 }

@@ -308,6 +308,52 @@ export const policyMutants = [
   },
 ] as const;
 
+/** The mutants of triggers. See docs/internals/triggers.md. */
+export const triggerMutants = [
+  {
+    name: 'removed-trigger-returns',
+    rule: 'triggers',
+    breaks: 'Removing a trigger leaves no tombstone, so a merge brings it back.',
+  },
+  {
+    name: 'trigger-progress-not-merged',
+    rule: 'triggers',
+    breaks: 'A merge keeps the progress of only one side.',
+  },
+  {
+    name: 'edit-fires-the-past',
+    rule: 'triggers',
+    breaks: 'An edited schedule fires times from before the edit.',
+  },
+  { name: 'trigger-pause-ignored', rule: 'triggers', breaks: 'A paused schedule fires.' },
+  {
+    name: 'overlap-ignored',
+    rule: 'triggers',
+    breaks: 'A schedule with `overlap: skip` fires while its last run is unfinished.',
+  },
+  {
+    name: 'trigger-queue-ignored',
+    rule: 'triggers',
+    breaks: 'A run with `overlap: queue` starts before the earlier one has ended.',
+  },
+  {
+    name: 'equal-triggers-both-fire',
+    rule: 'triggers',
+    breaks: 'Two equal triggers with one name both fire after a merge.',
+  },
+  {
+    name: 'triggered-run-not-shared',
+    rule: 'triggers',
+    breaks: 'Both sides of a partition run the effectful modules of a scheduled run.',
+  },
+  {
+    name: 'trigger-origin-local',
+    rule: 'triggers',
+    breaks: 'Each side of a partition gives a scheduled run its own ID.',
+  },
+] as const;
+
 export type CellMutant =
   | (typeof cellMutants)[number]['name']
-  | (typeof policyMutants)[number]['name'];
+  | (typeof policyMutants)[number]['name']
+  | (typeof triggerMutants)[number]['name'];

@@ -1,5 +1,6 @@
 /** The result of applying a command: its reply and its events. */
 import type { ErrorCode } from '../../../errors.ts';
+import { skipReasons } from '../../../records/automation/trigger.ts';
 import {
   choice,
   flag,
@@ -43,6 +44,11 @@ export const replyShape = union({
    */
   claims: struct({ fences: values(count, CLAIMS_PER_BATCH_MAX) }),
   error: struct({ code: text(NAME_LENGTH_MAX), message: prose(MESSAGE_LENGTH_MAX) }),
+  /** An occasion of a trigger started no run. */
+  skipped: struct({
+    reason: choice('changed', 'removed', ...skipReasons),
+    detail: prose(MESSAGE_LENGTH_MAX),
+  }),
 });
 
 export type ResultVerdict = Infer<typeof resultVerdict>;

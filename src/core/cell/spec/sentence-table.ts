@@ -111,6 +111,7 @@ export const notes = {
 export const reasons = {
   cancelled: { stored: 'cancelled' },
   replaced: { stored: 'replaced by run {run} of group {group}' },
+  replacedByTrigger: { stored: 'replaced by run {run} of the same trigger' },
   overtaken: {
     stored: 'replaced by run {run} of group {group}, which is newer and started during a partition',
   },

@@ -9,6 +9,7 @@ import { runPolicy } from '../spec/policy.ts';
 import { waitsWithGroup, yieldProblem } from './remote-executions.ts';
 import { fullLimit } from './permits.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
+import { queuedBehind } from './trigger-runs.ts';
 
 /** Whether the queue is paused, so that no module may be claimed. */
 export function queueIsPaused(state: CellState): boolean {
@@ -23,6 +24,8 @@ export function runProblem(state: CellState, run: RunRecord, pending = 0): strin
   if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
   if (aheadOf(state, run) !== undefined)
     return 'the run is waiting for another run of its concurrency group';
+  if (queuedBehind(state, run) !== undefined)
+    return 'the run is waiting for another run of its trigger';
   const { parallelMax } = runPolicy(run.spec);
   if (
     parallelMax > 0 &&

@@ -43,6 +43,7 @@ import {
   formatSpan,
 } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
+import { queuedBehind } from '../../cell/state/trigger-runs.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
@@ -219,8 +220,16 @@ function paused({ at, reason }: Pause, now: number): string {
   return `has been paused for ${formatSpan(now - at)}${reason === '' ? '' : ` (${reason})`}`;
 }
 
-/** Returns the reason for a run that is waiting for an earlier run in its concurrency group. */
+/** Returns the reason for a run that is waiting for an earlier run of its trigger or group. */
 export function groupReason(state: CellState, run: RunRecord): Reason[] {
+  const earlier = queuedBehind(state, run);
+  if (earlier !== undefined)
+    return [
+      {
+        code: 'group',
+        text: `waiting for run ${earlier.shortId} of trigger ${run.spec.trigger!.name}`,
+      },
+    ];
   const ahead = aheadOf(state, run);
   if (ahead === undefined) return [];
   const { seat } = ahead;

@@ -69,7 +69,7 @@ export function commandEnvironment(
   pipelineEnv: Readonly<Record<string, string>>,
   nodeName: string,
 ): Record<string, string> {
-  const { memory = 0 } = execution;
+  const { memory = 0, trigger } = execution;
   return {
     ...pipelineEnv,
     SKEIN_RUN_ID: execution.runId,
@@ -78,6 +78,10 @@ export function commandEnvironment(
     SKEIN_FENCE: String(execution.fence),
     SKEIN_NODE: nodeName,
     ...(memory === 0 ? {} : { SKEIN_MEMORY: String(memory) }),
+    ...(trigger && {
+      SKEIN_TRIGGER: trigger.name,
+      SKEIN_SCHEDULED_TIME: new Date(trigger.time).toISOString().replace(/\.\d+Z$/, 'Z'),
+    }),
     SKEIN_IDEMPOTENCY_KEY: execution.idempotencyKey,
     ...(execution.item === undefined ? {} : { SKEIN_ITEM_INDEX: String(execution.item.index) }),
   };
