@@ -10,6 +10,7 @@ export type {
   LimitDefinition,
   ModuleDefinition,
   ModulesDefinition,
+  NotifyDefinition,
   OutputDefinition,
   FileParam,
   FileValue,

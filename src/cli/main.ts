@@ -5,6 +5,7 @@ import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
 import { addAudit } from './commands/access/audit.ts';
 import { addToken } from './commands/access/token.ts';
+import { addNotify } from './commands/automation/notify.ts';
 import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
 import { printError } from './errors.ts';
@@ -108,7 +109,7 @@ const commandGroups: Readonly<
   'Core commands': [addUp, addInit, addRun, addLogs, addStatus, addOpen],
   'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
   'Cluster commands': [addInvite, addJoin, addNode, addKey, addCluster, addLog],
-  'Configuration commands': [addConfig, addDoctor],
+  'Configuration commands': [addConfig, addDoctor, addNotify],
   'Access commands': [addToken, addAudit],
   'Service commands': [addService, addStop],
   'Storage commands': [addBlob, addCache, addBackup],

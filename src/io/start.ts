@@ -51,6 +51,7 @@ import { KeyringSealer } from './key/sealer.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
+import { realNotifier } from './notify/notifier.ts';
 import { compileTextWith } from './submissions/compile-text.ts';
 import { submissionStore } from './submissions/store.ts';
 import { SubmissionThreads } from './submissions/threads.ts';
@@ -378,6 +379,7 @@ function createRuntime(
       blobs: blobStore,
       sealer: new KeyringSealer(keyring),
       compressor: zstdCompressor(),
+      notifier: realNotifier,
       toolFinder: new PathToolFinder({
         path: () => process.env['PATH'] ?? '',
         named: options.tools,

@@ -179,6 +179,17 @@ export interface HedgeDefinition {
   readonly factor?: number;
 }
 
+type NotifyEvent = 'failure' | 'success' | 'recovery' | 'approval' | 'unplaceable';
+
+export interface NotifyDefinition {
+  /** The address of the receiver. It may contain `${{ secrets.NAME }}`. */
+  readonly url: string;
+  /** @default ['failure', 'recovery'] */
+  readonly on?: NotifyEvent | readonly NotifyEvent[];
+  /** @default the format that the address selects, or 'json' */
+  readonly format?: 'json' | 'ntfy' | 'slack' | 'email';
+}
+
 export interface ConcurrencyDefinition {
   readonly group: string;
   /**
@@ -600,6 +611,8 @@ export interface PipelineDefinition<
    * @default runs do not wait for each other
    */
   readonly concurrency?: string | ConcurrencyDefinition;
+  /** The receivers of notifications about the runs of this pipeline. */
+  readonly notify?: NotifyDefinition | readonly NotifyDefinition[];
   /**
    * What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.
    * @default only `skein trigger run` starts it

@@ -140,6 +140,12 @@ export function checkPipeline(
       problems.add(span, `module ${quote(name)}: ${quote(file)} needs \`.git\``, {
         hint: 'set `git: true` in the `source` of this pipeline; all modules of a run share the same source files',
       });
+  for (const [name, { pipeline: part, file, span }] of parts)
+    if (part.notify !== undefined && pipeline.notify === undefined)
+      problems.warn(
+        span,
+        `module ${quote(name)}: the \`notify\` of ${quote(file)} applies only to its own runs; set \`notify\` in this pipeline too`,
+      );
   const whole = expandReusable(pipeline, new Map(parts), problems);
   problems.throwIfAny();
   return whole;

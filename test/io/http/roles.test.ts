@@ -19,7 +19,7 @@ const granted = {
     GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
     GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain
     GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
-    GET ~/nodes/{node}/history ~/nodes/{node}/loss
+    GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
     GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,

@@ -17,6 +17,7 @@ import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';
 import { guard, isAdmitted, type GuardInit } from '../auth/guard.ts';
 import { TokenChecker } from '../auth/token-checker.ts';
+import { receiverRoutes } from '../automation/receivers.ts';
 import { accessRoutes } from '../routes/access.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
@@ -171,6 +172,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   );
   blobRoutes(app, init.blobs);
   cacheRoutes(app, init.api);
+  receiverRoutes(app, init.api);
   fileRoutes(app, init.api, init.blobs);
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);

@@ -9,6 +9,7 @@ import type { PipelineField } from './field.ts';
 import { modulesField } from './modules.ts';
 import { pipelineNameField } from './name.ts';
 import { onField } from './on/on.ts';
+import { notifyField } from './notify.ts';
 import { outputsField } from './outputs.ts';
 import { paramsField } from './params.ts';
 import { runPolicyField } from './policy.ts';
@@ -24,6 +25,7 @@ export const pipelineFields = [
   runPolicyField,
   concurrencyField,
   onField,
+  notifyField,
   outputsField,
   modulesField,
   schemaField,
