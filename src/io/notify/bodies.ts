@@ -16,7 +16,8 @@ export function webhookBody(notification: Notification): object {
     time: new Date(at).toISOString(),
     cluster,
     title: message.title,
-    text: bodyOf(message),
+    // A member named `text` would make a chat hook accept this body, which is not escaped for it.
+    message: bodyOf(message),
     run: run
       ? {
           id: run.id,

@@ -27,7 +27,7 @@ test('a webhook receives the ID in a header and the body, and what to type next'
     time: '2026-03-01T03:00:12.000Z',
     cluster: 'lab',
     title: 'raw → clean failed',
-    text: `load[1] failed
+    message: `load[1] failed
 
 Module: load[1]
 Error: exited with 3

@@ -36,7 +36,7 @@ interface AddFlags extends NotifyFlags {
 export const addNotify: AddCommand = (program, context) => {
   const { io } = context;
   const notify = program.command('notify').document({
-    summary: 'Send notifications to webhooks, ntfy, chat and mail',
+    summary: 'Manage notifications by webhook, ntfy, chat and mail',
     details: [
       'A receiver is notified about every pipeline, and about the cluster itself. A pipeline can list receivers of its own under `notify`.',
     ],
@@ -57,15 +57,15 @@ export const addNotify: AddCommand = (program, context) => {
         },
         examples: [
           ['Notify a phone', 'skein notify add phone ntfy+https://ntfy.example.com/alerts'],
-          ['Read a secret address from a file', 'skein notify add chat --format slack < hook.txt'],
+          ['Read a secret address from standard input', 'skein notify add chat --format slack'],
         ],
       })
       .option(
         '--on <events>',
-        `Report these events, separated by commas: ${eventNames.join(', ')}. Default: all except success`,
+        `Select the events, separated by commas: ${eventNames.join(', ')}. Default: all except success`,
         events,
       )
-      .option('--pipeline <name>', 'Report the runs of this pipeline only')
+      .option('--pipeline <name>', 'Limit the events of runs to this pipeline')
       .addOption(
         new Option(
           '--format <format>',
@@ -88,7 +88,7 @@ export const addNotify: AddCommand = (program, context) => {
   ).action(action(context, (flags: NotifyFlags) => list(io, flags)));
   verb(
     notify.command('test <name>').document({
-      summary: 'Send a test notification, and report the result',
+      summary: 'Check a receiver by sending it a test notification',
       details: ['It exits with 1 if the receiver did not accept the notification.'],
       arguments: { name: NAME },
       examples: [['Test a receiver', 'skein notify test phone']],
