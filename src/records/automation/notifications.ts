@@ -115,3 +115,18 @@ export const undeliveredValue = struct({
   /** The number of notifications that were dropped because the outbox was full. */
   dropped: count,
 });
+
+/** The number of delivery problems that the leader sends to a node without a log. */
+export const PROBLEMS_SENT_MAX = 10;
+
+/** A row of `undelivered` as clients see it (`DeliveryProblem` in `runtime/api/notifications.ts`). */
+export const deliveryProblem = struct({
+  receiver: name,
+  pipeline: name,
+  address: name,
+  state: choice('retrying', 'failed'),
+  error: detail,
+  since: count,
+  failed: count,
+  dropped: count,
+});

@@ -1,0 +1,165 @@
+/**
+ * Watches for the events that no log entry causes: a node that stays offline, a full disk, and a
+ * module that no node can run. It runs while this node leads. A new leader reports the same events
+ * again, and the outbox recognises them by their IDs.
+ */
+import { hasReceivers, receiversOf } from '../../core/cell/notifications/receivers.ts';
+import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
+import type { Command } from '../../core/cell/spec/types.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import { moduleTitle } from '../../core/cell/state/item-names.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { sessionFits } from '../../core/cell/state/node-capacity.ts';
+import {
+  countOf,
+  type ModuleRecord,
+  type RunRecord,
+  type SessionRecord,
+} from '../../core/cell/state/state.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import { unplaceable } from '../../core/plan/explain/unplaceable.ts';
+import type { EventName } from '../../records/automation/notifications.ts';
+import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
+import type { Discovery } from '../cluster/discovery.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+import { OWED_MS_MAX } from './limits.ts';
+
+type Alert = Omit<Extract<Command, { type: 'alert' }>, 'type' | 'now'>;
+
+/** A condition that holds now. `key` stays the same for as long as it lasts. */
+interface Sighting {
+  readonly key: string;
+  readonly alert: () => Partial<Alert> & Pick<Alert, 'event'>;
+}
+
+/** How long a condition must last, in multiples of `stalledMs`, which is 15 s by default. */
+const DELAYS = { offline: 4, 'disk-full': 0, unplaceable: 8 } as const;
+/** The number of checks per `stalledMs`. */
+const CHECKS = 3;
+/** Shortages of disk space that begin within the same period of this length are reported once. */
+const DISK_PERIOD_MS = 600_000;
+
+export class Alerts {
+  readonly #context: NodeContext;
+  readonly #replica: Replica;
+  readonly #discovery: Discovery;
+  /** The number of consecutive checks that found each condition, or -1 once it is reported. */
+  #seen = new Map<string, number>();
+  #dueAt = 0;
+
+  constructor(context: NodeContext, replica: Replica, discovery: Discovery) {
+    this.#context = context;
+    this.#replica = replica;
+    this.#discovery = discovery;
+  }
+
+  tick(): void {
+    const { state } = this.#replica;
+    const isIdle = state.tables.receivers.rows.size === 0 && state.liveModules === 0;
+    if (isIdle && this.#seen.size === 0) return;
+    const now = this.#context.now();
+    if (now < this.#dueAt || !this.#replica.mayPlan()) return;
+    this.#dueAt = now + this.#context.timing.stalledMs / CHECKS;
+    const before = this.#seen;
+    this.#seen = new Map();
+    if (this.#isWanted('offline')) this.#count(before, 'offline', this.#offline());
+    if (this.#isWanted('disk-full')) this.#count(before, 'disk-full', this.#fullDisks());
+    if (state.liveModules > 0) this.#count(before, 'unplaceable', this.#unplaceable());
+  }
+
+  #isWanted(event: EventName, run?: RunRecord): boolean {
+    return receiversOf(this.#replica.state, run).some(({ on }) => on.includes(event));
+  }
+
+  #count(before: Map<string, number>, event: Alert['event'], found: Iterable<Sighting>): void {
+    const delay = mutant(this.#context.init, 'alert-at-once') ? 0 : DELAYS[event];
+    for (const sighting of found) {
+      const key = `${event} ${sighting.key}`;
+      const checks = before.get(key) ?? 0;
+      const isDue = checks >= delay * CHECKS;
+      this.#seen.set(key, isDue || checks === -1 ? -1 : checks + 1);
+      if (isDue) this.#report(key, sighting);
+    }
+  }
+
+  #report(key: string, sighting: Sighting): void {
+    const { module = '', reason = '', ...alert } = sighting.alert();
+    const command: Command = {
+      type: 'alert',
+      now: this.#replica.stamp(),
+      occasion: sighting.key,
+      run: 0,
+      node: '',
+      ...alert,
+      module: clip(module, NOTIFICATION_TEXT_LENGTH_MAX),
+      reason: clip(reason, NOTIFICATION_TEXT_LENGTH_MAX),
+    };
+    this.#replica.propose(command, (answer) => {
+      if (answer?.reply.type !== 'ok') this.#seen.delete(key);
+    });
+  }
+
+  *#offline(): Generator<Sighting> {
+    const { state } = this.#replica;
+    for (const { nodeId, name, stopped, seenAt } of offlineNodes(state)) {
+      // The outbox does not remember for ever what it has delivered, so old losses are left out.
+      if (stopped || state.now - seenAt > OWED_MS_MAX) continue;
+      // A node gets a new row each time it returns.
+      const key = `${nodeId} ${state.tables.nodes.rows.get(nodeId)!.at(-1)!.id}`;
+      const reason = 'it stopped responding without shutting down';
+      yield { key, alert: () => ({ event: 'offline', node: name, reason }) };
+    }
+  }
+
+  *#fullDisks(): Generator<Sighting> {
+    for (const { nodeId, bootId, name } of this.#replica.state.sessions.values()) {
+      const full = this.#conditionsOf(nodeId).find(({ code }) => code === 'disk-full');
+      if (full === undefined) continue;
+      const key = `${nodeId} ${bootId}`;
+      const period = Math.floor((this.#replica.stamp() - full.forMs) / DISK_PERIOD_MS);
+      const occasion = `${key} ${period}`;
+      yield { key, alert: () => ({ event: 'disk-full', occasion, node: name, reason: full.text }) };
+    }
+  }
+
+  #conditionsOf(node: NodeId): readonly { code: string; text: string; forMs: number }[] {
+    if (node === this.#context.self) return this.#context.troubles.list();
+    const reported = this.#discovery.node(node)?.beacon.troubles ?? [];
+    return reported.filter((condition) => condition.node === node);
+  }
+
+  *#unplaceable(): Generator<Sighting> {
+    const { state } = this.#replica;
+    const sessions = [...state.sessions.values()];
+    const placeable = new Map<string, boolean>();
+    for (const run of state.runs.values()) {
+      if (countOf(run, 'ready') === 0 || !hasReceivers(state, run)) continue;
+      const module = run.modules.find(({ phase, requirement }) => {
+        if (phase !== 'ready') return false;
+        const { key } = requirement;
+        if (!placeable.has(key))
+          placeable.set(
+            key,
+            sessions.some((session) => sessionFits(session, requirement)),
+          );
+        return placeable.get(key) === false;
+      });
+      if (module === undefined || !this.#isWanted('unplaceable', run)) continue;
+      const alert: Sighting['alert'] = () => ({
+        event: 'unplaceable',
+        run: run.number,
+        module: moduleTitle(module),
+        reason: whyUnplaceable(module, sessions),
+      });
+      yield { key: run.runId, alert };
+    }
+  }
+}
+
+function whyUnplaceable(module: ModuleRecord, sessions: readonly SessionRecord[]): string {
+  const demand = { requires: module.requirement.requires, action: specOf(module).action };
+  const nodes = sessions.map((session) => ({ ...session, state: 'alive' as const }));
+  return unplaceable([demand], nodes)[0]?.text ?? '';
+}

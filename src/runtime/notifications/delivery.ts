@@ -1,0 +1,150 @@
+/**
+ * Delivers the outbox while this node leads. Each receiver gets its notifications one at a time and
+ * in order, independently of all other receivers. A notification leaves the outbox only when its
+ * result is committed, so the next leader sends it again if this one dies in between.
+ */
+import { parseKey } from '../../core/cell/notifications/outbox.ts';
+import { receiverRow } from '../../core/cell/notifications/receivers.ts';
+import { read, valueOf } from '../../core/cell/notifications/rows.ts';
+import { shownError, shownReason } from '../../core/cell/spec/sentences.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import type { NotifyTarget, SendResult } from '../../ports/notifier.ts';
+import type { Occurrence, Owed } from '../../records/automation/notifications.ts';
+import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+import { attempt, clusterTarget, listedTarget, retryDelayMs, type Failure } from './attempt.ts';
+import { DELIVERY_ATTEMPTS_MAX, OWED_MS_MAX } from './limits.ts';
+
+/** The progress of the deliveries to one receiver. */
+interface Lane {
+  /** The version of the receiver's row. A new one ends the backoff, since the address may differ. */
+  readonly version: string;
+  /** The key of the latest notification, and the number of attempts to deliver it. */
+  key: string;
+  attempts: number;
+  /** The number of consecutive failed attempts, across notifications. */
+  failures: number;
+  /** When the next attempt may start, in monotonic ms. */
+  notBefore: number;
+  /** Aborts the attempt. It is set until the attempt's result is committed. */
+  abort: (() => void) | undefined;
+  /** The number of dropped notifications that have been logged. */
+  dropped: number;
+}
+
+export class Delivery {
+  readonly #context: NodeContext;
+  readonly #replica: Replica;
+  readonly #lanes = new Map<string, Lane>();
+  /** The outbox is scanned again when the tables change, or at this monotonic time. */
+  #dueAt = 0;
+  #revision = -1;
+  #stopped = false;
+
+  constructor(context: NodeContext, replica: Replica) {
+    this.#context = context;
+    this.#replica = replica;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    for (const { abort } of this.#lanes.values()) abort?.();
+  }
+
+  tick(): void {
+    const { tables, sharedRevision, closedFor } = this.#replica.state;
+    if (tables.outbox.rows.size + this.#lanes.size === 0 || this.#stopped) return;
+    const now = this.#context.now();
+    if (sharedRevision === this.#revision && now < this.#dueAt) return;
+    // A closed cell cannot record results, and its merge target has the outbox.
+    if (closedFor !== '' || !this.#replica.mayPlan()) return;
+    this.#revision = sharedRevision;
+    this.#dueAt = Infinity;
+    const queues = Map.groupBy(tables.outbox.rows.keys(), (key) => parseKey(key).receiver);
+    for (const [receiver, [oldest]] of queues) this.#advance(oldest!, receiver, now);
+    for (const [receiver, { abort, notBefore }] of this.#lanes)
+      if (!queues.has(receiver) && abort === undefined && notBefore <= now)
+        this.#lanes.delete(receiver);
+  }
+
+  #advance(key: string, receiver: string, now: number): void {
+    const { state } = this.#replica;
+    const owed = read(state, 'outbox', key)!;
+    const lane = this.#laneOf(owed);
+    const { dropped = 0, display = '' } = read(state, 'undelivered', receiver) ?? {};
+    if (dropped > 0 && lane.dropped === 0)
+      this.#warn(`the outbox is full; dropping the oldest notifications for ${display}`);
+    lane.dropped = dropped;
+    if (lane.abort !== undefined) return;
+    if (lane.notBefore > now) {
+      this.#dueAt = Math.min(this.#dueAt, lane.notBefore);
+      return;
+    }
+    lane.attempts = lane.key === key ? lane.attempts + 1 : 1;
+    lane.key = key;
+    if (mutant(this.#context.init, 'notified-before-sending'))
+      this.#replica.propose({ type: 'notified', now: 0, key, result: 'delivered', error: '' });
+    const notification = { ...shown(owed.occurrence), id: parseKey(key).id };
+    lane.abort = attempt(this.#context, this.#targetOf(owed), notification, (result) =>
+      this.#record(lane, owed, result),
+    );
+  }
+
+  #laneOf({ receiver, name }: Owed): Lane {
+    const version = receiverRow(this.#replica.state, name, receiver)?.versions[0].id ?? '';
+    const known = this.#lanes.get(receiver);
+    if (known !== undefined && (known.version === version || known.abort !== undefined))
+      return known;
+    const fresh = { key: '', attempts: 0, failures: 0, notBefore: 0, dropped: 0 };
+    const lane = { ...fresh, version, abort: undefined };
+    this.#lanes.set(receiver, lane);
+    return lane;
+  }
+
+  #targetOf({ receiver, name, listed }: Owed): NotifyTarget | Failure {
+    const { sealer } = this.#context.ports;
+    const { state } = this.#replica;
+    if (listed !== undefined) return listedTarget(sealer, state, listed);
+    const row = receiverRow(state, name, receiver);
+    return row === undefined
+      ? { type: 'refused', error: 'the receiver was removed' }
+      : clusterTarget(sealer, name, valueOf('receivers', row));
+  }
+
+  #record(lane: Lane, { name, occurrence }: Owed, sent: SendResult): void {
+    const now = this.#replica.stamp();
+    const isLast = lane.attempts >= DELIVERY_ATTEMPTS_MAX || now - occurrence.at > OWED_MS_MAX;
+    const failed = sent.type === 'retry' && !isLast ? 'retrying' : 'failed';
+    const result = sent.type === 'delivered' ? sent.type : failed;
+    const error = sent.type === 'delivered' ? '' : clip(sent.error, NOTIFICATION_TEXT_LENGTH_MAX);
+    lane.failures = sent.type === 'retry' ? lane.failures + 1 : 0;
+    if (sent.type === 'retry') {
+      const afterMs = mutant(this.#context.init, 'retry-after-ignored') ? 0 : sent.afterMs;
+      lane.notBefore = this.#context.now() + retryDelayMs(lane.failures, afterMs);
+    }
+    if (result === 'failed') {
+      const to = name || `a receiver of the pipeline ${occurrence.run?.pipeline}`;
+      this.#warn(`could not notify ${to} of the event ${occurrence.event}: ${error}`);
+    }
+    this.#replica.propose({ type: 'notified', now, key: lane.key, result, error }, (answer) => {
+      lane.abort = undefined;
+      this.#dueAt = 0;
+      // If the result was not recorded, wait instead of sending the notification again at once.
+      if (answer?.reply.type === 'ok') this.#context.defer(() => this.tick());
+      else lane.notBefore = Math.max(lane.notBefore, this.#context.now() + retryDelayMs(1));
+    });
+  }
+
+  #warn(message: string): void {
+    this.#context.note('warn', 'notification-failed', message);
+  }
+}
+
+/** Translates the stored sentences of an occurrence for display. */
+function shown(occurrence: Occurrence): Occurrence {
+  if (occurrence.event !== 'failure') return occurrence;
+  const error = shownError(occurrence.error);
+  return { ...occurrence, reason: shownReason(occurrence.reason), ...(error && { error }) };
+}

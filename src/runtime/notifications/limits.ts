@@ -1,0 +1,12 @@
+/** The limits on delivering notifications. */
+
+/** Duration of one attempt to deliver a notification. @limit cluster */
+export const ATTEMPT_MS_MAX = 30_000;
+/** Attempts to deliver one notification. They span about an hour. @limit cluster */
+export const DELIVERY_ATTEMPTS_MAX = 20;
+/** Age at which a notification that cannot be delivered is given up. @limit cluster */
+export const OWED_MS_MAX = 24 * 3_600_000;
+
+/** The delay after the first failed attempt. It doubles with each further one. */
+export const BACKOFF_FIRST_MS = 1000;
+export const BACKOFF_MS_MAX = 300_000;

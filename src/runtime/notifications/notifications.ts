@@ -1,0 +1,49 @@
+/** Runs the parts of a node that send notifications. It has no timer of its own. */
+import type { Discovery } from '../cluster/discovery.ts';
+import type { NodeContext } from '../context.ts';
+import type { Leader } from '../leader/leader.ts';
+import type { Replica } from '../member/replica.ts';
+import { Alerts } from './alerts.ts';
+import { Delivery } from './delivery.ts';
+import { StallWatch } from './stall-watch.ts';
+
+/** The parts of `NodeRuntime` that notifications need. */
+interface Node {
+  readonly context: NodeContext;
+  readonly discovery: Discovery;
+  readonly host: { readonly leader: Leader | undefined };
+  readonly replica: Replica | undefined;
+  readonly phase: string;
+  readonly cell: string;
+  readonly hasQuorum: boolean;
+}
+
+export class Notifications {
+  readonly stalls: StallWatch;
+  readonly #node: Node;
+  #leading: { leader: Leader; delivery: Delivery; alerts: Alerts } | undefined;
+
+  constructor(node: Node) {
+    this.#node = node;
+    this.stalls = new StallWatch(node.context, {
+      state: () => node.replica?.state,
+      lacksLeader: () => node.cell !== '' && !node.hasQuorum && node.phase !== 'stopping',
+    });
+  }
+
+  tick(): void {
+    const { context, discovery, host, replica } = this.#node;
+    if (this.#leading?.leader !== host.leader) {
+      this.#leading?.delivery.stop();
+      this.#leading = host.leader &&
+        replica && {
+          leader: host.leader,
+          delivery: new Delivery(context, replica),
+          alerts: new Alerts(context, replica, discovery),
+        };
+    }
+    this.#leading?.alerts.tick();
+    this.#leading?.delivery.tick();
+    this.stalls.tick();
+  }
+}

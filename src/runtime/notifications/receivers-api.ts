@@ -1,0 +1,175 @@
+/** Implements `NotificationsApi` through any node. That node encrypts the address. */
+import { describe } from '../../core/cell/notifications/occurrences.ts';
+import { notificationId } from '../../core/cell/notifications/outbox.ts';
+import { displayAddress } from '../../core/cell/notifications/receivers.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
+import { SkeinError } from '../../errors.ts';
+import type { SendResult } from '../../ports/notifier.ts';
+import type { WriteRequest } from '../../protocol/messages.ts';
+import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
+import { eventNames, notifyFormats } from '../../records/automation/notifications.ts';
+import { ADDRESS_LENGTH_MAX, NAME_LENGTH_MAX, RECEIVERS_MAX } from '../../records/limits.ts';
+import type { NewReceiver, NotificationsApi, ReceiverView, WriteOptions } from '../api.ts';
+import { writeId } from '../client/write-ids.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+import { sealText } from '../secrets/sealed-text.ts';
+import { attempt, clusterTarget } from './attempt.ts';
+import { notificationsUnavailable } from './views.ts';
+
+interface StoredRow<Value> {
+  readonly key: string;
+  readonly id: string;
+  readonly value: Value;
+}
+
+export class ReceiversApi implements NotificationsApi {
+  readonly #runtime: NodeRuntime;
+
+  constructor(runtime: NodeRuntime) {
+    this.#runtime = runtime;
+  }
+
+  list(): Promise<ReceiverView[]> {
+    return this.#read('receivers', null);
+  }
+
+  async add(receiver: NewReceiver, options: WriteOptions = {}): Promise<ReceiverView> {
+    const problem = problemWith(receiver);
+    if (problem !== '') throw new SkeinError('REQUEST_INVALID', problem);
+    const { name, url, format, pipeline = '', by = '' } = receiver;
+    checkRoom(await this.list(), name);
+    const on = eventNames.filter((event) => receiver.on.includes(event));
+    const display = displayAddress(url);
+    const sealed = sealText(
+      this.#runtime.context.ports.sealer,
+      { table: 'receivers', key: name },
+      url,
+    );
+    const value = { sealed, display, format, on, pipeline, by: clip(by, AUDIT_TEXT_LENGTH_MAX) };
+    await this.#write({
+      type: 'put',
+      table: 'receivers',
+      key: name,
+      row: '',
+      value: encodeValue('receivers', value),
+      // The write ID is stored in plain text, so it must not be derived from the address.
+      write: this.#writeId(options, ['addReceiver', name, display, format, pipeline, ...on]),
+    });
+    const added = (await this.list()).find((one) => one.name === name);
+    if (added !== undefined) return added;
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `the receiver ${name} was added, but has been removed`,
+      {
+        status: 409,
+      },
+    );
+  }
+
+  async remove(name: string, options: WriteOptions = {}): Promise<void> {
+    const write = this.#writeId(options, ['removeReceiver', name]);
+    if ((await this.list()).some((one) => one.name === name))
+      return this.#write({ type: 'delete', table: 'receivers', key: name, row: '', write });
+    const problems = await this.#read<StoredRow<ValueOf<'undelivered'>>>('rows', {
+      table: 'undelivered',
+    });
+    const listed = problems.filter(({ value }) => value.name === '' && value.pipeline === name);
+    for (const { key } of listed) await this.#dismiss(key, `${write}${key}`);
+    if (listed.length === 0 && (await this.#read('acceptedWrites', write)).length === 0)
+      throw notFound(name);
+  }
+
+  async test(name: string): Promise<SendResult> {
+    const { context } = this.#runtime;
+    const views = (await this.list()).filter((one) => one.name === name);
+    const rows = await this.#read<StoredRow<ValueOf<'receivers'>>>('rows', {
+      table: 'receivers',
+      key: name,
+    });
+    if (rows.length === 0) throw notFound(name);
+    const at = Math.floor(context.ports.clock.wall());
+    const occurrence = describe('test', at, { node: context.init.name });
+    for (const { id: row, value } of rows) {
+      const target = clusterTarget(context.ports.sealer, name, value);
+      const id = notificationId(context.newWriteId(), row);
+      const result = await new Promise<SendResult>((resolve) => {
+        const forget = context.onStop(() => resolve({ type: 'retry', error: 'the node stopped' }));
+        attempt(context, target, { ...occurrence, id }, (sent) => {
+          forget();
+          resolve(sent);
+        });
+      });
+      if (result.type !== 'delivered') return result;
+      if (views.some((view) => view.id === row && view.problem !== null))
+        await this.#dismiss(row, context.newWriteId());
+    }
+    return { type: 'delivered' };
+  }
+
+  #dismiss(key: string, write: string): Promise<void> {
+    return this.#write({ type: 'delete', table: 'undelivered', key, row: '', write });
+  }
+
+  #writeId({ requestKey }: WriteOptions, operation: readonly string[]): string {
+    return writeId(requestKey ?? this.#runtime.context.newWriteId(), operation);
+  }
+
+  #read<Item>(query: string, argument: Json): Promise<Item[]> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.read(query, argument, true, (error, value) => {
+        if (error === undefined) return resolve(value as unknown as Item[]);
+        // An older leader does not know the query.
+        reject(error.code === 'REQUEST_INVALID' ? notificationsUnavailable() : error);
+      }),
+    );
+  }
+
+  #write(request: WriteRequest): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.write(request, (error) => (error === undefined ? resolve() : reject(error))),
+    );
+  }
+}
+
+/** Returns why a receiver is invalid, or ''. */
+function problemWith({ name, url, format, on, pipeline = '' }: NewReceiver): string {
+  const fits = (text: string, max: number): boolean => text.length <= max && text.isWellFormed();
+  if (name === '' || !fits(name, NAME_LENGTH_MAX))
+    return `the name of a receiver must have 1 to ${NAME_LENGTH_MAX} characters`;
+  if (url === '' || !fits(url, ADDRESS_LENGTH_MAX))
+    return `the address of a receiver must have 1 to ${ADDRESS_LENGTH_MAX} characters`;
+  if (!fits(pipeline, NAME_LENGTH_MAX))
+    return `the name of a pipeline has at most ${NAME_LENGTH_MAX} characters`;
+  if (!notifyFormats.includes(format))
+    return `the format must be one of ${notifyFormats.join(', ')}`;
+  if (on.length === 0 || on.some((event) => !eventNames.includes(event)))
+    return `a receiver needs one or more of the events ${eventNames.join(', ')}`;
+  return '';
+}
+
+function checkRoom(receivers: readonly ReceiverView[], name: string): void {
+  const namesakes = receivers.filter((one) => one.name === name).length;
+  if (namesakes > 1)
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `${namesakes} receivers are named ${name}, because both sides of a partition added one`,
+      { status: 409, hint: `Run \`skein notify rm ${name}\`, then add the receiver again.` },
+    );
+  if (namesakes === 0 && receivers.length >= RECEIVERS_MAX)
+    throw new SkeinError('LIMIT_EXCEEDED', `a cluster has at most ${RECEIVERS_MAX} receivers`, {
+      hint: 'Remove one with `skein notify rm`.',
+    });
+}
+
+function notFound(name: string): SkeinError {
+  return new SkeinError(
+    'REQUEST_INVALID',
+    `no receiver is named ${name.slice(0, NAME_LENGTH_MAX)}`,
+    {
+      status: 404,
+      hint: 'Run `skein notify list` to see the receivers.',
+    },
+  );
+}

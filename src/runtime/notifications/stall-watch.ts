@@ -1,0 +1,134 @@
+/**
+ * Reports a stalled cluster. No leader can do that, so each node sends its own notification, once
+ * per stall, to the receivers in its copy of the log and to the address in its options.
+ */
+import { describe } from '../../core/cell/notifications/occurrences.ts';
+import { notificationId } from '../../core/cell/notifications/outbox.ts';
+import { displayAddress } from '../../core/cell/notifications/receivers.ts';
+import { valueOf } from '../../core/cell/notifications/rows.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import type { Notification, NotifyTarget } from '../../ports/notifier.ts';
+import type { DeliveryProblem } from '../api.ts';
+import type { NodeContext } from '../context.ts';
+import { attempt, clusterTarget, retryDelayMs, type Failure } from './attempt.ts';
+import { DELIVERY_ATTEMPTS_MAX } from './limits.ts';
+
+/** How long a stall must last, in multiples of `stalledMs`. A takeover ends most stalls sooner. */
+const DELAY = 2;
+
+export interface StallHooks {
+  /** The state of this node's copy of the log, however old it is. */
+  state(): CellState | undefined;
+  /** Whether this node belongs to a cell, is not stopping, and has no contact with a leader. */
+  lacksLeader(): boolean;
+}
+
+interface Recipient {
+  readonly id: string;
+  readonly name: string;
+  readonly address: string;
+  readonly target: NotifyTarget | Failure;
+}
+
+export class StallWatch {
+  readonly #context: NodeContext;
+  readonly #hooks: StallHooks;
+  readonly #problems = new Map<string, DeliveryProblem>();
+  /** How long the current stall has lasted, without the time in which this process was paused. */
+  #stalledMs = 0;
+  #isReported = false;
+  #tickedAt = 0;
+  #stalls = 0;
+
+  constructor(context: NodeContext, hooks: StallHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+  }
+
+  /** The receivers that this node could not notify of the current stall. */
+  problems(): DeliveryProblem[] {
+    return this.#isReported ? [...this.#problems.values()] : [];
+  }
+
+  tick(): void {
+    const { init, timing } = this.#context;
+    const state = this.#hooks.state();
+    const isUsed = init.stallTarget !== undefined || (state?.tables.receivers.rows.size ?? 0) > 0;
+    const reason = isUsed ? this.#reason(state) : '';
+    if (reason === '') {
+      this.#stalledMs = 0;
+      this.#isReported = false;
+      return;
+    }
+    const now = this.#context.now();
+    this.#stalledMs += Math.min(now - this.#tickedAt, timing.electionMs);
+    this.#tickedAt = now;
+    if (this.#stalledMs < DELAY * timing.stalledMs) return;
+    if (this.#isReported && !mutant(init, 'stall-repeated')) return;
+    this.#isReported = true;
+    this.#report(state, reason);
+  }
+
+  /** Returns why the cluster is stalled, or ''. */
+  #reason(state: CellState | undefined): string {
+    if (this.#hooks.lacksLeader()) return 'no leader is reachable, so no module can start';
+    // A minority elects its own leader, but leaves the existing runs to the missing majority.
+    const yields = state?.lineage.former.some(({ id }) => {
+      const predecessor = state.lineage.divergedCells.get(id);
+      return predecessor?.yields === true && !predecessor.over;
+    });
+    return yields === true
+      ? 'most voters are unreachable, so the existing runs are suspended on this side'
+      : '';
+  }
+
+  #report(state: CellState | undefined, reason: string): void {
+    const { init, ports, self, bootId } = this.#context;
+    const at = Math.floor(ports.clock.wall());
+    const occurrence = describe('stalled', at, { node: init.name, reason });
+    const occasion = `stalled ${self} ${bootId} ${++this.#stalls}`;
+    this.#problems.clear();
+    for (const recipient of this.#recipients(state))
+      this.#send(recipient, { ...occurrence, id: notificationId(occasion, recipient.id) }, 1);
+  }
+
+  #recipients(state: CellState | undefined): Recipient[] {
+    const { init, ports } = this.#context;
+    const found: Recipient[] = [];
+    for (const [name, rows] of state?.tables.receivers.rows ?? [])
+      for (const row of rows) {
+        const value = valueOf('receivers', row);
+        if (!value.on.includes('stalled')) continue;
+        const target = clusterTarget(ports.sealer, name, value);
+        found.push({ id: row.id, name, address: value.display, target });
+      }
+    const own = init.stallTarget;
+    if (own === undefined || found.some(({ target }) => 'url' in target && target.url === own.url))
+      return found;
+    const address = displayAddress(own.url);
+    return [...found, { id: '', name: '--notify-stalled', address, target: own }];
+  }
+
+  #send(to: Recipient, notification: Omit<Notification, 'cluster'>, attempts: number): void {
+    attempt(this.#context, to.target, notification, (result) => {
+      if (result.type === 'delivered') return void this.#problems.delete(to.id);
+      const { error } = result;
+      const retries = result.type === 'retry' && attempts < DELIVERY_ATTEMPTS_MAX;
+      this.#problems.set(to.id, {
+        receiver: to.name,
+        pipeline: '',
+        address: to.address,
+        state: retries ? 'retrying' : 'failed',
+        error,
+        since: notification.at,
+        failed: retries ? 0 : 1,
+        dropped: 0,
+      });
+      const again = (): void => this.#send(to, notification, attempts + 1);
+      const message = `could not notify ${to.name} of the event stalled: ${error}`;
+      if (retries) this.#context.after(retryDelayMs(attempts, result.afterMs), again);
+      else this.#context.note('warn', 'notification-failed', message);
+    });
+  }
+}

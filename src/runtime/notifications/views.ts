@@ -1,0 +1,59 @@
+/** Describes receivers and delivery problems for clients. */
+import { owedTo } from '../../core/cell/notifications/outbox.ts';
+import { read, valueOf } from '../../core/cell/notifications/rows.ts';
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import { SkeinError } from '../../errors.ts';
+import type { DeliveryProblem, ReceiverView } from '../api.ts';
+
+export function notificationsUnavailable(): SkeinError {
+  return new SkeinError(
+    'VERSION_MISMATCH',
+    `notifications need protocol level ${TABLES_LEVEL}, which the cluster has not reached`,
+    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
+  );
+}
+
+/** Answers the query `receivers`. */
+export function listReceivers(state: CellState): ReceiverView[] | SkeinError {
+  if (state.level < TABLES_LEVEL) return notificationsUnavailable();
+  const { rows } = state.tables.receivers;
+  return [...rows.keys()].sort().flatMap((name) =>
+    rows.get(name)!.map((row): ReceiverView => {
+      const { display, format, on, pipeline, by } = valueOf('receivers', row);
+      return {
+        name,
+        id: row.id,
+        address: display,
+        format,
+        on,
+        pipeline,
+        by,
+        createdAt: row.at,
+        pending: owedTo(state, row.id).length,
+        problem: problemOf(state, row.id),
+      };
+    }),
+  );
+}
+
+export function deliveryProblems(state: CellState, countMax = Infinity): DeliveryProblem[] {
+  const receivers = [...state.tables.undelivered.rows.keys()].slice(0, countMax);
+  return receivers.map((receiver) => problemOf(state, receiver)!);
+}
+
+function problemOf(state: CellState, receiver: string): DeliveryProblem | null {
+  const value = read(state, 'undelivered', receiver);
+  if (value === undefined) return null;
+  const { name, pipeline, display, error, isFinal, failed, dropped } = value;
+  return {
+    receiver: name,
+    pipeline,
+    address: display,
+    state: isFinal ? 'failed' : 'retrying',
+    error: error || 'the receiver does not keep up',
+    since: state.tables.undelivered.rows.get(receiver)![0]!.at,
+    failed,
+    dropped,
+  };
+}
