@@ -39,3 +39,35 @@ export const filesTrigger = struct({
   node: text(NAME_LENGTH_MAX),
 });
 export type FilesTrigger = Infer<typeof filesTrigger>;
+
+const place = text(8, 8, /^[0-9a-f]*$/);
+const digest = text(16, 16, /^[0-9a-f]*$/);
+const problem = text(WATCH_PROBLEM_LENGTH_MAX);
+
+/**
+ * The file that a run is started for. `digest` covers its relative path, size and modification
+ * time, and `place` identifies where a node found it (`io/watch/lister.ts`).
+ */
+export const seenFile = struct({ digest, place });
+export type SeenFile = Infer<typeof seenFile>;
+
+/** A row of the table `triggerFiles`. A merge may exceed `SEEN_FILES_MAX`, so it has no bound. */
+export const seenFiles = struct({ entries: text(Number.MAX_SAFE_INTEGER, 1, /^[0-9a-f:,]*$/) });
+
+/** A row of the table `triggerWatchers`. */
+export const watcherProblem = struct({ problem });
+
+/** The fields of the request and the log command `forgetFiles`. `row` is the trigger's ID. */
+export const forgetFilesFields = {
+  row: text(NAME_LENGTH_MAX),
+  place,
+  digests: values(digest, FILE_BATCH_MAX),
+} as const;
+
+/** The fields of the request and the log command `watcher`. An empty `problem` clears it. */
+export const watcherFields = {
+  name: text(NAME_LENGTH_MAX),
+  row: text(NAME_LENGTH_MAX),
+  node: text(NAME_LENGTH_MAX),
+  problem,
+} as const;

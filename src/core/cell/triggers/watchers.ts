@@ -1,0 +1,70 @@
+/** Decides which nodes watch the directory of a file trigger, and keeps the problems they report. */
+import type { FilesTrigger } from '../../../records/automation/files.ts';
+import { tables } from '../../../records/tables.ts';
+import { hasLabel } from '../spec/matching.ts';
+import { ok, refuse, type Applied } from '../spec/reply.ts';
+import type { Capabilities, Command } from '../spec/types.ts';
+import type { CellState } from '../state/state.ts';
+import { newRow, type Row } from '../tables/table.ts';
+import { decodeValue, encodeValue } from '../tables/values.ts';
+import { triggerRow, triggerValueOf } from './rows.ts';
+
+export interface FileTriggerRow {
+  readonly name: string;
+  readonly row: Row;
+  readonly files: FilesTrigger;
+}
+
+export function fileTriggers({ tables: { triggers } }: CellState): FileTriggerRow[] {
+  return [...triggers.rows].flatMap(([name, rows]) =>
+    rows.flatMap((row) => {
+      const { files } = triggerValueOf(row.versions[0]).on;
+      return files === undefined ? [] : [{ name, row, files }];
+    }),
+  );
+}
+
+/** Whether a trigger asks this node to watch. */
+export function selects(files: FilesTrigger, node: string, capabilities: Capabilities): boolean {
+  if (files.labels.length === 0) return files.node === node;
+  return files.labels.every((label) => hasLabel(capabilities, label));
+}
+
+/** Returns the problem that a node has reported for a trigger, or ''. */
+export function watcherProblemOf(state: CellState, trigger: string, node: string): string {
+  const row = state.tables.triggerWatchers.rows.get(`${trigger}/${node}`)?.[0];
+  return row === undefined ? '' : decodeValue('triggerWatchers', row.versions[0].value)!.problem;
+}
+
+/**
+ * Applies the log command `watcher`. A merge may bring back an old problem, which its node then
+ * corrects, so a cleared one leaves no tombstone.
+ */
+export function reportWatcher(
+  state: CellState,
+  { name, row: id, node, problem }: Extract<Command, { type: 'watcher' }>,
+): Applied {
+  const key = `${id}/${node}`;
+  const value = encodeValue('triggerWatchers', { problem });
+  if (!key.isWellFormed() || decodeValue('triggerWatchers', value) === undefined)
+    return { reply: refuse('REQUEST_INVALID', 'the report is not valid'), events: [] };
+  const { rows } = state.tables.triggerWatchers;
+  rows.delete(key);
+  if (problem !== '' && triggerRow(state, name, id) !== undefined) {
+    if (rows.size >= tables.triggerWatchers.keysMax)
+      return { reply: refuse('LIMIT_EXCEEDED', 'too many nodes report problems'), events: [] };
+    rows.set(key, [newRow(value, value, 0)]);
+  }
+  state.sharedRevision = state.appliedIndex;
+  return { reply: ok, events: [] };
+}
+
+/**
+ * Drops the problems of removed triggers.
+ * @param triggers The IDs of all triggers.
+ */
+export function settleWatchers(state: CellState, triggers: ReadonlySet<string>): void {
+  const { rows } = state.tables.triggerWatchers;
+  for (const key of rows.keys())
+    if (!triggers.has(key.slice(0, key.indexOf('/')))) rows.delete(key);
+}

@@ -1,0 +1,242 @@
+/**
+ * Watches one directory for one trigger. It scans the directory, asks the cluster which complete
+ * files are new, and starts their runs, oldest first. The cluster's state alone decides what is
+ * new, so a watch can be stopped and started again at any time.
+ */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isSkeinError } from '../../errors.ts';
+import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import {
+  FILE_BATCH_MAX,
+  SEEN_FILES_KEPT,
+  SEEN_FILES_MAX,
+  type FilesTrigger,
+} from '../../records/automation/files.ts';
+import type { FileAdmission } from '../../runtime/triggers/watch-queries.ts';
+import {
+  FORGET_AFTER_MS,
+  RETRY_FILE_MS,
+  START_BATCH,
+  UNRESPONSIVE_MS,
+  WAIT_FOR_TRIGGER_MS,
+} from './limits.ts';
+import type { ScannerRequest, ScannerResults } from './messages.ts';
+import type { OpenDirectory } from './scanner-link.ts';
+import type { Scan, SettledFile } from './scanner.ts';
+
+/** What a watch needs from its node and its cluster. */
+export interface WatchPorts {
+  open(): OpenDirectory;
+  /** Returns which of these files the trigger has seen, and how many runs it can start now. */
+  admission(digests: readonly string[]): Promise<FileAdmission>;
+  upload(content: AsyncIterable<Uint8Array>): Promise<NamedBlob>;
+  /** Starts the run of a file. Returns false if the trigger cannot start one now. */
+  fire(file: SettledFile, blob: NamedBlob): Promise<boolean>;
+  /** Returns the digests of the files that were seen in one place. */
+  seenIn(place: string): Promise<readonly string[]>;
+  forget(place: string, digests: readonly string[]): Promise<void>;
+  /** Publishes what keeps files from being processed, or '' if nothing does. */
+  report(problem: string): void;
+  /** The monotonic clock. */
+  now(): number;
+}
+
+/** Errors that concern the cluster, so that trying other files is pointless. */
+const outages = ['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED', 'NODE_STOPPING'];
+
+class FileChanged extends Error {}
+
+export class DirectoryWatch {
+  readonly #settings: FilesTrigger;
+  readonly #ports: WatchPorts;
+  readonly #stopped = new AbortController();
+  #directory: OpenDirectory | undefined;
+  #scan: Pick<Scan, 'problem' | 'places'> = { problem: '', places: [] };
+  #scanAt = 0;
+  /** Complete files that the cluster has not been asked about, by path. */
+  readonly #unchecked = new Map<string, SettledFile>();
+  /** New files that are waiting for a run, by path. */
+  readonly #waiting = new Map<string, SettledFile>();
+  readonly #failed = new Map<string, { file: SettledFile; problem: string; retryAt: number }>();
+  #seenCount = 0;
+  /** The seen files that were missing at the last check, and the time of the next check. */
+  #missing = { digests: new Set<string>(), checkAt: 0 };
+
+  constructor(settings: FilesTrigger, ports: WatchPorts) {
+    this.#settings = settings;
+    this.#ports = ports;
+  }
+
+  /** Watches until `stop` is called. It never rejects. */
+  async run(): Promise<void> {
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      const waitMs = await this.step();
+      await sleep(waitMs, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    this.#directory?.close();
+  }
+
+  /** Does the work that is due. @returns The time until there is more, in ms. */
+  async step(): Promise<number> {
+    const ports = this.#ports;
+    try {
+      if (ports.now() >= this.#scanAt) await this.#rescan();
+      await this.#dropSeen();
+      await this.#forgetDeleted();
+      const isBlocked = await this.#startRuns();
+      ports.report(this.#problem());
+      const untilScanMs = Math.max(0, this.#scanAt - ports.now());
+      if (isBlocked) return Math.min(untilScanMs, WAIT_FOR_TRIGGER_MS);
+      return this.#waiting.size > 0 ? 0 : untilScanMs;
+    } catch (error) {
+      if (!isOutage(error)) ports.report(`cannot watch ${this.#settings.path}: ${textOf(error)}`);
+      return Math.min(Math.max(this.#settings.pollMs, WAIT_FOR_TRIGGER_MS), RETRY_FILE_MS);
+    }
+  }
+
+  async #rescan(): Promise<void> {
+    if (this.#directory?.isOpen !== true) {
+      // A new scanner reports every complete file again.
+      for (const files of [this.#unchecked, this.#waiting, this.#failed]) files.clear();
+      this.#directory = this.#ports.open();
+    }
+    const startedAt = this.#ports.now();
+    const { settled, withdrawn, ...scan } = await this.#request({ type: 'scan' });
+    const now = this.#ports.now();
+    this.#scan = scan;
+    // Spend at most half of the time on scans, however large the directory is.
+    this.#scanAt = now + Math.max(this.#settings.pollMs, Math.min(now - startedAt, RETRY_FILE_MS));
+    for (const path of withdrawn)
+      for (const files of [this.#unchecked, this.#waiting, this.#failed]) files.delete(path);
+    for (const file of settled) this.#unchecked.set(file.path, file);
+    for (const failure of this.#failed.values()) {
+      if (failure.retryAt > now) continue;
+      failure.retryAt = Infinity;
+      this.#waiting.set(failure.file.path, failure.file);
+    }
+  }
+
+  async #dropSeen(): Promise<void> {
+    while (this.#unchecked.size > 0) {
+      const files = firstOf(this.#unchecked, FILE_BATCH_MAX);
+      const { seen } = await this.#admission(files);
+      for (const file of files) {
+        this.#unchecked.delete(file.path);
+        if (!seen.has(file.digest)) this.#waiting.set(file.path, file);
+      }
+    }
+  }
+
+  /** Starts runs for the next few files. @returns Whether files have to wait for the trigger. */
+  async #startRuns(): Promise<boolean> {
+    if (this.#waiting.size === 0) return false;
+    // Ask again before reading, because another node may have taken the files in the meantime.
+    const files = firstOf(this.#waiting, START_BATCH);
+    const admission = await this.#admission(files);
+    let { capacity } = admission;
+    for (const file of files) {
+      if (!admission.seen.has(file.digest)) {
+        if (capacity-- <= 0) return true;
+        const outcome = await this.#start(file);
+        if (outcome === 'blocked') return true;
+        if (outcome === 'failed') continue;
+      }
+      this.#waiting.delete(file.path);
+      this.#failed.delete(file.path);
+    }
+    return false;
+  }
+
+  async #start(file: SettledFile): Promise<'done' | 'blocked' | 'failed'> {
+    try {
+      const blob = await this.#ports.upload(this.#content(file));
+      this.#stopped.signal.throwIfAborted();
+      return (await this.#ports.fire(file, blob)) ? 'done' : 'blocked';
+    } catch (error) {
+      // The scanner reports the file again when it has settled.
+      if (error instanceof FileChanged) return 'done';
+      if (isOutage(error) || this.#directory?.isOpen !== true) throw error;
+      const problem = `cannot start a run for ${join(this.#settings.path, file.path)}: ${textOf(error)}`;
+      this.#waiting.delete(file.path);
+      this.#failed.set(file.path, { file, problem, retryAt: this.#ports.now() + RETRY_FILE_MS });
+      return 'failed';
+    }
+  }
+
+  async *#content(file: SettledFile): AsyncGenerator<Uint8Array> {
+    for (let offset = 0; offset < file.size;) {
+      const bytes = await this.#request({ type: 'read', file, offset });
+      if (bytes === undefined) throw new FileChanged();
+      offset += bytes.length;
+      yield bytes;
+    }
+  }
+
+  /**
+   * Forgets seen files that two checks in a row have missed. Only a complete listing that found
+   * other files in the same place counts, so an unmounted share makes the trigger forget nothing.
+   */
+  async #forgetDeleted(): Promise<void> {
+    const now = this.#ports.now();
+    if (this.#seenCount < SEEN_FILES_KEPT || now < this.#missing.checkAt) return;
+    const before = this.#missing.digests;
+    const digests = new Set<string>();
+    for (const place of this.#scan.places) {
+      const seen = await this.#ports.seenIn(place);
+      const absent = await this.#request({ type: 'absent', digests: seen });
+      for (const digest of absent) digests.add(digest);
+      const deleted = absent.filter((digest) => before.has(digest));
+      for (let at = 0; at < deleted.length; at += FILE_BATCH_MAX)
+        await this.#ports.forget(place, deleted.slice(at, at + FILE_BATCH_MAX));
+    }
+    this.#missing = { digests, checkAt: now + Math.max(FORGET_AFTER_MS, this.#settings.pollMs) };
+    await this.#admission([]);
+  }
+
+  async #admission(files: readonly SettledFile[]) {
+    const { seen, seenCount, capacity } = await this.#ports.admission(
+      files.map(({ digest }) => digest),
+    );
+    this.#seenCount = seenCount;
+    return { seen: new Set(seen), capacity };
+  }
+
+  async #request<Request extends ScannerRequest>(
+    request: Request,
+  ): Promise<ScannerResults[Request['type']]> {
+    const problem = `${this.#settings.path} has not responded for ${UNRESPONSIVE_MS / 1000} s; check its mount`;
+    const timer = setTimeout(() => this.#ports.report(problem), UNRESPONSIVE_MS);
+    try {
+      return await this.#directory!.request(request);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #problem(): string {
+    if (this.#scan.problem !== '') return this.#scan.problem;
+    if (this.#seenCount >= SEEN_FILES_MAX)
+      return `new files wait, because the trigger has reached its limit of ${SEEN_FILES_MAX} seen files; move processed files out of ${this.#settings.path}`;
+    const [first] = this.#failed.values();
+    return first?.problem ?? '';
+  }
+}
+
+function firstOf(files: ReadonlyMap<string, SettledFile>, count: number): SettledFile[] {
+  const values = files.values();
+  return Array.from({ length: Math.min(count, files.size) }, () => values.next().value!);
+}
+
+function isOutage(error: unknown): boolean {
+  return isSkeinError(error) && outages.includes(error.code);
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,167 @@
+/**
+ * Keeps one watch for each file trigger that selects this node. It has no timer of its own: the
+ * leader's keepalive replies say when the file triggers have changed.
+ */
+import type { Json } from '../../core/cell/spec/types.ts';
+import { clip } from '../../core/cell/state/mutate.ts';
+import { selects } from '../../core/cell/triggers/watchers.ts';
+import type { WriteRequest } from '../../protocol/messages.ts';
+import { WATCH_PROBLEM_LENGTH_MAX } from '../../records/automation/files.ts';
+import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
+import type { NodeRuntime } from '../../runtime/node-runtime.ts';
+import type { WatchedTrigger } from '../../runtime/triggers/watch-queries.ts';
+import { recompile } from '../automation/recompile.ts';
+import type { NodeBlobs } from '../blobs/node-blobs.ts';
+import { DirectoryWatch, type WatchPorts } from './directory-watch.ts';
+import { ScannerLink } from './scanner-link.ts';
+
+interface Entry {
+  /** The trigger as the cluster last described it. */
+  trigger: WatchedTrigger;
+  readonly watch: DirectoryWatch;
+  /** The watch's current problem; undefined until it has finished its first scan. */
+  problem?: string;
+  isReporting?: boolean;
+}
+
+export class Watches {
+  readonly #runtime: NodeRuntime;
+  readonly #triggers: TriggerApi;
+  readonly #blobs: NodeBlobs;
+  readonly #link = new ScannerLink();
+  readonly #entries = new Map<string, Entry>();
+  /** The revision that the watches correspond to. */
+  #revision = '';
+  #state: 'idle' | 'updating' | 'stopped' = 'idle';
+
+  constructor(runtime: NodeRuntime, triggers: TriggerApi, blobs: NodeBlobs) {
+    this.#runtime = runtime;
+    this.#triggers = triggers;
+    this.#blobs = blobs;
+  }
+
+  /** Follows the `watchRevision` of a keepalive reply. After a failure, the next reply retries. */
+  follow(revision: string): void {
+    const { self, init } = this.#runtime.context;
+    // Watching reads the node's files. Users may do that only where they can also run commands.
+    if (revision === this.#revision || this.#state !== 'idle' || init.capabilities.slots === 0)
+      return;
+    this.#state = 'updating';
+    this.#runtime.read('watchedTriggers', self, true, (error, value) => {
+      if (this.#state === 'stopped') return;
+      this.#state = 'idle';
+      // A leader of an older version has no file triggers, and does not know the query.
+      if (error !== undefined && revision !== '') return;
+      this.#revision = revision;
+      const all = (value ?? []) as unknown as readonly WatchedTrigger[];
+      this.#update(all.filter(({ files }) => selects(files, self, init.capabilities)));
+    });
+  }
+
+  stop(): void {
+    this.#state = 'stopped';
+    this.#update([]);
+  }
+
+  #update(triggers: readonly WatchedTrigger[]): void {
+    for (const [id, { trigger, watch }] of this.#entries) {
+      const current = triggers.find((one) => one.id === id);
+      if (JSON.stringify(current?.files) === JSON.stringify(trigger.files)) continue;
+      watch.stop();
+      this.#entries.delete(id);
+    }
+    for (const trigger of triggers) {
+      const entry = this.#entries.get(trigger.id) ?? this.#start(trigger);
+      entry.trigger = trigger;
+      this.#publish(entry);
+    }
+    this.#showCondition();
+  }
+
+  #start(trigger: WatchedTrigger): Entry {
+    const { id, files } = trigger;
+    const { context } = this.#runtime;
+    const watch = new DirectoryWatch(files, {
+      open: () => this.#link.open(files, context.self),
+      admission: (digests) => this.#read('fileAdmission', { trigger: id, digests }),
+      upload: (content) => this.#blobs.put(content),
+      fire: this.#firing(() => entry.trigger),
+      seenIn: (place) => this.#read('seenFiles', { trigger: id, place }),
+      forget: (place, digests) => this.#write({ type: 'forgetFiles', row: id, place, digests }),
+      report: (problem) => {
+        if (this.#entries.get(id) !== entry) return;
+        entry.problem = clip(problem.toWellFormed(), WATCH_PROBLEM_LENGTH_MAX);
+        this.#publish(entry);
+        this.#showCondition();
+      },
+      now: () => context.now(),
+    });
+    const entry: Entry = { trigger, watch };
+    this.#entries.set(id, entry);
+    void watch.run();
+    return entry;
+  }
+
+  #firing(current: () => WatchedTrigger): WatchPorts['fire'] {
+    let view: TriggerView | undefined;
+    return async ({ path, digest, place }, { cid }) => {
+      const { id, version, files } = current();
+      if (view?.version !== version) view = await this.#triggers.get(id);
+      // The trigger was edited, and a new watch will decide whether the file still matches.
+      if (view.version !== version) return false;
+      const params = { [files.param]: { cid, name: path.slice(path.lastIndexOf('/') + 1) } };
+      const answer = await this.#triggers.fire({
+        trigger: view,
+        version,
+        occasion: { kind: 'files', id: `${path.normalize()}#${digest}` },
+        file: { digest, place },
+        spec: await recompile(view.spec, [], { params }, this.#blobs),
+      });
+      if (answer.outcome !== 'skipped') return true;
+      if (answer.reason === 'refused') throw new Error(answer.message);
+      return false;
+    };
+  }
+
+  /** Records a watch's problem in the cluster. After a failure, the watch's next report retries. */
+  #publish(entry: Entry): void {
+    const { trigger, problem } = entry;
+    if (problem === undefined || problem === trigger.problem || entry.isReporting === true) return;
+    entry.isReporting = true;
+    const node = this.#runtime.context.self;
+    const request = {
+      type: 'watcher',
+      name: trigger.name,
+      row: trigger.id,
+      node,
+      problem,
+    } as const;
+    this.#runtime.write(request, (error) => {
+      entry.isReporting = false;
+      // A full table would refuse every repetition, too.
+      if (error === undefined || error.code === 'LIMIT_EXCEEDED')
+        entry.trigger = { ...entry.trigger, problem };
+    });
+  }
+
+  #showCondition(): void {
+    const { troubles } = this.#runtime.context;
+    const failing = [...this.#entries.values()].find(({ problem = '' }) => problem !== '');
+    if (failing === undefined) troubles.clear('watch-failed');
+    else troubles.report('watch-failed', `trigger ${failing.trigger.name}: ${failing.problem}`);
+  }
+
+  #read<Answer>(query: string, argument: Json): Promise<Answer> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.read(query, argument, true, (error, value) =>
+        error === undefined ? resolve(value as Answer) : reject(error),
+      ),
+    );
+  }
+
+  #write(request: WriteRequest): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#runtime.write(request, (error) => (error === undefined ? resolve() : reject(error))),
+    );
+  }
+}

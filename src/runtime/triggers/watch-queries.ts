@@ -1,0 +1,107 @@
+/** Answers the queries of the nodes that watch directories, and describes them for a trigger's view. */
+import type { Json } from '../../core/cell/spec/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import { liveRunsOf } from '../../core/cell/state/trigger-runs.ts';
+import { isTriggerPaused, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { hasSeen, seenCount, seenIn } from '../../core/cell/triggers/seen-files.ts';
+import { fileTriggers, selects, watcherProblemOf } from '../../core/cell/triggers/watchers.ts';
+import { Hasher } from '../../core/lib/hash.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { SEEN_FILES_MAX, type FilesTrigger } from '../../records/automation/files.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../records/automation/trigger-limits.ts';
+import type { WatchView } from '../api/triggers.ts';
+
+/** A file trigger, as a node that may have to watch for it sees it. */
+export interface WatchedTrigger {
+  readonly name: string;
+  readonly id: string;
+  readonly version: string;
+  readonly files: FilesTrigger;
+  /** The problem that the cluster has on record from this node, or ''. */
+  readonly problem: string;
+}
+
+export interface FileAdmission {
+  /** Those of the given digests that the trigger has seen. */
+  readonly seen: readonly string[];
+  readonly seenCount: number;
+  /** The number of runs that the trigger can start now. */
+  readonly capacity: number;
+}
+
+/** Answers the query `watchedTriggers`. A drained node watches nothing. */
+export function watchedTriggers(state: CellState, node: Json): WatchedTrigger[] {
+  if (typeof node !== 'string' || state.drained.has(node as NodeId)) return [];
+  return fileTriggers(state).map(({ name, row: { id, versions }, files }) => ({
+    name,
+    id,
+    version: versions[0].id,
+    files,
+    problem: watcherProblemOf(state, id, node),
+  }));
+}
+
+const revisions = new WeakMap<CellState, { readonly at: number; readonly value: string }>();
+
+/**
+ * Returns a text that changes whenever an answer of `watchedTriggers` does, or '' if there are no
+ * file triggers. Keepalive replies carry it, so that nodes without a log need not poll.
+ */
+export function watchRevision(state: CellState): string {
+  const known = revisions.get(state);
+  if (known?.at === state.sharedRevision) return known.value;
+  const triggers = fileTriggers(state);
+  const hasher = new Hasher().text(state.cellId);
+  for (const { row } of triggers) hasher.text(row.id).text(row.versions[0].id);
+  for (const [key, [row]] of state.tables.triggerWatchers.rows) hasher.text(key).text(row!.id);
+  for (const node of state.drained) hasher.text(node);
+  const value = triggers.length === 0 ? '' : hasher.hex();
+  revisions.set(state, { at: state.sharedRevision, value });
+  return value;
+}
+
+/** Answers the query `fileAdmission`. @param argument `{ trigger, digests }` */
+export function fileAdmission(state: CellState, argument: Json): FileAdmission {
+  const { trigger, digests } = (argument ?? {}) as Readonly<Record<string, Json>>;
+  const row = fileTriggers(state).find((one) => one.row.id === trigger)?.row;
+  if (row === undefined || !Array.isArray(digests)) return { seen: [], seenCount: 0, capacity: 0 };
+  const seen = digests.filter(
+    (digest): digest is string => typeof digest === 'string' && hasSeen(state, row.id, digest),
+  );
+  const count = seenCount(state, row.id);
+  const { overlap } = triggerValueOf(row.versions[0]).on;
+  const liveMax = overlap === 'skip' ? 1 : LIVE_RUNS_PER_TRIGGER_MAX;
+  const free = Math.min(liveMax - liveRunsOf(state, row.id).length, SEEN_FILES_MAX - count);
+  const capacity = isTriggerPaused(state, row.id) ? 0 : Math.max(0, free);
+  return { seen, seenCount: count, capacity };
+}
+
+/** Answers the query `seenFiles`. @param argument `{ trigger, place }` */
+export function listSeenFiles(state: CellState, argument: Json): string[] {
+  const { trigger, place } = (argument ?? {}) as Readonly<Record<string, Json>>;
+  const isValid = typeof trigger === 'string' && typeof place === 'string';
+  return isValid ? seenIn(state, trigger, place) : [];
+}
+
+export function watchView(state: CellState, id: string, files: FilesTrigger): WatchView {
+  const watchers: string[] = [];
+  const problems: string[] = [];
+  for (const { nodeId, name, capabilities } of state.sessions.values()) {
+    if (!selects(files, nodeId, capabilities)) continue;
+    if (state.drained.has(nodeId)) problems.push(`${name} does not watch, because it is drained`);
+    else if (capabilities.slots === 0)
+      problems.push(`${name} does not watch, because it runs no modules (--slots 0)`);
+    else {
+      watchers.push(name);
+      const problem = watcherProblemOf(state, id, nodeId);
+      if (problem !== '') problems.push(`${name}: ${problem}`);
+    }
+  }
+  if (watchers.length + problems.length === 0)
+    problems.push(
+      files.labels.length > 0
+        ? `no node watches, because none that is online has the labels ${files.labels.join(', ')}`
+        : `no node watches, because ${state.nodeNames.get(files.node as NodeId) ?? 'the node'}, on which the trigger was added, is offline`,
+    );
+  return { watchers: watchers.sort(), seen: seenCount(state, id), problems: problems.sort() };
+}

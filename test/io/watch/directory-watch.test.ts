@@ -1,0 +1,272 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import test from 'node:test';
+import { SkeinError } from '../../../src/errors.ts';
+import { FORGET_AFTER_MS, READ_BYTES, RETRY_FILE_MS } from '../../../src/io/watch/limits.ts';
+import { SEEN_FILES_KEPT, SEEN_FILES_MAX } from '../../../src/records/automation/files.ts';
+import { byTier } from '../../support/tiers.ts';
+import { SETTLED_MS, temporaryDirectory, WatchBench } from './watch-bench.ts';
+
+const skip = process.platform !== 'linux' && 'needs the file names and symlinks of Linux';
+
+/** Overwrites the start of a file and restores its modification time, so only its ctime changes. */
+function overwrite(file: string, text: string): void {
+  const before = fs.statSync(file, { bigint: true }).ctimeNs;
+  do {
+    fs.writeFileSync(file, text, { flag: 'r+' });
+    fs.utimesSync(file, 1000, 1000);
+  } while (fs.statSync(file, { bigint: true }).ctimeNs === before);
+}
+
+/** Adds seen files that no directory has, until the trigger remembers `count`. */
+function fill({ seen }: WatchBench, count: number, place: string): void {
+  while (seen.size < count) seen.set(`old ${seen.size}`, place);
+}
+
+async function twoChecks(bench: WatchBench): Promise<void> {
+  await bench.settle();
+  await bench.after(FORGET_AFTER_MS);
+  await bench.after(FORGET_AFTER_MS);
+}
+
+test('a slowly written file starts one run, when it has stopped growing', async (t) => {
+  const bench = new WatchBench(t);
+  for (const piece of 'abcd') {
+    fs.appendFileSync(bench.at('scan'), piece);
+    await bench.after(1000);
+    await bench.after(SETTLED_MS - 1);
+  }
+  assert.deepEqual(bench.runs, []);
+  await bench.settle();
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['scan=abcd']);
+});
+
+test('a file whose size and mtime are final from the start waits for its ctime', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('copy', '....');
+  for (const text of ['a', 'ab', 'abc', 'abcd']) {
+    overwrite(bench.at('copy'), text);
+    await bench.after(SETTLED_MS);
+  }
+  assert.deepEqual(bench.runs, []);
+  await bench.after(SETTLED_MS);
+  assert.deepEqual(bench.runs, ['copy=abcd']);
+});
+
+test('empty, hidden and temporary files are ignored until they are filled or renamed', async (t) => {
+  const bench = new WatchBench(t, { glob: ['**'] });
+  bench.write('empty', '');
+  for (const name of ['.a.Xy12', 'b.part', 'c.CRDOWNLOAD', '~$d.docx', 'Thumbs.db', '.git/e'])
+    bench.write(name);
+  await bench.settle();
+  assert.deepEqual(bench.runs, []);
+  bench.write('empty', 'page');
+  fs.renameSync(bench.at('b.part'), bench.at('b'));
+  await bench.settle();
+  assert.deepEqual(bench.runs.toSorted(), ['b=x', 'empty=page']);
+});
+
+for (const [glob, expected] of [
+  [['*'], 'a.pdf b.txt'],
+  [['**/*.pdf', '!done/**'], 'a.pdf x/c.pdf x/y/d.pdf'],
+  [['x/*.{pdf,txt}'], 'x/c.pdf'],
+] as const)
+  test(`the patterns ${glob.join(' ')} select ${expected}`, async (t) => {
+    const bench = new WatchBench(t, { glob });
+    for (const name of ['a.pdf', 'b.txt', 'x/c.pdf', 'x/y/d.pdf', 'done/e.pdf']) bench.write(name);
+    await bench.settle();
+    assert.equal(bench.runs.toSorted().join(' ').replaceAll('=x', ''), expected);
+  });
+
+test('files that arrived while nothing watched have to settle, and run oldest first', async (t) => {
+  const bench = new WatchBench(t);
+  for (const [name, seconds] of Object.entries({ a: 3000, b: 1000, c: 4e9 })) {
+    bench.write(name);
+    fs.utimesSync(bench.at(name), seconds, seconds);
+  }
+  await bench.after(100 * SETTLED_MS);
+  assert.deepEqual(bench.runs, []);
+  await bench.after(SETTLED_MS);
+  bench.restart();
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['b=x', 'a=x', 'c=x']);
+});
+
+test('a file is the same at another mount point and with coarser times', async (t) => {
+  const bench = new WatchBench(t);
+  const path = temporaryDirectory(t);
+  bench.write('a');
+  fs.utimesSync(bench.at('a'), 1000.75, 1000.75);
+  await bench.settle();
+  fs.writeFileSync(`${path}/a`, 'y');
+  fs.utimesSync(`${path}/a`, 1000, 1000);
+  bench.restart('n2', { path });
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['a=x']);
+  fs.utimesSync(`${path}/a`, 1001, 1001);
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['a=x', 'a=y']);
+});
+
+test('a file that vanishes before it is read starts no run, unless it returns', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a');
+  bench.write('b');
+  bench.beforeRead = (path) => path === 'a' && fs.renameSync(bench.at('a'), bench.at('.a'));
+  await bench.settle();
+  assert.deepEqual([bench.runs, bench.problem], [['b=x'], '']);
+  bench.beforeRead = () => undefined;
+  fs.renameSync(bench.at('.a'), bench.at('a'));
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['b=x', 'a=x']);
+});
+
+test('a file that changes while it is read is read again when it has settled', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a', 'o'.repeat(READ_BYTES + 1));
+  fs.utimesSync(bench.at('a'), 1000, 1000);
+  bench.beforeRead = (_path, offset) => offset > 0 && overwrite(bench.at('a'), 'new');
+  await bench.settle();
+  assert.equal(bench.runs.length, 0);
+  bench.beforeRead = () => undefined;
+  await bench.settle();
+  const summary = bench.runs.map((run) => [run.slice(0, 6), run.length]);
+  assert.deepEqual(summary, [['a=newo', READ_BYTES + 3]]);
+});
+
+test('symlinks are not followed, and an undecodable name is reported', { skip }, async (t) => {
+  const bench = new WatchBench(t, { glob: ['**'] });
+  const outside = temporaryDirectory(t);
+  fs.writeFileSync(`${outside}/private`, 'x');
+  fs.symlinkSync(`${outside}/private`, bench.at('file'));
+  fs.symlinkSync(outside, bench.at('directory'));
+  fs.writeFileSync(Buffer.concat([Buffer.from(bench.at('caf')), Buffer.of(0xe9)]), 'x');
+  bench.write('good');
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['good=x']);
+  assert.match(bench.problem, /caf.: its name is not valid UTF-8$/);
+});
+
+test('files wait while the trigger can start no runs, and are not read', async (t) => {
+  const bench = new WatchBench(t);
+  for (const name of 'abc') bench.write(name);
+  bench.capacity = 0;
+  bench.beforeRead = () => assert.fail('a waiting file was read');
+  await bench.settle();
+  assert.equal(bench.problem, '');
+  bench.beforeRead = () => undefined;
+  for (const count of [1, 2, 3, 3]) {
+    bench.capacity = 1;
+    await bench.after(500);
+    assert.equal(bench.runs.length, count);
+  }
+});
+
+test('an outage loses no file, and a refused file delays no other', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a');
+  bench.write('b');
+  bench.beforeFire = () => {
+    throw new SkeinError('NO_LEADER', 'no leader');
+  };
+  await bench.settle();
+  assert.equal(bench.problem, '');
+  bench.beforeFire = (path) => {
+    if (path === 'a') throw new SkeinError('PARAM_INVALID', 'no good');
+  };
+  await bench.after(1000);
+  assert.deepEqual(bench.runs, ['b=x']);
+  assert.equal(bench.problem, `cannot start a run for ${bench.at('a')}: no good`);
+  bench.beforeFire = () => undefined;
+  await bench.after(RETRY_FILE_MS);
+  assert.deepEqual([bench.runs, bench.problem], [['b=x', 'a=x'], '']);
+});
+
+test('a missing directory is reported until it exists', async (t) => {
+  const bench = new WatchBench(t);
+  fs.rmdirSync(bench.settings.path);
+  await bench.settle();
+  assert.equal(bench.problem, `cannot read ${bench.settings.path}: it does not exist`);
+  bench.write('a');
+  await bench.settle();
+  assert.deepEqual([bench.runs, bench.problem], [['a=x'], '']);
+});
+
+test('a run that writes into its directory starts runs only for files that match', async (t) => {
+  const bench = new WatchBench(t, { glob: ['*.csv', '!*.out.csv'] });
+  bench.beforeFire = (path) => bench.write(path.replace(/csv$/, 'out.csv'));
+  bench.write('a.csv');
+  await bench.settle();
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['a.csv=x']);
+});
+
+test('only the same place, listed twice with other files in it, proves a deletion', async (t) => {
+  const bench = new WatchBench(t);
+  const { path } = bench.settings;
+  bench.write('kept');
+  bench.write('deleted');
+  await bench.settle();
+  fill(bench, SEEN_FILES_KEPT, 'elsewhere');
+  const keepsAll = async (why: string): Promise<void> => {
+    const before = [...bench.seen.keys()];
+    await twoChecks(bench);
+    assert.ok(
+      before.every((digest) => bench.seen.has(digest)),
+      why,
+    );
+  };
+
+  bench.restart();
+  await bench.settle();
+  for (const name of ['kept', 'deleted']) fs.renameSync(bench.at(name), bench.at(`.${name}`));
+  await keepsAll('the directory is empty');
+  fs.renameSync(bench.at('.kept'), bench.at('kept'));
+
+  fs.renameSync(path, `${path}.share`);
+  await keepsAll('the directory is missing');
+  bench.write('stray');
+  await keepsAll('a file was written into the mount point');
+  fs.rmSync(path, { recursive: true });
+  fs.renameSync(`${path}.share`, path);
+
+  bench.restart('n2');
+  await keepsAll('another node may see another directory');
+  bench.restart('n1', { glob: ['k*'] });
+  await keepsAll('other patterns hide files');
+
+  bench.restart();
+  const count = bench.seen.size;
+  await bench.settle();
+  assert.equal(bench.seen.size, count);
+  await bench.after(FORGET_AFTER_MS);
+  assert.equal(bench.seen.size, count - 1);
+  bench.restart();
+  await bench.settle();
+  assert.deepEqual(bench.runs.toSorted(), ['deleted=x', 'kept=x', 'stray=x']);
+});
+
+test('at the limit of seen files, new files wait until deleted ones are forgotten [full]', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a');
+  await bench.settle();
+  fill(bench, SEEN_FILES_MAX, [...bench.seen.values()][0]!);
+  bench.write('b');
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['a=x']);
+  assert.match(bench.problem, /limit of 100000 seen files/);
+  await bench.after(FORGET_AFTER_MS);
+  assert.deepEqual([bench.runs, bench.problem, bench.seen.size], [['a=x', 'b=x'], '', 2]);
+});
+
+test('many files at once take linear work, and none once they are seen [both]', async (t) => {
+  const count = byTier(120, 10_000);
+  const bench = new WatchBench(t);
+  for (let at = 0; at < count; at++) fs.writeFileSync(bench.at(`f${at}`), 'x');
+  await bench.settle();
+  assert.deepEqual([bench.runs.length, new Set(bench.runs).size], [count, count]);
+  assert.equal(bench.work, 2 + 3 * count);
+  await bench.after(1000);
+  assert.equal(bench.work, 3 + 3 * count);
+});
