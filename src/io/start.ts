@@ -57,6 +57,7 @@ import { submissionStore } from './submissions/store.ts';
 import { SubmissionThreads } from './submissions/threads.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
+import { Watches } from './watch/watches.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -144,6 +145,8 @@ async function assemble(
   const rotator = new KeyRotator({ key, keyring, self, channel, api, observer });
   opened.push(() => rotator.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
+  const watches = new Watches(runtime, api.triggers, blobs);
+  runtime.onWatchRevision = (revision) => watches.follow(revision);
   const listen = {
     allowedHosts: [name, ...options.httpAllowHost],
     host: options.httpHost,
@@ -194,6 +197,7 @@ async function assemble(
     http,
     submissions,
     rotator,
+    watches,
     dataDir,
     timers: [
       watchLoad(runtime, transport, dataDir.path),
@@ -440,6 +444,7 @@ interface Parts {
   readonly http: HttpListener | undefined;
   readonly submissions: SubmissionThreads;
   readonly rotator: KeyRotator;
+  readonly watches: Watches;
   readonly dataDir: DataDir;
   readonly timers: readonly NodeJS.Timeout[];
 }
@@ -478,6 +483,7 @@ function closeAll(parts: Parts): Promise<void> {
   if (under === undefined) {
     under = (async () => {
       for (const timer of parts.timers) clearInterval(timer);
+      parts.watches.stop();
       parts.submissions.close();
       await parts.http?.close();
       parts.rotator.stop();

@@ -13,6 +13,7 @@ import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import { actor, change } from '../records/access.ts';
+import { forgetFilesFields, watcherFields } from '../records/automation/files.ts';
 import { fireFields, triggerWriteFields } from '../records/automation/trigger.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import {
@@ -155,6 +156,8 @@ const clientRequest = union({
   audit: struct({ changes: list(change, AUDIT_BATCH_MAX) }),
   trigger: struct({ ...triggerWriteFields, write }),
   fire: struct({ ...fireFields, by: added(5, actor) }),
+  forgetFiles: struct({ ...forgetFilesFields, write }),
+  watcher: struct({ ...watcherFields, write }),
 });
 
 export const workMessage = union({
@@ -263,6 +266,8 @@ export const workMessage = union({
         OFFLINE_NODES_SENT_MAX,
       ),
     ),
+    /** Changes with the file triggers (`watchRevision`). It is absent if there are none. */
+    watchRevision: added(5, name),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for

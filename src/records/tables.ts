@@ -3,6 +3,7 @@
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
 import { tokenValue } from './access.ts';
+import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
 import {
   CPU_PER_MODULE_MAX,
@@ -140,6 +141,22 @@ export const tables = {
     key: 'trigger id',
     value: triggerProgress,
     keysMax: 2 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows (`core/cell/triggers/seen-files.ts`). */
+  triggerFiles: {
+    kind: 'object',
+    key: 'trigger id and start of a digest',
+    value: seenFiles,
+    keysMax: 256 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows (`core/cell/triggers/watchers.ts`). */
+  triggerWatchers: {
+    kind: 'object',
+    key: 'trigger id and node id',
+    value: watcherProblem,
+    keysMax: TRIGGERS_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

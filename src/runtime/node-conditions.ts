@@ -34,6 +34,8 @@ export type ConditionCode =
    * The process that runs the node's modules was killed, for example by the out-of-memory killer.
    */
   | 'supervisor-lost'
+  /** The node cannot process the files of a directory that it watches for a trigger. */
+  | 'watch-failed'
   /** The node's clock differs from the majority's. */
   | 'clock-differs'
   /** Other nodes run a version that is incompatible with this one. */

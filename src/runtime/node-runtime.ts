@@ -99,6 +99,8 @@ export class NodeRuntime {
   readonly mergeSource: MergeSource;
   readonly history = new UsageHistory();
   readonly leaderReport = new LeaderReport();
+  /** Receives the revision of the file triggers from each keepalive reply. */
+  onWatchRevision: ((revision: string) => void) | undefined;
   #load = 0;
   #machineRoom: HostResources | undefined;
 
@@ -268,6 +270,7 @@ export class NodeRuntime {
       answered: (answer) => {
         this.leaderReport.update(answer, this.context.now());
         finder.contacts(answer.contacts);
+        this.onWatchRevision?.(answer.watchRevision ?? '');
       },
       member: () => this.host.memberToOffer,
       checkSuspended: () => this.#suspend.check(),

@@ -366,6 +366,8 @@ export const commands: Command[] = [
     keepFailed: true,
   },
   { type: 'audit', now: 3, changes: [change] },
+  { type: 'forgetFiles', now: 3, row: 'r', place: '0123abcd', digests: ['0123456789abcdef'] },
+  { type: 'watcher', now: 3, name: 'scans', row: 'r', node: 'n', problem: 'gone', write: 'w' },
   { type: 'notified', now: 3, key: 'receiver id', result: 'retrying', error: 'HTTP 503' },
   {
     type: 'alert',

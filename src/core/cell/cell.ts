@@ -34,6 +34,8 @@ import { put, remove } from './rules/table-rows.ts';
 import type { CellEvent, Command } from './spec/types.ts';
 import { applyOnce } from './state/writes.ts';
 import { fire } from './triggers/fire.ts';
+import { forgetFiles } from './triggers/seen-files.ts';
+import { reportWatcher } from './triggers/watchers.ts';
 import { writeTrigger } from './triggers/write.ts';
 
 export type { Applied } from './spec/reply.ts';
@@ -235,6 +237,10 @@ function applyFounded(
       return writeTrigger(state, command);
     case 'fire':
       return fire(state, command);
+    case 'forgetFiles':
+      return forgetFiles(state, command);
+    case 'watcher':
+      return reportWatcher(state, command);
     default:
       return unreachable(command);
   }

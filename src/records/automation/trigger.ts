@@ -1,7 +1,8 @@
 /** Declares the records of triggers. See docs/internals/triggers.md. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import { choice, flag, list, struct, text, whole, type Infer } from '../shape.ts';
+import { choice, flag, list, optional, struct, text, whole, type Infer } from '../shape.ts';
+import { filesTrigger, seenFile } from './files.ts';
 import {
   CATCH_UP_MAX_MS,
   CATCH_UP_MIN_MS,
@@ -39,6 +40,7 @@ export const triggerSettings = struct({
   overlap: choice('default', 'skip', 'queue', 'replace', 'allow'),
   /** How late the last missed time may still fire, or 0 for `CATCH_UP_DEFAULT_MS`. */
   catchUpMs: whole(CATCH_UP_MIN_MS, CATCH_UP_MAX_MS, 0),
+  files: optional(filesTrigger),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 
@@ -135,6 +137,8 @@ export const fireFields = {
   occasion: text(OCCASION_LENGTH_MAX, 1),
   /** The run to start instead of the stored one, or ''. */
   spec: text(TRIGGER_SPEC_LENGTH_MAX),
+  /** The file that the occasion stands for, which the trigger then counts as seen. */
+  file: optional(seenFile),
 } as const;
 
 /** The scheduled times that were missed before the one that a `fire` command is for. */

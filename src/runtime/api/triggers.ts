@@ -1,6 +1,7 @@
 /** The operations on triggers, and their answers. Times are in Unix milliseconds. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { RunId } from '../../core/lib/ids.ts';
+import type { SeenFile } from '../../records/automation/files.ts';
 import type {
   Occasion,
   SkipReason,
@@ -15,6 +16,16 @@ export type TriggerDefinition = Omit<TriggerValue, 'spec'> & { readonly spec: Ru
 export interface TriggerOccasion extends Occasion {
   /** Says why the occasion was skipped, as one clause. It is '' if the occasion fired. */
   readonly message: string;
+}
+
+/** The state of a trigger's `on.files`. */
+export interface WatchView {
+  /** The names of the nodes that watch the directory. */
+  readonly watchers: readonly string[];
+  /** The number of files that the trigger remembers. */
+  readonly seen: number;
+  /** What keeps files from starting runs, each as one clause. */
+  readonly problems: readonly string[];
 }
 
 export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
@@ -37,6 +48,7 @@ export interface TriggerSummary extends Omit<TriggerValue, 'spec'> {
   readonly last: TriggerOccasion | null;
   /** The unfinished runs, oldest first. */
   readonly liveRuns: readonly RunId[];
+  readonly watch?: WatchView;
 }
 
 export interface TriggerView extends TriggerSummary {
@@ -53,6 +65,8 @@ export interface FireRequest extends Pick<SubmitOptions, 'by'> {
   readonly occasion: { readonly kind: Exclude<TriggerKind, 'schedule'>; readonly id: string };
   /** @default the stored run */
   readonly spec?: RunSpec;
+  /** A file that the trigger has seen is a duplicate. Its `runId` is '' if the run is forgotten. */
+  readonly file?: SeenFile;
 }
 
 export type FireAnswer =

@@ -43,6 +43,7 @@ import { listRows } from './tables.ts';
 import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './views/views.ts';
 import { acceptedWrites } from './write-ids.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
+import { fileAdmission, listSeenFiles, watchedTriggers } from '../triggers/watch-queries.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -213,6 +214,12 @@ function answerAtOnce(
       const items = query === 'trigger' ? findTriggers(state, argument) : listTriggers(state);
       return items instanceof SkeinError ? items : plain(items);
     }
+    case 'watchedTriggers':
+      return plain(watchedTriggers(state, argument));
+    case 'fileAdmission':
+      return plain(fileAdmission(state, argument));
+    case 'seenFiles':
+      return listSeenFiles(state, argument);
     case 'acceptedWrites':
       return typeof argument === 'string'
         ? acceptedWrites(state, argument)

@@ -19,6 +19,8 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
     case 'insist':
     case 'put':
     case 'delete':
+    case 'forgetFiles':
+    case 'watcher':
     case 'audit':
       return [{ ...request, now }];
     case 'trigger':

@@ -218,6 +218,7 @@ export function levelOf(request: ClientRequest): number {
     return TABLES_LEVEL;
   if (request.type === 'rerun' && request.keepFailed === true) return TABLES_LEVEL;
   if (request.type === 'trigger' || request.type === 'fire') return TABLES_LEVEL;
+  if (request.type === 'forgetFiles' || request.type === 'watcher') return TABLES_LEVEL;
   if (isOfCells(request)) return 3;
   return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
     ? 1

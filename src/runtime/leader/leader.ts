@@ -33,6 +33,7 @@ import { DivergedCells } from './diverged-cells.ts';
 import { SessionOpenings } from './session-openings.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
+import { watchRevision } from '../triggers/watch-queries.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -369,6 +370,7 @@ export class Leader {
     const { voters, standbys } = this.#replica.config;
     const storesLog = [...voters, ...standbys].some((member) => member === session?.member);
     const offline = storesLog ? [] : this.#survey.offline();
+    const revision = watchRevision(this.#state);
     this.#context.sendWork(from, {
       type: 'keepaliveReply',
       cell: this.#replica.cell,
@@ -384,6 +386,7 @@ export class Leader {
       finished: this.#state.finished.size,
       ...(replication && { replication }),
       ...(replication && offline.length > 0 && { offline }),
+      ...(revision !== '' && { watchRevision: revision }),
     });
   }
 

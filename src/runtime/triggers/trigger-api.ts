@@ -43,7 +43,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     definition: TriggerDefinition,
     { id: row = '', ...options }: WriteOptions & { readonly id?: string } = {},
   ): Promise<TriggerView> {
-    const value = encodeDefinition(name, definition);
+    const value = encodeDefinition(name, withWatcher(definition, this.#runtime.context.self));
     await this.#gather(definition.spec);
     const write = this.#writeId(options, ['put', name, row, value]);
     await this.#request({ type: 'trigger', action: 'put', name, row, value, write });
@@ -92,7 +92,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     await this.#request({ type: 'trigger', action: 'remove', name, row, value: '', write });
   }
 
-  async fire({ trigger, version, occasion, spec, by }: FireRequest): Promise<FireAnswer> {
+  async fire({ trigger, version, occasion, spec, file, by }: FireRequest): Promise<FireAnswer> {
     const encoded = spec === undefined ? '' : encodeRun(spec);
     if (spec !== undefined) await this.#gather(spec);
     const reply = await this.#request({
@@ -103,6 +103,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       kind: occasion.kind,
       occasion: occasionId(occasion.id),
       spec: encoded,
+      ...(file && { file }),
       ...(by && { by }),
     });
     if (reply.type === 'run')
@@ -144,6 +145,13 @@ export class RuntimeTriggerApi implements TriggerApi {
       }),
     );
   }
+}
+
+/** Makes `node` watch the directory of a file trigger that selects no nodes by label. */
+function withWatcher(definition: TriggerDefinition, node: string): TriggerDefinition {
+  const { on } = definition;
+  if (on.files === undefined || on.files.labels.length > 0) return definition;
+  return { ...definition, on: { ...on, files: { ...on.files, node } } };
 }
 
 function onlyOne(trigger: string, found: readonly TriggerView[]): TriggerView {

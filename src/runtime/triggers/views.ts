@@ -13,6 +13,7 @@ import { SkeinError } from '../../errors.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../records/automation/trigger-limits.ts';
 import type { Occasion, SkipReason } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../api/triggers.ts';
+import { watchView } from './watch-queries.ts';
 
 export function triggersUnavailable(): SkeinError {
   return new SkeinError(
@@ -107,6 +108,7 @@ function summaryOf(state: CellState, name: string, row: Row, live: LiveRuns): Tr
     lastFired: view(history.find(({ outcome }) => outcome === 'fired')),
     last: view(history[0]),
     liveRuns: (live.get(row.id) ?? []).map(({ runId }) => runId),
+    ...(value.on.files && { watch: watchView(state, row.id, value.on.files) }),
   };
 }
 

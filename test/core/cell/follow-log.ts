@@ -140,6 +140,8 @@ function compare(
     case 'rival':
     case 'vouch':
     case 'audit':
+    case 'forgetFiles':
+    case 'watcher':
     case 'put':
     case 'delete':
   }

@@ -7,6 +7,7 @@
  * at the end of its command, as `added(…)`. Propose either only when the cell's level allows it.
  */
 import { actor, change } from '../../../records/access.ts';
+import { forgetFilesFields, watcherFields } from '../../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
   fireFields,
@@ -355,5 +356,9 @@ export function commandShape(parts: CommandParts) {
     trigger: struct({ now: time, wall, ...triggerWriteFields, write }),
     /** Starts the run for one occasion of a trigger, or records why there is none. */
     fire: struct({ now: time, wall, ...fireFields, missed: added(5, missedTimes), legacyKeys, by }),
+    /** Makes a trigger forget files that a node has found to be deleted. */
+    forgetFiles: struct({ now: time, ...forgetFilesFields, write }),
+    /** Records why a node cannot watch the directory of a trigger. */
+    watcher: struct({ now: time, ...watcherFields, write }),
   });
 }

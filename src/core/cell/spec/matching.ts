@@ -60,7 +60,7 @@ export function totalMilliCpu(capabilities: Capabilities): number {
   return Math.round(capabilities.slots * MILLI);
 }
 
-function hasLabel(capabilities: Capabilities, label: string): boolean {
+export function hasLabel(capabilities: Capabilities, label: string): boolean {
   const equals = label.indexOf('=');
   const name = equals === -1 ? label : label.slice(0, equals);
   if (name === 'gpu' && equals === -1 && capabilities.gpus.length > 0) return true;

@@ -325,6 +325,16 @@ export const triggerMutants = [
     rule: 'triggers',
     breaks: 'An edited schedule fires times from before the edit.',
   },
+  {
+    name: 'seen-files-not-merged',
+    rule: 'triggers',
+    breaks: 'A merge keeps the seen files of only one side.',
+  },
+  {
+    name: 'seen-file-not-recorded',
+    rule: 'triggers',
+    breaks: 'The entry that starts the run of a file does not record the file as seen.',
+  },
   { name: 'trigger-pause-ignored', rule: 'triggers', breaks: 'A paused schedule fires.' },
   {
     name: 'overlap-ignored',

@@ -2,6 +2,7 @@
  * The log command `fire`, which starts the run for one occasion of a trigger or records why there is
  * none. See docs/internals/triggers.md.
  */
+import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
 import {
   CATCH_UP_DEFAULT_MS,
   LIVE_RUNS_PER_TRIGGER_MAX,
@@ -14,6 +15,7 @@ import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { submit } from '../rules/submit.ts';
+import { fitOf } from '../spec/record-check.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -29,11 +31,32 @@ import { liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
 import { advance, isTrusted, progressOf, record } from './progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './rows.ts';
+import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
+
+const isSeenFile = fitOf(seenFile);
 
 export type Fire = Extract<Command, { type: 'fire' }>;
 
 export function fire(state: CellState, command: Fire): Applied {
+  const { name, row: id, file } = command;
+  if (file === undefined || triggerRow(state, name, id) === undefined)
+    return fireOccasion(state, command);
+  if (!isSeenFile(file)) return only(refuse('REQUEST_INVALID', 'the file is not valid'));
+  // The trigger remembers a file for longer than it remembers the ID of the file's run.
+  if (hasSeen(state, id, file.digest))
+    return only(
+      earlierRun(state, command) ?? { type: 'run', run: 0, runId: '' as RunId, duplicate: true },
+    );
+  if (seenCount(state, id) >= SEEN_FILES_MAX)
+    return skip(state, command, 'refused', { detail: `${SEEN_FILES_MAX} files have been seen` });
+  const applied = fireOccasion(state, command);
+  if (applied.reply.type === 'run' && !mutant(state.hooks, 'seen-file-not-recorded'))
+    rememberFile(state, id, file);
+  return applied;
+}
+
+function fireOccasion(state: CellState, command: Fire): Applied {
   const { name, row: id, version, kind, occasion } = command;
   const row = triggerRow(state, name, id);
   if (row === undefined) return only({ type: 'skipped', reason: 'removed', detail: '' });

@@ -11,6 +11,8 @@ import { mutant } from '../../lib/mutants.ts';
 import type { CellState } from '../state/state.ts';
 import type { Version } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
+import { settleSeenFiles } from './seen-files.ts';
+import { settleWatchers } from './watchers.ts';
 
 /** Progress that is further ahead of the wall clock than this was made by a wrong clock. */
 const TRUSTED_AHEAD_MS = 86_400_000;
@@ -61,6 +63,8 @@ export function settleProgress(state: CellState): void {
   const ids = new Set([...triggers.rows.values()].flat().map(({ id }) => id));
   for (const { rows } of [triggerPauses, triggerProgress])
     for (const id of rows.keys()) if (!ids.has(id)) rows.delete(id);
+  settleSeenFiles(state, ids);
+  settleWatchers(state, ids);
   for (const [id, rows] of triggerProgress.rows) {
     const copies = rows.flatMap(({ versions }) => versions);
     if (copies.length === 1) continue;

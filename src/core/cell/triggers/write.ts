@@ -1,4 +1,5 @@
 /** The log command `trigger`, which adds, edits, pauses, resumes or removes a trigger. */
+import { FILE_TRIGGERS_MAX } from '../../../records/automation/files.ts';
 import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -12,6 +13,7 @@ import { decodeValue, encodeValue } from '../tables/values.ts';
 import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, TRIGGERS_LEVEL, triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
+import { fileTriggers } from './watchers.ts';
 
 type Write = Extract<Command, { type: 'trigger' }>;
 
@@ -66,6 +68,8 @@ function put(state: CellState, command: Write): Reply {
   // Adding the same trigger again is not a write, so it cannot conflict with a real edit.
   const isSingle = another === undefined && before?.versions.length === 1;
   if (isSingle && isSameTrigger(old!, value)) return ok;
+  if (value.on.files && !old?.on.files && fileTriggers(state).length >= FILE_TRIGGERS_MAX)
+    return refuse('LIMIT_EXCEEDED', `a cluster can have ${FILE_TRIGGERS_MAX} file triggers`);
   const row = { key: name, row: id, value: text, write: writeOf(state, command) };
   const reply = putRow(table, tables.triggers, row, state.now);
   const [after] = named();
