@@ -9,7 +9,7 @@ import type { Command } from '../spec/types.ts';
 import { moduleName } from '../state/accessors.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { describe, failureDetails, triggerOf } from './occurrences.ts';
+import { describe, failureDetails } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.ts';
 import { erase, read, write } from './rows.ts';
@@ -50,8 +50,8 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
 type Verdict = readonly [event: EventName | undefined, failures: number];
 
 /** Failures are counted for each receiver, so that a new one hears of a trigger that is failing. */
-function streakKey(run: RunRecord, { receiver }: Receiver): string {
-  const subject = [run.spec.name, triggerOf(run), run.spec.git?.branch ?? '', receiver];
+function streakKey({ spec }: RunRecord, { receiver }: Receiver): string {
+  const subject = [spec.name, spec.trigger?.name ?? '', spec.git?.branch ?? '', receiver];
   return new Hasher().text(JSON.stringify(subject)).hex();
 }
 
@@ -61,7 +61,7 @@ function extendStreak(state: CellState, run: RunRecord, receiver: Receiver): Ver
   const failures = (before?.failures ?? 0) + 1;
   const isQuiet =
     before !== undefined &&
-    triggerOf(run) !== '' &&
+    run.spec.trigger !== undefined &&
     Math.abs(state.now - before.reportedAt) < REPEATED_FAILURE_QUIET_MS;
   write(state, 'streaks', key, { failures, reportedAt: isQuiet ? before.reportedAt : state.now });
   const { rows } = state.tables.streaks;

@@ -13,11 +13,6 @@ const LAST_LINES_MAX = 10;
 const name = (text = ''): string => clip(text, NAME_LENGTH_MAX);
 const detail = (text = ''): string => clip(text, NOTIFICATION_TEXT_LENGTH_MAX);
 
-/** Returns the name of the trigger that started a run, or ''. */
-export function triggerOf({ spec }: RunRecord): string {
-  return (spec as { readonly trigger?: { readonly name: string } }).trigger?.name ?? '';
-}
-
 export type Details = Partial<Omit<Occurrence, 'event' | 'at' | 'run'>>;
 
 export function describe(
@@ -34,7 +29,7 @@ export function describe(
         id: name(run.runId),
         shortId: run.shortId,
         pipeline: name(run.spec.name),
-        trigger: name(triggerOf(run)),
+        trigger: name(run.spec.trigger?.name),
         startedBy: name(run.startedBy),
         params: detail(paramSummary(run.spec)),
         durationMs: Math.max(0, at - run.submittedAt),
