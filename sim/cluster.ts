@@ -35,6 +35,7 @@ import { EarlyAcks } from './mutants/early-acks.ts';
 import { raiseLevelEarly } from './mutants/early-level.ts';
 import { ForgetfulDisk } from './mutants/ports.ts';
 import { mutatedTiming } from './mutants/timing.ts';
+import { SimReceivers } from './ports/notifier.ts';
 import { Network } from './ports/network.ts';
 import type { NetworkOptions } from './ports/network-options.ts';
 import { Prng } from './kernel/prng.ts';
@@ -91,6 +92,7 @@ export class Cluster {
   readonly random: Prng;
   readonly network: Network;
   readonly ledger = new Ledger();
+  readonly receivers = new SimReceivers(this.kernel);
   readonly clocks = new ClockRecord();
   readonly checkers: Checkers;
   readonly trace: Trace;
@@ -147,6 +149,7 @@ export class Cluster {
           this.checkers.partitionChecker.hasConfirmedOffNodeRestarted,
       },
     );
+    this.receivers.onArrival = (arrival) => this.checkers.notifications.arrived(arrival);
     this.network.onSend = (from, to, channel, bytes) => {
       this.checkers.levels.sent(this.#byId.get(from)!, this.#byId.get(to)!, channel, bytes);
       if (channel === 'work') {
@@ -241,6 +244,7 @@ export class Cluster {
         transport,
         executor,
         evaluateCondition,
+        notifier: this.receivers.notifier(node.name, process),
         blobs: new SimBlobStore(node.blobs, process),
         sealer: node.sealer,
         compressor: node.compresses

@@ -26,6 +26,7 @@ import { LogChecker } from './log.ts';
 import { Logs } from './logs.ts';
 import { MembershipChecker } from './membership.ts';
 import { MergeChecker } from './merges.ts';
+import { NotificationChecker } from './notifications.ts';
 import { PolicyChecker } from './policies.ts';
 import { QuorumChecker } from './quorums.ts';
 import { ReadChecker } from './reads.ts';
@@ -64,6 +65,7 @@ export class Checkers {
   readonly stability: StabilityChecker;
   readonly timing: TimingChecker;
   readonly merges: MergeChecker;
+  readonly notifications: NotificationChecker;
   readonly tables: TableChecker;
   /**
    * The checkers that implement each hook. Precomputed because most hooks fire often and few
@@ -107,6 +109,7 @@ export class Checkers {
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
     this.merges = new MergeChecker(report);
+    this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);
     this.#all = [
       this.elections,
@@ -125,6 +128,7 @@ export class Checkers {
       this.conditions,
       this.requests,
       this.merges,
+      this.notifications,
       this.tables,
       new WriteChecker(report),
       new IdempotencyChecker(report, ledger, nodeOf),

@@ -19,6 +19,8 @@ import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
 import { resumeApart } from '../scenarios/resume-apart.ts';
+import { notifiedAgain } from '../scenarios/notified-again.ts';
+import { notifiedApart } from '../scenarios/notified-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
 import { cancelResent } from '../scenarios/cancel-resent.ts';
@@ -80,6 +82,8 @@ export const cellDrills = {
   resumeApart,
   rowsWithoutRuns,
   offlineListed,
+  notifiedAgain,
+  notifiedApart,
   cancelResent,
   publishedApart,
   groupApart,

@@ -16,6 +16,7 @@ import { WIRED } from '../ports/network-options.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
 import { drawOptions, type SimArguments, type SimOptions } from './options.ts';
 import type { SimNode } from '../sim-node.ts';
+import { Notifying } from '../workload/notifying.ts';
 import { Workload } from '../workload/workload.ts';
 
 /**
@@ -108,6 +109,7 @@ export class Simulation {
   readonly #cluster: Cluster;
   readonly #injector: FaultInjector;
   readonly #workload: Workload;
+  readonly #notifying: Notifying;
   #recoveryMs = 0;
   #core: readonly SimNode[] = [];
   #cells = 1;
@@ -136,6 +138,8 @@ export class Simulation {
     if (faults.upgradeEveryMs > 0) for (const node of this.#cluster.nodes) node.level = 0;
     this.#injector = new FaultInjector(this.#cluster, faults, this.#cluster.random.fork('faults'));
     this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
+    this.#notifying = new Notifying(this.#cluster, this.#cluster.random.fork('notifying'));
+    this.#workload.adapt = (spec) => this.#notifying.withReceiver(spec);
   }
 
   /** The cluster, for inspection after the simulation or between its phases. */
@@ -146,6 +150,7 @@ export class Simulation {
   run(): void {
     if (!this.#form()) return;
     this.#workload.start();
+    this.#notifying.start();
     this.#safety();
     if (this.#cluster.violation !== undefined) return;
     this.#calm();
@@ -153,12 +158,17 @@ export class Simulation {
     // Replies from independent sides of a partition are not linearizable, so S23 is not checked.
     if (this.#options.parting !== undefined) {
       this.#recoveryMs = healAndCheckMerge(this.#cluster, this.#workload);
+      this.#notifying.finish(
+        this.#cluster.nodes.every(({ lostMembers }) => lostMembers.size === 0),
+      );
       return;
     }
     this.#liveness();
     if (this.#cluster.violation === undefined && this.#cells === 1 && !this.#cornered)
       this.#final();
     if (this.#cluster.violation === undefined) this.#history = this.#workload.checkHistory();
+    if (this.#cells === 1 && !this.#cornered)
+      this.#notifying.finish(this.#cluster.newCells === this.#cellsFormed);
   }
 
   #form(): boolean {
@@ -193,6 +203,7 @@ export class Simulation {
     cluster.run(faultMs);
     this.#injector.stop();
     this.#workload.stop();
+    this.#notifying.stop();
     if (cluster.violation === undefined) this.#faultsFired();
   }
 

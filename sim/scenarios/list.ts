@@ -28,6 +28,8 @@ import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
 import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
+import { notifiedAgain } from './notified-again.ts';
+import { notifiedApart } from './notified-apart.ts';
 import { offlineListed } from './offline-listed.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
 import { cancelResent } from './cancel-resent.ts';
@@ -119,6 +121,8 @@ export const scenarios: readonly Scenario[] = [
   resumeAfterFailure,
   rowsWithoutRuns,
   offlineListed,
+  notifiedAgain,
+  notifiedApart,
   cancelResent,
   publishedApart,
   groupApart,

@@ -131,6 +131,8 @@ export class Workload {
   }>();
   /** Runs that a client has tried to cancel. */
   readonly unwanted = new Set<RunId>();
+  /** Changes each new run, once all nodes support the current level. */
+  adapt: (spec: RunSpec) => RunSpec = (spec) => spec;
   #stopped = false;
   submitted = 0;
   answered = 0;
@@ -265,7 +267,7 @@ export class Workload {
     const isUpgraded = this.#cluster.nodes.every(
       ({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL,
     );
-    const kept = isUpgraded ? withSteps(this.#steps, checkpointed) : checkpointed;
+    const kept = isUpgraded ? this.adapt(withSteps(this.#steps, checkpointed)) : checkpointed;
     const spec =
       policies === undefined
         ? kept

@@ -51,6 +51,7 @@ import {
 } from './limits.ts';
 import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
+import { deliveryProblem, PROBLEMS_SENT_MAX } from '../records/automation/notifications.ts';
 
 export type { AssignItem } from './assign-codec.ts';
 
@@ -268,6 +269,8 @@ export const workMessage = union({
     ),
     /** Changes with the file triggers (`watchRevision`). It is absent if there are none. */
     watchRevision: added(5, name),
+    /** The oldest delivery problems, if any. Only nodes without a log receive it. */
+    undelivered: added(5, list(deliveryProblem, PROBLEMS_SENT_MAX)),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for

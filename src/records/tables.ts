@@ -104,6 +104,7 @@ export const tables = {
     value: receiverValue,
     keysMax: RECEIVERS_MAX,
     isPrivate: true,
+    sealedFields: ['sealed'],
   },
   /** Only the reducer writes the next three tables (`core/cell/notifications`). */
   outbox: {

@@ -137,6 +137,26 @@ export const runtimeMutants = [
     breaks: 'A joining node removes its previous log as soon as it has any part of the new one.',
   },
   {
+    name: 'notified-before-sending',
+    rule: 'notifications',
+    breaks: 'The leader records a delivery before the receiver has answered.',
+  },
+  {
+    name: 'retry-after-ignored',
+    rule: 'notifications',
+    breaks: 'The leader retries a delivery sooner than the receiver has requested.',
+  },
+  {
+    name: 'alert-at-once',
+    rule: 'notifications',
+    breaks: 'A node is reported as offline during a brief restart.',
+  },
+  {
+    name: 'stall-repeated',
+    rule: 'notifications',
+    breaks: 'A node reports the same stall again and again.',
+  },
+  {
     name: 'no-repair',
     rule: 'claims: repair',
     breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',

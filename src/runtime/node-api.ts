@@ -56,6 +56,8 @@ import { cacheViews } from './caches/view.ts';
 import { withChangedFiles } from './client/views/changed-files.ts';
 import { withoutLeader, withGossip } from './client/views/explanations.ts';
 import type { NodeRuntime } from './node-runtime.ts';
+import { ReceiversApi } from './notifications/receivers-api.ts';
+import { deliveryProblems } from './notifications/views.ts';
 import { healthView, isOffline } from './client/views/health-view.ts';
 import { mergeViews } from './client/views/merge-views.ts';
 import { nodeViews } from './client/views/node-views.ts';
@@ -95,6 +97,7 @@ interface Resolved extends RunPlace {
 
 export class RuntimeNodeApi implements NodeApi {
   readonly triggers: RuntimeTriggerApi;
+  readonly notifications: ReceiversApi;
   readonly #runtime: NodeRuntime;
   /** The write ID of the last `recoverCluster` call that made this node take over. */
   #takeoverWrite = '';
@@ -102,6 +105,7 @@ export class RuntimeNodeApi implements NodeApi {
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
     this.triggers = new RuntimeTriggerApi(runtime);
+    this.notifications = new ReceiversApi(runtime);
   }
 
   async submit(spec: RunSpec | EncodedSpec, options: SubmitOptions = {}): Promise<SubmitAnswer> {
@@ -826,6 +830,10 @@ export class RuntimeNodeApi implements NodeApi {
     const troubles = nodes.flatMap(({ nodeId, name, state, troubles: own = [] }) =>
       state === 'dead' ? [] : own.map((trouble): NodeTrouble => ({ nodeId, name, ...trouble })),
     );
+    const undelivered = [
+      ...(replica === undefined ? told.undelivered(cell) : deliveryProblems(replica.state)),
+      ...this.#runtime.notifications.stalls.problems(),
+    ];
     const status: ClusterStatus = {
       clusterName: context.init.clusterName,
       node: { nodeId: context.self, name: context.init.name, phase, version: context.init.version },
@@ -857,6 +865,7 @@ export class RuntimeNodeApi implements NodeApi {
             },
       queuePaused: replica?.state.queuePaused ?? null,
       ...(troubles.length === 0 ? {} : { troubles }),
+      ...(undelivered.length === 0 ? {} : { undelivered }),
       ...(replication && { replication }),
     };
     return { ...status, health: healthView(this.#runtime, status, nodes) };

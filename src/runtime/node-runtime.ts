@@ -40,6 +40,7 @@ import type { NodeRuntimeInit } from './init.ts';
 import { Leaver } from './cluster/leaver.ts';
 import { Logs } from './logs/logs.ts';
 import type { Replica } from './member/replica.ts';
+import { Notifications } from './notifications/notifications.ts';
 import { DiskSpaceWatch } from './worker/disk-space-watch.ts';
 import { SuspendWatch } from './cluster/suspend-watch.ts';
 import { queryContext } from './client/views/query-context.ts';
@@ -84,6 +85,7 @@ export class NodeRuntime {
   readonly caches: Caches;
   readonly housekeeper: Housekeeper;
   readonly logs: Logs;
+  readonly notifications: Notifications;
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
   #leaders: Leaders = [];
@@ -131,6 +133,7 @@ export class NodeRuntime {
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
     this.worker = this.#newWorker();
+    this.notifications = new Notifications(this);
     this.#room = new DiskSpaceWatch(this.context, {
       logWaits: () => this.host.waitsForSpace,
       changed: () => this.worker.offer(),
@@ -562,6 +565,7 @@ export class NodeRuntime {
     this.#finder.tick();
     this.discovery.forgetOld();
     this.host.tick();
+    this.notifications.tick();
     this.mergeSource.tick();
   }
 

@@ -476,6 +476,18 @@ export const workMessages: WorkMessage[] = [
     offline: [
       { nodeId: node, name: 'chen', os: 'linux', arch: 'x64', slots: 4, seenAt: 9, stopped: true },
     ],
+    undelivered: [
+      {
+        receiver: 'ops',
+        pipeline: '',
+        address: 'https://ntfy.sh',
+        state: 'failed',
+        error: 'HTTP 404',
+        since: 9,
+        failed: 1,
+        dropped: 0,
+      },
+    ],
   },
   { type: 'runSpec', cell, run: 5, runId, offset: 0, total: 3, bytes: new Uint8Array([1, 2, 3]) },
   {

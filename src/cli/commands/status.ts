@@ -123,6 +123,8 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
       'Condition',
       paint('yellow', `${nodeLabel(oneLine(name), nodeId)}: ${nodeConditionText(trouble)}`),
     ]);
+  for (const problem of status.undelivered ?? [])
+    rows.push(['Notify', paint('yellow', undeliveredText(problem, now))]);
   if (status.httpUrl !== '') rows.push(['API', status.httpUrl]);
   return rows.map(([head, text]) => `${`${head}:`.padEnd(HEAD_WIDTH)}${text}`).join('\n');
 }
@@ -155,6 +157,21 @@ function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Pain
     'yellow',
     `${which}, in progress: ${runsLeft} ${runsLeft === 1 ? 'run' : 'runs'} left${bytes}`,
   );
+}
+
+function undeliveredText(
+  problem: NonNullable<StatusJson['undelivered']>[number],
+  now: number,
+): string {
+  const { receiver, pipeline, address, state, error, since, failed, dropped } = problem;
+  const parts = [
+    `failing for ${age(Math.max(0, now - Date.parse(since)))}`,
+    state === 'retrying' && 'retrying',
+    failed > 0 && `${failed} given up`,
+    dropped > 0 && `${dropped} dropped because the outbox was full`,
+  ].filter((part) => part !== false);
+  const who = receiver === '' ? `pipeline ${pipeline}` : receiver;
+  return oneLine(`${who} (${address}), ${parts.join(', ')}: ${error}`);
 }
 
 function membersText(list: StatusJson['voters'], paint: Paint): string {

@@ -7,6 +7,7 @@ import type { Health } from '../../core/plan/explain/health.ts';
 import type { LeadLoss } from '../../core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../../core/plan/explain/loss.ts';
 import type { ExecutionEndShown } from './runs.ts';
+import type { DeliveryProblem } from './notifications.ts';
 
 /**
  * The reachability of a node. `suspect`: it has been silent for a while, or its connection was
@@ -176,6 +177,8 @@ export interface ClusterStatus {
      */
     readonly yields: boolean;
   };
+  /** The receivers of notifications whose latest delivery did not succeed. @default none */
+  readonly undelivered?: readonly DeliveryProblem[];
   /** Merges of this cell with others that are in progress or blocked. @default none */
   readonly merges?: readonly MergeView[];
   /** The index of the last log entry stored by a quorum. */

@@ -50,6 +50,10 @@ export class LeaderReport {
     return replication && offline;
   }
 
+  undelivered(cell: CellId | ''): NonNullable<Answer['undelivered']> {
+    return this.#of(cell)?.undelivered ?? [];
+  }
+
   #of(cell: CellId | ''): Answer | undefined {
     return this.#answer?.cell === cell ? this.#answer : undefined;
   }

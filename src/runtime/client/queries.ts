@@ -33,6 +33,7 @@ import { NAMES_LISTED_MAX } from '../limits.ts';
 import type { Cid, Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { RunListOptions } from '../api.ts';
+import { listReceivers } from '../notifications/views.ts';
 import { runProgress } from '../progress/view.ts';
 import { moduleLogs } from '../logs/view.ts';
 import { listOfRuns } from './views/run-list.ts';
@@ -201,6 +202,10 @@ function answerAtOnce(
     case 'rows': {
       const rows = listRows(state, argument);
       return rows instanceof SkeinError ? rows : plain(rows);
+    }
+    case 'receivers': {
+      const receivers = listReceivers(state);
+      return receivers instanceof SkeinError ? receivers : plain(receivers);
     }
     case 'tokens':
     case 'audit': {

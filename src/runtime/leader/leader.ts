@@ -20,6 +20,8 @@ import { ClaimDeadlines } from './claim-deadlines.ts';
 import { ComputingNodes } from './computing.ts';
 import type { NodeContext } from '../context.ts';
 import { LeaderSessions, type SoftSession } from './leader-sessions.ts';
+import { PROBLEMS_SENT_MAX } from '../../records/automation/notifications.ts';
+import { deliveryProblems } from '../notifications/views.ts';
 import { Planning } from './planning.ts';
 import { attributeExhaustion } from './exhausted.ts';
 import { belongsToAnotherNode, reconcile, waitingForCopies } from './reconcile.ts';
@@ -371,6 +373,7 @@ export class Leader {
     const storesLog = [...voters, ...standbys].some((member) => member === session?.member);
     const offline = storesLog ? [] : this.#survey.offline();
     const revision = watchRevision(this.#state);
+    const undelivered = storesLog ? [] : deliveryProblems(this.#state, PROBLEMS_SENT_MAX);
     this.#context.sendWork(from, {
       type: 'keepaliveReply',
       cell: this.#replica.cell,
@@ -387,6 +390,7 @@ export class Leader {
       ...(replication && { replication }),
       ...(replication && offline.length > 0 && { offline }),
       ...(revision !== '' && { watchRevision: revision }),
+      ...(undelivered.length > 0 && { undelivered }),
     });
   }
 

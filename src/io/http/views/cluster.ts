@@ -223,6 +223,21 @@ export const statusSchema = z
       )
       .exactOptional()
       .meta({ description: 'Merges with other cells that are in progress or blocked' }),
+    undelivered: z
+      .array(
+        z.strictObject({
+          receiver: z.string().meta({ description: 'Empty if a pipeline lists the receiver' }),
+          pipeline: z.string().meta({ description: 'The pipeline that lists the receiver' }),
+          address: z.string().meta({ description: 'The scheme and host of the address' }),
+          state: z.enum(['retrying', 'failed']),
+          error: z.string(),
+          since: z.string().meta({ description: 'When deliveries began to fail' }),
+          failed: count.meta({ description: 'Notifications that were given up' }),
+          dropped: count.meta({ description: 'Notifications dropped from the full outbox' }),
+        }),
+      )
+      .exactOptional()
+      .meta({ description: 'Receivers of notifications whose latest delivery did not succeed' }),
     commitIndex: count,
     appliedIndex: count,
     nodes: count,
@@ -340,7 +355,7 @@ export function presentLoss({ successors, summary, ...loss }: NodeLoss): NodeLos
 
 /** @param httpUrl The URL of this node's HTTP server, or '' if it listens only on its socket. */
 export function presentStatus(
-  { health, troubles, asOf, apart, merges, ...cluster }: ClusterStatus,
+  { health, troubles, asOf, apart, merges, undelivered, ...cluster }: ClusterStatus,
   httpUrl: string,
 ): StatusJson {
   return {
@@ -352,6 +367,9 @@ export function presentStatus(
     ...(troubles && { troubles: [...troubles] }),
     ...(apart && { apart: { ...apart, nodes: [...apart.nodes] } }),
     ...(merges && { merges: [...merges] }),
+    ...(undelivered && {
+      undelivered: undelivered.map((one) => ({ ...one, since: new Date(one.since).toISOString() })),
+    }),
     voters: [...cluster.voters],
     standbys: [...cluster.standbys],
     queuePaused: presentPause(cluster.queuePaused),
