@@ -25,7 +25,7 @@ test('however output is split, exactly the bytes of all matches are masked [both
     fc.array(word(0, 6)),
     (values, chunks) => {
       const text = chunks.join('');
-      const hidden = [...text];
+      const hidden = text.split('');
       for (const one of values)
         for (let at = 0; at < text.length; at++)
           if (text.startsWith(one, at)) hidden.fill('*', at, at + one.length);
