@@ -1,0 +1,135 @@
+/** Describes triggers for people. Times are shown in the local time zone. */
+import { paramText } from '../../../core/cell/spec/param-text.ts';
+import type {
+  OccasionJson,
+  TriggerJson,
+  TriggerSummaryJson,
+} from '../../../io/http/automation/trigger-views.ts';
+import type { RunListJson } from '../../../io/http/views/run-lists.ts';
+import { formatDuration } from '../../../pipeline/text/units.ts';
+import { localTime, oneLine, shortLine } from '../../output/format.ts';
+import { table, type Column } from '../../output/table.ts';
+
+const HEAD_WIDTH = 12;
+const VALUE_WIDTH = 200;
+
+/** Returns one phrase for each thing that starts the trigger. */
+function causesOf({ name, on }: TriggerSummaryJson): string[] {
+  const { webhook, files } = on as { webhook?: { provider: string }; files?: { path: string } };
+  const causes = [
+    ...on.schedule.map(({ cron, timezone }) => `${cron} (${timezone})`),
+    ...(webhook === undefined ? [] : [`${webhook.provider} webhook at /hooks/${name}`]),
+    ...(files === undefined ? [] : [`files in ${files.path}`]),
+  ];
+  return causes.length === 0 ? ['manual'] : causes.map(oneLine);
+}
+
+function stateOf({ paused, conflicts, sameName, liveRuns }: TriggerSummaryJson): string {
+  const state = paused === null ? (liveRuns.length > 0 ? 'running' : 'active') : 'paused';
+  return conflicts.length + sameName.length > 0 ? `${state}, conflict` : state;
+}
+
+function shortId(runId: string): string {
+  return runId.split('-')[0]!;
+}
+
+function minuteText(time: string | null | undefined): string {
+  return time == null ? '' : localTime(time).slice(0, 16);
+}
+
+export function triggerColumns(all: readonly TriggerSummaryJson[]): Column<TriggerSummaryJson>[] {
+  return [
+    { head: 'NAME', cell: ({ name }) => oneLine(name) },
+    { head: 'ON', cell: (trigger) => causesOf(trigger).join(', ') },
+    { head: 'STATE', cell: stateOf },
+    { head: 'NEXT', cell: ({ next }) => minuteText(next[0]) },
+    { head: 'LAST', cell: ({ last }) => minuteText(last?.time) },
+    {
+      head: 'LAST RUN',
+      cell: ({ last }) =>
+        last === null
+          ? ''
+          : last.runId === undefined
+            ? `skipped (${last.outcome})`
+            : shortId(last.runId),
+    },
+    { head: 'UPDATED BY', cell: ({ updatedBy }) => oneLine(updatedBy), wide: true },
+    { head: 'ID', cell: ({ id }) => id, wide: all.every(({ sameName }) => sameName.length === 0) },
+  ];
+}
+
+/** Says what starts the trigger next. */
+export function nextSentence(trigger: TriggerJson): string {
+  const { name, paused, next } = trigger;
+  if (paused !== null) return `It is paused until \`skein trigger resume ${name}\`.`;
+  if (next.length > 0) return `Its next run is at ${minuteText(next[0])}.`;
+  const causes = causesOf(trigger).join(', ');
+  return causes === 'manual'
+    ? `Only \`skein trigger run ${name}\` starts it, because the pipeline has no \`on\`.`
+    : `It waits for: ${causes}.`;
+}
+
+/** @param runs The recent runs of the trigger's pipeline. */
+export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs']): string {
+  const { name, id, on, paused, params, history } = trigger;
+  const isScheduled = on.schedule.length > 0;
+  const overlap = on.overlap === 'default' ? (isScheduled ? 'skip' : 'allow') : on.overlap;
+  const state =
+    paused === null
+      ? stateOf(trigger)
+      : `paused by ${paused.by} at ${localTime(paused.at)}${paused.reason && `: ${paused.reason}`}`;
+  const rows: (readonly [string, readonly string[]])[] = [
+    ['Trigger', [`${name} (${id})`]],
+    ['State', [state]],
+    ['Conflict', conflictLines(trigger)],
+    ['Pipeline', [`${trigger.pipeline}, added by ${trigger.updatedBy}`]],
+    [
+      'Parameters',
+      Object.keys(params).map((key) => `${key}: ${shortLine(paramText(params, key), VALUE_WIDTH)}`),
+    ],
+    ['On', causesOf(trigger)],
+    ['Overlap', [overlap]],
+    ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
+    ['Next', trigger.next.map(minuteText)],
+  ];
+  const head = rows.flatMap(([label, lines]) =>
+    lines.map((text, at) => `${(at === 0 ? `${label}:` : '').padEnd(HEAD_WIDTH)}${oneLine(text)}`),
+  );
+  const past =
+    history.length === 0 ? 'It has not fired yet.' : table(history, historyColumns(runs), false);
+  return `${head.join('\n')}\n\n${past}`;
+}
+
+function conflictLines({ conflicts, sameName }: TriggerJson): string[] {
+  return [
+    ...conflicts.map(
+      ({ by }) =>
+        `an update by ${by} during a partition was not applied; add the pipeline again to settle it`,
+    ),
+    ...sameName.map(
+      (other) => `another trigger has the same name; to remove it: skein trigger rm ${other}`,
+    ),
+  ];
+}
+
+function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
+  const phases = new Map(runs.map(({ runId, phase }) => [runId, phase]));
+  return [
+    {
+      head: 'TIME',
+      cell: ({ since, time }) =>
+        since === undefined ? localTime(time) : `${minuteText(since)} to ${minuteText(time)}`,
+    },
+    {
+      head: 'CAUSE',
+      cell: ({ kind, id }) =>
+        kind === 'schedule' || kind === 'manual' ? kind : shortLine(`${kind} ${id}`, 60),
+    },
+    { head: 'RUN', cell: ({ runId = '' }) => shortId(runId) },
+    {
+      head: 'RESULT',
+      cell: ({ runId, reason = '' }) =>
+        runId === undefined ? `skipped: ${oneLine(reason)}` : (phases.get(runId) ?? 'started'),
+    },
+  ];
+}

@@ -1,0 +1,46 @@
+/** Fires a trigger for an occasion that a node received: a delivery, a file or a user's request. */
+import { SkeinError } from '../../errors.ts';
+import type {
+  FireAnswer,
+  FireRequest,
+  NodeApi,
+  TriggerApi,
+  TriggerView,
+} from '../../runtime/api.ts';
+import type { NodeBlobs } from '../blobs/node-blobs.ts';
+import { recompile, type Changes } from './recompile.ts';
+
+/** How often an occasion is compiled again because the trigger was updated meanwhile. */
+const RETRIES_MAX = 2;
+
+export function triggersOf({ triggers }: NodeApi): TriggerApi {
+  if (triggers !== undefined) return triggers;
+  throw new SkeinError('VERSION_MISMATCH', 'This node does not provide triggers');
+}
+
+/**
+ * Starts the run of one occasion. The pipeline is compiled again only if the occasion changes
+ * something or the registered run has placeholders.
+ * @throws SkeinError as `recompile` does
+ */
+export async function fireTrigger(
+  triggers: TriggerApi,
+  blobs: NodeBlobs,
+  first: TriggerView,
+  request: Pick<FireRequest, 'occasion' | 'by'>,
+  changes: Changes = {},
+): Promise<FireAnswer> {
+  for (let trigger = first, retries = 0; ; retries++) {
+    const { name, id, version, spec, placeholders = [] } = trigger;
+    const isChanged = placeholders.length > 0 || Object.keys(changes.params ?? {}).length > 0;
+    const answer = await triggers.fire({
+      ...request,
+      trigger: { name, id },
+      version,
+      ...(isChanged && { spec: await recompile(spec, placeholders, changes, blobs) }),
+    });
+    if (answer.outcome !== 'skipped' || answer.reason !== 'changed' || retries === RETRIES_MAX)
+      return answer;
+    trigger = await triggers.get(id);
+  }
+}

@@ -1,0 +1,77 @@
+/** Compiles a pipeline into what `skein trigger add` registers. */
+import { sourceParam } from '../../core/cell/spec/source.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import { recompiles, suppliedParams, type PipelineOn } from '../fields/pipeline/on/on.ts';
+import type { BlobPlace } from '../files/param-files.ts';
+import { putTree } from '../files/submit-files.ts';
+import type { Pipeline } from '../model.ts';
+import { isFileType, type FileParamType } from '../params/given-files.ts';
+import { placeholdersFor } from '../params/placeholders.ts';
+import { resolveParams } from '../params/resolve.ts';
+import { compileRun, type CompileOptions } from './compile.ts';
+import { withOrigin } from './origin.ts';
+
+export interface Registration {
+  readonly spec: RunSpec;
+  readonly on?: PipelineOn;
+  /** The parameters that have no real value in `spec`, because each occasion supplies one. */
+  readonly placeholders: readonly string[];
+}
+
+/** A remote `source` is fetched for each run, so the registered run only has stand-ins for it. */
+const UNFETCHED = { branch: 'unknown', tag: '', commit: '0'.repeat(40), dirty: false };
+
+/** @throws SkeinError as `compileRun` does */
+export async function compileRegistration(
+  pipeline: Pipeline,
+  given: Readonly<Record<string, Json>>,
+  options: CompileOptions & { readonly place: BlobPlace },
+): Promise<Registration> {
+  const { on, params, origin } = pipeline;
+  // A schedule starts the run as it is registered, so it needs every value.
+  const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
+  const standIns = Object.entries(placeholdersFor(pipeline, given)).filter(([name]) =>
+    supplied.includes(name),
+  );
+  const isRemote = pipeline.remote !== undefined;
+  const isRecompiled = isRemote || (on !== undefined && recompiles(on));
+  if (isRecompiled && (origin.text === '' || pipeline.settle !== undefined))
+    throw notRecompilable(pipeline);
+  // Report the missing parameters that nothing supplies.
+  resolveParams(pipeline, { ...given, ...Object.fromEntries(standIns) });
+  const values = { ...given };
+  for (const [name] of standIns) {
+    const { type } = params[name]!;
+    if (isFileType(type)) values[name] = await emptyFiles(name, type, options.place);
+  }
+  const compiled = await compileRun(pipeline, values, {
+    ...options,
+    isOnlySeen: standIns.length > 0 || isRemote,
+    recordsGit: !isRemote,
+    ...(isRemote && { git: UNFETCHED }),
+    trigger: 'deferred',
+  });
+  const spec = await withOrigin(compiled, pipeline, given, options.place);
+  if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
+  const placeholders = [...standIns.map(([name]) => name), ...(isRemote ? [sourceParam('')] : [])];
+  return { spec, ...(on && { on }), placeholders };
+}
+
+/** Returns a placeholder for a file parameter. It is a real blob, because nodes fetch it. */
+async function emptyFiles(name: string, type: FileParamType, place: BlobPlace): Promise<Json> {
+  const { cid, size } = await place.putBytes(new Uint8Array(0));
+  if (type === 'file') return { kind: 'file', cid, name, size, count: 1 };
+  const files = [{ path: name, cid, size, executable: false }];
+  return { ...(await putTree({ files, folders: [] }, place)) };
+}
+
+function notRecompilable({ origin }: Pipeline): SkeinError {
+  return new SkeinError(
+    'PIPELINE_INVALID',
+    `${origin.file} cannot take parameters or files from its trigger, because nodes cannot compile it again`,
+    {
+      hint: 'Write the pipeline in YAML or JSON, and do not let parameters decide how often it includes a reusable pipeline.',
+    },
+  );
+}

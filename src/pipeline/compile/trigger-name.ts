@@ -1,0 +1,22 @@
+/** The names of triggers appear in URLs, so they allow fewer characters than those of pipelines. */
+import { SkeinError } from '../../errors.ts';
+
+export const TRIGGER_NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;
+export const TRIGGER_NAME_FORM =
+  '1 to 63 letters, digits, dots, dashes or underscores, and start with a letter or digit';
+
+/** @throws SkeinError OPTION_INVALID */
+export function checkTriggerName(name: string): void {
+  if (TRIGGER_NAME.test(name)) return;
+  const similar =
+    name
+      .toLowerCase()
+      .match(/[a-z0-9]+/g)
+      ?.join('-')
+      .slice(0, 63) ?? 'nightly';
+  throw new SkeinError(
+    'OPTION_INVALID',
+    `${JSON.stringify(name)} cannot be the name of a trigger: it must be ${TRIGGER_NAME_FORM}`,
+    { hint: `Choose a name, for example with --name ${similar}.` },
+  );
+}
