@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../test/e2e/support/cluster.ts';
+import { specOf } from '../test/e2e/support/pipelines.ts';
 import { markedProcesses, skip } from '../test/e2e/support/processes.ts';
 import type { TestNode } from '../test/e2e/support/test-node.ts';
 
@@ -42,6 +43,8 @@ interface Traffic {
 }
 
 export interface IdleFigures {
+  /** The number of registered schedules, none of which is due during the measurement. */
+  readonly schedules: number;
   readonly restedSeconds: number;
   readonly seconds: number;
   /** The figures for each node, leader first. The list is empty on systems without `/proc`. */
@@ -65,8 +68,9 @@ export async function measureIdle(
   restMs: number,
   ms: number,
   program?: string,
+  schedules = 0,
 ): Promise<IdleFigures> {
-  const times = { restedSeconds: restMs / 1000, seconds: ms / 1000 };
+  const times = { schedules, restedSeconds: restMs / 1000, seconds: ms / 1000 };
   if (skip !== false) return { ...times, nodes: [] };
   const cluster = new Cluster({
     profile: 'default',
@@ -76,6 +80,7 @@ export async function measureIdle(
     await cluster.start(3);
     const leader = await cluster.leader();
     const nodes = [leader, ...cluster.others(leader)];
+    await addSchedules(leader, schedules);
     await sleep(restMs);
     const before = nodes.map(read);
     await sleep(ms);
@@ -84,6 +89,22 @@ export async function measureIdle(
     throw new Error(`idle: the benchmark failed. Node logs:\n${cluster.story()}`, { cause: error });
   } finally {
     await cluster.end();
+  }
+}
+
+/** Registers daily schedules at different times, all at least an hour from now. */
+async function addSchedules(node: TestNode, count: number): Promise<void> {
+  const spec = await specOf({ ledger: '', modules: { work: { run: 'true' } } });
+  for (let index = 0; index < count; index++) {
+    const at = new Date(Date.now() + (60 + (index % 1300)) * 60_000);
+    const schedule = [{ cron: `${at.getUTCMinutes()} ${at.getUTCHours()} * * *`, timezone: 'UTC' }];
+    const on = { schedule, overlap: 'skip', catchUpMs: 3_600_000 };
+    const { status, body } = await node.ask('POST', '/api/v1/triggers', {
+      name: `daily-${index}`,
+      spec,
+      on,
+    });
+    if (status >= 300) throw new Error(`a schedule was refused: ${JSON.stringify(body)}`);
   }
 }
 
@@ -163,7 +184,7 @@ function rounded(value: number): number {
   return Math.round(value * 100) / 100;
 }
 
-export function describeIdle({ restedSeconds, seconds, nodes }: IdleFigures): string {
+export function describeIdle({ schedules, restedSeconds, seconds, nodes }: IdleFigures): string {
   if (nodes.length === 0) return 'idle: skipped, because it needs /proc';
   const memory = ({ rssMb, ownMb }: Memory): string => `${rssMb} MB (${ownMb} private)`;
   const bytes = (traffic: Traffic | null): string =>
@@ -171,7 +192,7 @@ export function describeIdle({ restedSeconds, seconds, nodes }: IdleFigures): st
       ? 'traffic needs ss (apt-get install iproute2)'
       : `${traffic.payloadKbPerSecond} KB/s in ${traffic.packetsPerSecond} packets, ${traffic.withHeadersKbPerSecond} with headers`;
   return [
-    `idle: 3 nodes, default timings, for ${seconds} s after a pause of ${restedSeconds} s; traffic counts both directions`,
+    `idle: 3 nodes, ${schedules} schedules, default timings, for ${seconds} s after a pause of ${restedSeconds} s; traffic counts both directions`,
     ...nodes.map(
       ({ role, cpuPercent, wakesPerSecond, node, kept, traffic }) =>
         `  ${role.padEnd(8)}  CPU ${cpuPercent} %, ${wakesPerSecond} wakes/s; node ${memory(node)}, child processes ${memory(kept)}; ${bytes(traffic)}`,

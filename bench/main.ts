@@ -83,6 +83,11 @@ const alone: readonly Bench[] = [
     describeIdle,
   ),
   bench(
+    'idle-schedules',
+    (full) => measureIdle(full ? 120_000 : 20_000, full ? 60_000 : 10_000, undefined, 1000),
+    describeIdle,
+  ),
+  bench(
     'page',
     async (full) => ({
       page: await measurePage(full ? [10_000, 100_000] : [10_000], full ? 5 : 3),

@@ -4,6 +4,7 @@ import { SkeinError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
 import { addAudit } from './commands/access/audit.ts';
+import { addTrigger } from './commands/automation/trigger.ts';
 import { addToken } from './commands/access/token.ts';
 import { addNotify } from './commands/automation/notify.ts';
 import { addBlob } from './commands/blob.ts';
@@ -107,7 +108,14 @@ const commandGroups: Readonly<
   Record<string, readonly ((program: DocumentedCommand, context: UpContext) => void)[]>
 > = {
   'Core commands': [addUp, addInit, addRun, addLogs, addStatus, addOpen],
-  'Pipeline and run commands': [addPipeline, addRuns, addModule, addQueue, addShortCuts],
+  'Pipeline and run commands': [
+    addPipeline,
+    addRuns,
+    addModule,
+    addQueue,
+    addTrigger,
+    addShortCuts,
+  ],
   'Cluster commands': [addInvite, addJoin, addNode, addKey, addCluster, addLog],
   'Configuration commands': [addConfig, addDoctor, addNotify],
   'Access commands': [addToken, addAudit],

@@ -274,10 +274,10 @@ export interface TriggersDefinition {
   /** The times at which a run starts. A string is a cron expression in UTC. */
   readonly schedule?: string | ScheduleDefinition | readonly (string | ScheduleDefinition)[];
   /**
-   * What happens at a scheduled time if the trigger's previous run has not finished.
-   * @default 'skip'
+   * What happens if the trigger fires while one of its runs has not finished.
+   * @default 'skip' for a scheduled time, otherwise 'allow'
    */
-  readonly overlap?: 'skip' | 'allow';
+  readonly overlap?: 'skip' | 'queue' | 'replace' | 'allow';
   /**
    * How late the last missed time may still start a run after an outage. The minimum is `1m`.
    * @default '1h'

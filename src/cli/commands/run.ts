@@ -12,6 +12,7 @@ import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
 import type { AcceptedJson, RunJson } from '../../io/http/views/runs.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
+import type { Pipeline } from '../../pipeline/model.ts';
 import { remoteBlobStore } from './blob.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -170,14 +171,8 @@ async function submit(
 ): Promise<{ readonly accepted: AcceptedJson; readonly spec: RunSpec }> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   const headers = { 'idempotency-key': requestKey };
-  if (file === '-' && flags.paramsFile === '-')
-    throw new SkeinError(
-      'OPTION_INVALID',
-      'The pipeline and its parameters cannot both come from standard input; pass one of them as a file',
-    );
   // Standard input can be read only once, so read it outside the retry loop.
-  const source =
-    file === '-' ? { text: textOf(await readAll(io.stdin), 'standard input') } : { file };
+  const source = await pipelineSource(io, file, flags);
   const given = await givenParams(flags, io);
   const resumption =
     flags.resume === undefined
@@ -248,7 +243,28 @@ export async function compileFile(io: CliIo, file: string, flags: ParamFlags): P
   );
 }
 
-type PipelineSource = { readonly text: string } | { readonly file: string };
+export type PipelineSource = { readonly text: string } | { readonly file: string };
+
+export async function pipelineSource(
+  io: CliIo,
+  file: string,
+  { paramsFile }: ParamFlags,
+): Promise<PipelineSource> {
+  if (file !== '-') return { file };
+  if (paramsFile === '-')
+    throw new SkeinError(
+      'OPTION_INVALID',
+      'The pipeline and its parameters cannot both come from standard input; pass one of them as a file',
+    );
+  return { text: textOf(await readAll(io.stdin), 'standard input') };
+}
+
+export async function loadSource(io: CliIo, source: PipelineSource): Promise<Pipeline> {
+  const { loadPipeline } = await import('../../pipeline/load.ts');
+  if ('text' in source) return loadPipeline({ text: source.text, directory: io.cwd });
+  // Pass the path as the user typed it where possible, so that error messages show the same path.
+  return loadPipeline(io.cwd === process.cwd() ? source.file : resolve(io.cwd, source.file));
+}
 
 /**
  * Loads and compiles a pipeline. The compiler is imported on demand, because its bundler is large.
@@ -261,32 +277,28 @@ async function compileSource(
   resumption?: Resumption,
 ): Promise<RunSpec> {
   const [
-    { loadPipeline },
     { compileRun },
     { pipelineToStore: keptPipeline },
     { withOrigin },
     { runWarnings: doubtsOf },
     { withParamPaths },
   ] = await Promise.all([
-    import('../../pipeline/load.ts'),
     import('../../pipeline/compile/compile.ts'),
     import('../../pipeline/compile/only.ts'),
     import('../../pipeline/compile/origin.ts'),
     import('../../pipeline/check/warnings.ts'),
     import('../../pipeline/compile/param-paths.ts'),
   ]);
-  // Pass the path as the user typed it where possible, so that error messages show the same path.
-  const pipeline = await loadPipeline(
-    'text' in source
-      ? { text: source.text, directory: io.cwd }
-      : io.cwd === process.cwd()
-        ? source.file
-        : resolve(io.cwd, source.file),
-  );
+  const pipeline = await loadSource(io, source);
   const given = (await resumption?.params(pipeline, typed)) ?? typed;
   const told: string[] = [];
   const onDoubt = (doubt: string): void => void told.push(doubt);
-  const spec = await compileRun(pipeline, given, { ...options, directory: io.cwd, onDoubt });
+  const spec = await compileRun(pipeline, given, {
+    ...options,
+    directory: io.cwd,
+    onDoubt,
+    trigger: resumption?.trigger,
+  });
   for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);
   if (options.isOnlySeen === true) return spec;
   const kept = keptPipeline(pipeline, options.only ?? []);

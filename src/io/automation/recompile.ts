@@ -5,7 +5,7 @@
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
-import { attachedFilesOf, paramsForRerun, withOrigin } from '../../pipeline/compile/origin.ts';
+import { attachedFilesOf, registeredParams, withOrigin } from '../../pipeline/compile/origin.ts';
 import type { RemoteSource } from '../../pipeline/fields/pipeline/remote-source.ts';
 import type { FetchOptions } from '../../pipeline/files/remote-source.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
@@ -32,7 +32,7 @@ export interface Changes {
  */
 export async function recompile(
   spec: RunSpec,
-  placeholders: readonly string[],
+  placeholders: readonly string[] | undefined,
   { params = {}, fetch }: Changes,
   blobs: NodeBlobs,
 ): Promise<RunSpec> {
@@ -46,11 +46,7 @@ export async function recompile(
   // Without a directory, the text cannot make this node read any of its own files.
   const file = spec.origin!.file;
   const pipeline = await loadPipeline({ text, file, directory: null, hasFiles: true });
-  const registered = Object.entries(paramsForRerun(spec));
-  const given = {
-    ...Object.fromEntries(registered.filter(([name]) => !placeholders.includes(name))),
-    ...params,
-  };
+  const given = { ...registeredParams(spec, placeholders), ...params };
   const options: CompileOptions = {
     place: blobs,
     directory: null,

@@ -79,7 +79,17 @@ export function paramsForRerun({ params, origin }: RunSpec): Readonly<Record<str
   return { ...declaredParams(params), ...origin?.written };
 }
 
-export function attachedFilesOf({ modules, bundles, params, git }: RunSpec): AttachedFiles {
+/** Returns the parameters of a trigger's run that have real values. */
+export function registeredParams(
+  spec: RunSpec,
+  placeholders: readonly string[] = [],
+): Record<string, Json> {
+  const params = Object.entries(paramsForRerun(spec));
+  return Object.fromEntries(params.filter(([name]) => !placeholders.includes(name)));
+}
+
+export function attachedFilesOf(spec: RunSpec): AttachedFiles {
+  const { modules, bundles, params, git, trigger } = spec;
   const used = modules.flatMap(({ action }) =>
     action.type === 'bundle' && bundles[action.bundle] !== undefined
       ? [[action.sourceName, { name: action.bundle, carried: bundles[action.bundle]! }] as const]
@@ -93,6 +103,7 @@ export function attachedFilesOf({ modules, bundles, params, git }: RunSpec): Att
     bundles: Object.fromEntries(used),
     sources: Object.fromEntries(sources),
     ...(git && { git }),
+    ...(trigger && { trigger }),
     ...(hints.length === 0 ? {} : { cacheHints: Object.fromEntries(hints) }),
   };
 }

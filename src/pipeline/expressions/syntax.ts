@@ -26,7 +26,16 @@ import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 
-export const contextNames = ['params', 'needs', 'env', 'run', 'item', 'matrix', 'git'] as const;
+export const contextNames = [
+  'params',
+  'needs',
+  'env',
+  'run',
+  'item',
+  'matrix',
+  'git',
+  'trigger',
+] as const;
 /** Names that are reserved for a later version. */
 const laterNames: readonly string[] = ['inputs', 'secrets'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */

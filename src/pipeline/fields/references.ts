@@ -236,6 +236,8 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
       return known('run property', path[0], new Set(['id', 'name']), offset);
     case 'git':
       return known('git property', path[0], new Set(['branch', 'tag', 'commit', 'dirty']), offset);
+    case 'trigger':
+      return known('trigger property', path[0], new Set(['name', 'kind', 'time']), offset);
     case 'item':
       return checkItem(path, offset, scope);
     case 'matrix':

@@ -1,7 +1,18 @@
 /** Declares the records of triggers. See docs/internals/triggers.md. */
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
-import { NAME_LENGTH_MAX } from '../limits.ts';
-import { choice, flag, list, optional, struct, text, whole, type Infer } from '../shape.ts';
+import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../limits.ts';
+import {
+  added,
+  choice,
+  flag,
+  list,
+  optional,
+  struct,
+  text,
+  values,
+  whole,
+  type Infer,
+} from '../shape.ts';
 import { filesTrigger, seenFile } from './files.ts';
 import {
   CATCH_UP_MAX_MS,
@@ -51,6 +62,8 @@ export const triggerValue = struct({
   spec: text(TRIGGER_SPEC_LENGTH_MAX, 1),
   /** Who wrote this version. */
   by: who,
+  /** The parameters that have no real value in `spec`, because each occasion supplies one. */
+  placeholders: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 

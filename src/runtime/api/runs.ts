@@ -58,8 +58,10 @@ export interface RunSummary {
   readonly paused: Pause | null;
   /** The run that this run is a rerun of; '' if it is not a rerun. */
   readonly rerunOf: RunId | '';
-  /** Who started the run: the name of a token, or `USER@NODE`. Absent if it is unknown. */
+  /** Who started the run: a token's name, `USER@NODE` or `trigger NAME`. Absent if it is unknown. */
   readonly startedBy?: string;
+  /** The trigger that the run belongs to, and the nominal time in Unix milliseconds. */
+  readonly trigger?: { readonly name: string; readonly kind: string; readonly time: number };
   /** The parameters on one short line. Absent if the run has none. */
   readonly paramSummary?: string;
   /**

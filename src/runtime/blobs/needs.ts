@@ -1,5 +1,5 @@
 /**
- * Reports which blobs the runs of a cell refer to. Nodes that do not store the log obtain this by
+ * Reports which blobs the runs and triggers of a cell refer to. Nodes that do not store the log obtain this by
  * query.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
@@ -9,9 +9,10 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
+import { triggerBlobs } from './trigger-blobs.ts';
 
 export interface Need {
-  /** Whether an unfinished run refers to the blob. */
+  /** Whether an unfinished run or a trigger refers to the blob. */
   readonly live: boolean;
   /** The latest finish time among the runs that refer to the blob; 0 if none has finished. */
   readonly finishedAt: number;
@@ -165,7 +166,9 @@ class NeedsIndex {
         tree: this.#runs.get(number)!.refs.get(cid)!,
       });
     }
-    return need;
+    const ofTrigger = triggerBlobs(this.#state).get(cid);
+    if (ofTrigger === undefined) return need;
+    return mergeNeeds(need, { live: true, finishedAt: 0, tree: ofTrigger.tree });
   }
 
   #add(run: RunRecord): void {

@@ -5,7 +5,7 @@
 import { blobsOfLog } from '../../core/cell/state/execution-log.ts';
 import { blobsOf, submittedBlobs, type BlobRef } from '../../core/cell/spec/files.ts';
 import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
-import type { FilesRef, LogRef } from '../../core/cell/spec/types.ts';
+import type { FilesRef, LogRef, RunSpec } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 
 /** The pseudo module index for the files that were submitted with a run. */
@@ -29,7 +29,7 @@ export interface RetainedBlob extends BlobRef {
  * parameters and bundles.
  */
 export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
-  if (index === SUBMITTED) return [...submittedBlobs(run.spec)].flatMap((ref) => ofFiles(ref, []));
+  if (index === SUBMITTED) return submittedWith(run.spec);
   const module = run.modules[index];
   if (module === undefined) return [];
   const { outcome, executions, checkpoint, holders, nodeId, phase } = module;
@@ -42,6 +42,10 @@ export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
     if (log !== null) blobs.push(...ofLog(log, [node]));
   if (checkpoint !== null && isFinal(phase)) blobs.push(...ofFiles(checkpoint.files, executor));
   return blobs;
+}
+
+export function submittedWith(spec: RunSpec): RetainedBlob[] {
+  return [...submittedBlobs(spec)].flatMap((ref) => ofFiles(ref, []));
 }
 
 function ofFiles(ref: FilesRef, holders: readonly NodeId[]): RetainedBlob[] {

@@ -184,6 +184,7 @@ export class Conditions {
       params: declaredParams(seenParams(run.spec, index)),
       needs: Object.fromEntries(needs),
       run: { id: run.runId, name: run.spec.name },
+      ...(run.spec.trigger && { trigger: run.spec.trigger }),
     };
   }
 }

@@ -51,6 +51,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Queue', /^\/api\/v1\/queue/],
   ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|activity|cluster))/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
+  ['Triggers', /^\/api\/v1\/triggers/],
   ['Notifications', /^\/api\/v1\/receivers/],
   ['Replicated tables', /^\/api\/v1\/tables/],
   ['Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],

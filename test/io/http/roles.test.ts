@@ -21,11 +21,14 @@ const granted = {
     GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
     GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
+    GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
     GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   runner: `
     POST ~/runs ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
+    POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
+    DELETE ~/triggers/{trigger}
     GET ~/uploads/{upload}`,
 };
 

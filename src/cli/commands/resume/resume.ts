@@ -59,6 +59,11 @@ export class Resumption {
     this.#overrides = { rerun: new Set(flags.rerun), reuse: new Set(flags.reuse) };
   }
 
+  /** The trigger of the earlier run. A resumed run does the work of the same nominal time. */
+  get trigger(): RunSpec['trigger'] {
+    return this.#spec.trigger;
+  }
+
   /**
    * Returns the earlier run's values for the parameters that are not given. A file parameter gets
    * its original paths, so that the files are read again.

@@ -32,11 +32,15 @@ function startLines(run: RunJson, wide: boolean): string[] {
     run.startedAt === null
       ? `submitted ${localTime(run.submittedAt)}`
       : `started ${localTime(run.startedAt)}`;
+  const { trigger } = run;
   const given = { ...declaredParams(run.params), ...run.spelledParams };
   const params = Object.keys(given).sort();
   const width = wide ? Infinity : PARAM_VALUE_WIDTH;
   return [
     run.startedBy === undefined ? when : `${when} by ${oneLine(run.startedBy)}`,
+    ...(trigger
+      ? [`trigger: ${oneLine(trigger.name)} (${trigger.kind}, ${localTime(trigger.time)})`]
+      : []),
     ...(params.length === 0 ? [] : ['parameters:']),
     ...params.map((name) => `  ${oneLine(name)}: ${shortLine(paramText(given, name), width)}`),
   ];

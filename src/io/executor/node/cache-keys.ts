@@ -28,6 +28,7 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
         params,
         needs: needsOf(execution),
         run: { id: runId, name: runName },
+        ...(execution.trigger && { trigger: execution.trigger }),
         ...(item === undefined ? {} : { item: itemOf(item, spec) }),
         hashFiles: (patterns) => hashFiles(execution, patterns),
       },

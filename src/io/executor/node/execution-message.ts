@@ -41,6 +41,7 @@ export function expressionContextOf(
     params,
     needs: needsOf(execution),
     run: { id: runId, name: runName },
+    ...(execution.trigger && { trigger: execution.trigger }),
     ...(item === undefined ? {} : { item: evaluatedItem(item, spec, folderOf) }),
   };
 }
@@ -86,6 +87,7 @@ export function outputsOf(
       params,
       needs: needsOf(execution),
       run: { id: runId, name: runName },
+      ...(execution.trigger && { trigger: execution.trigger }),
       ...(item === undefined ? {} : { item: portableItem(item, spec) }),
     }),
   );

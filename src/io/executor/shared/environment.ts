@@ -4,6 +4,7 @@
  */
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { repositoryVariables } from '../../../core/lib/git-variables.ts';
+import type { TriggerFacts } from '../../../ports/conditions.ts';
 import { MARKER_VARIABLE } from './messages.ts';
 import type { ItemFile } from '../../../core/lib/paths/item-file.ts';
 
@@ -72,6 +73,7 @@ export type EvaluateEnv = (
     readonly params: Readonly<Record<string, Json>>;
     readonly needs: Readonly<Record<string, { readonly outputs: Readonly<Record<string, Json>> }>>;
     readonly run: { readonly id: string; readonly name: string };
+    readonly trigger?: TriggerFacts;
     readonly item?: EvaluatedItem;
     /** Implements `hashFiles`, which is available only in cache keys. */
     readonly hashFiles?: (patterns: readonly string[]) => string;

@@ -17,6 +17,7 @@ import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';
 import { guard, isAdmitted, type GuardInit } from '../auth/guard.ts';
 import { TokenChecker } from '../auth/token-checker.ts';
+import { triggerRoutes } from '../automation/triggers.ts';
 import { receiverRoutes } from '../automation/receivers.ts';
 import { accessRoutes } from '../routes/access.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
@@ -176,6 +177,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   fileRoutes(app, init.api, init.blobs);
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);
+  triggerRoutes(app, init);
   nodeRoutes(app, init);
   tableRoutes(app, init.api);
   keyRoutes(app, init.keys, guardInit.isLocalSocket);

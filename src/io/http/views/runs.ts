@@ -58,8 +58,13 @@ export const runSummaryShape = {
   paused: pauseSchema,
   rerunOf: z.string().meta({ description: 'ID of the original run if this is a rerun, or empty' }),
   startedBy: z.string().exactOptional().meta({
-    description: 'Who started the run: the name of a token, or `USER@NODE`. Absent if unknown',
+    description:
+      'Who started the run: the name of a token, `USER@NODE` or `trigger NAME`. Absent if unknown',
   }),
+  trigger: z
+    .strictObject({ name: z.string(), kind: z.string(), time })
+    .exactOptional()
+    .meta({ description: 'The trigger that the run belongs to, and the nominal time' }),
   paramSummary: z.string().exactOptional().meta({
     description: 'The parameters on one line of at most 200 characters. Absent if there are none',
   }),
@@ -358,6 +363,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     paused: presentPause(paused),
     rerunOf,
     ...(startedBy !== undefined && { startedBy }),
+    ...(run.trigger && { trigger: { ...run.trigger, time: timeText(run.trigger.time) } }),
     ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
     ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
     ...(git && { git: { ...git } }),

@@ -3,6 +3,7 @@ import { healthOf } from '../../../core/plan/explain/health.ts';
 import { formatCount } from '../../../core/plan/explain/format.ts';
 import type { ClusterHealth, ClusterStatus, NodeView } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
+import { triggerConflicts } from '../../triggers/conflicts.ts';
 
 export function healthView(
   runtime: NodeRuntime,
@@ -22,7 +23,7 @@ export function healthView(
     offline,
     takeover: quorum ? undefined : runtime.comingTakeover(offline.map(({ nodeId }) => nodeId)),
     apart: apart && { names: apart.nodes.map(({ name }) => name), yields: apart.yields },
-    problems: problemsOf(status),
+    problems: [...problemsOf(status), ...triggerConflicts(runtime.host.replica?.state)],
   });
   return { ...health, online: online.length, offline };
 }

@@ -104,11 +104,17 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     priority: runPolicy(run.spec).priority,
     paused: run.paused,
     rerunOf: run.rerunOfId,
-    ...(run.startedBy !== '' && { startedBy: run.startedBy }),
+    ...starterOf(run),
     ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
     ...concurrencyOf(state, run),
     ...gitOf(run),
   };
+}
+
+function starterOf({ startedBy, spec }: RunRecord): Pick<RunSummary, 'startedBy' | 'trigger'> {
+  if (spec.trigger === undefined) return startedBy === '' ? {} : { startedBy };
+  const { name, kind, time } = spec.trigger;
+  return { startedBy: startedBy || `trigger ${name}`, trigger: { name, kind, time } };
 }
 
 /** A run that reads `git.*` outside a checkout records empty values, which are not shown. */

@@ -6,7 +6,7 @@ import { isRecorded, itemOf } from '../../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../../core/cell/spec/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { HolderItem, Outcome } from '../../../core/cell/spec/types.ts';
-import type { NodeId } from '../../../core/lib/ids.ts';
+import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
 import {
   keyOf,
@@ -17,7 +17,8 @@ import {
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
-import { retainedBy, type RetainedBlob } from '../../blobs/retained.ts';
+import { retainedBy, SUBMITTED, type RetainedBlob } from '../../blobs/retained.ts';
+import { TRIGGERS, triggerBlobs } from '../../blobs/trigger-blobs.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, wait, type Flow } from '../../flow.ts';
 import type { Shortfall } from './shortfall.ts';
@@ -42,7 +43,8 @@ export interface AuditInit {
 export type Owner = readonly [run: RunRecord, module: number];
 
 interface Item {
-  readonly run: RunRecord;
+  /** Undefined for a blob of a trigger. */
+  readonly run: RunRecord | undefined;
   readonly module: number;
   readonly blobs: readonly RetainedBlob[];
   /**
@@ -79,15 +81,27 @@ export class Audit {
     this.#silentUntil.delete(node);
   }
 
-  /** Audits the blobs of all runs, and stops tracking blobs that no run refers to any more. */
+  /** Audits the blobs of all runs and triggers, and stops tracking blobs that none refers to. */
   *everything(): Flow {
     const { state, shortfall } = this.#init;
     this.#number++;
+    yield* this.triggers();
     yield* this.some(ownersOf([...state().runs.values()]));
     let looked = 0;
     for (const blob of shortfall.values()) {
       if (blob.audit !== this.#number) shortfall.delete(blob);
       if (++looked % AUDIT_SCAN_MAX === 0) yield* this.#pause();
+    }
+  }
+
+  /** Checks the blobs of all triggers in batches, with a pause after each. */
+  *triggers(): Flow {
+    const blobs = [...triggerBlobs(this.#init.state()).values()];
+    for (let from = 0; from < blobs.length; from += INVENTORY_BLOBS_MAX) {
+      const batch = blobs.slice(from, from + INVENTORY_BLOBS_MAX);
+      const owner = { run: undefined, module: SUBMITTED, files: undefined };
+      yield* this.#check([{ ...owner, blobs: batch, asked: new Set(), answers: new Map() }]);
+      yield* this.#pause();
     }
   }
 
@@ -124,7 +138,9 @@ export class Audit {
     yield* this.#ask(batch, (item) => likelyHolders(item, nodes));
     const short = batch.filter((item) => item.blobs.some((blob) => isShort(item, blob)));
     yield* this.#ask(short, () => nodes);
-    const current = batch.filter(({ run }) => this.#init.state().runs.get(run.number) === run);
+    const current = batch.filter(
+      ({ run }) => run === undefined || this.#init.state().runs.get(run.number) === run,
+    );
     for (const item of current) for (const blob of item.blobs) this.#count(item, blob);
     this.#init.record(current.flatMap((item) => this.#holderChanges(item)));
   }
@@ -159,13 +175,13 @@ export class Audit {
   }
 
   #count(item: Item, blob: RetainedBlob): void {
-    const { context, shortfall, state, ageOf } = this.#init;
+    const { context, shortfall, ageOf } = this.#init;
     if (!isShort(item, blob)) return shortfall.delete(blob);
     const known = shortfall.get(blob);
     const [online] = holdersOf(item, blob);
     const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
     const holder = online ?? suspects.find((node) => !item.answers.has(node));
-    const ageMs = ageOf(item.run);
+    const ageMs = item.run === undefined ? 0 : ageOf(item.run);
     // Every node that had the blob has removed it, so there is nothing left to protect.
     if (holder === undefined) {
       if (isWithinRetention(ageMs, retentionMsOf(context))) this.#missingIn = this.#number;
@@ -173,9 +189,9 @@ export class Audit {
     }
     const retentionMs = item.answers.get(holder)?.retentionMs ?? retentionMsOf(context);
     if (!isWithinRetention(ageMs, retentionMs)) return;
-    const own = { run: item.run.number, module: item.module };
-    const other = known && state().runs.get(known.run);
-    const { run, module } = other !== undefined && ageOf(other) < ageMs ? known! : own;
+    const own = { run: item.run?.number ?? TRIGGERS, module: item.module };
+    const otherAgeMs = known && ageOfOwner(this.#init, known.run);
+    const { run, module } = otherAgeMs !== undefined && otherAgeMs < ageMs ? known! : own;
     shortfall.set({
       cid: blob.cid,
       tree: blob.tree,
@@ -199,8 +215,8 @@ export class Audit {
    * removing holders and confirming reused results.
    */
   #holderChanges({ run, module: index, files, answers }: Item): HolderItem[] {
-    const module = run.modules[index];
-    if (module === undefined || module.outcome?.files !== files) return [];
+    const module = run?.modules[index];
+    if (run === undefined || module === undefined || module.outcome?.files !== files) return [];
     if (!isRecorded(this.#init.state(), module) || run.unconfirmed.has(index)) return [];
     const keys = blobsOfOutcome(module.outcome).map(keyOf);
     const whole = [...answers]
@@ -218,6 +234,15 @@ export class Audit {
   }
 }
 
+/** Returns the age of a blob's owner, or undefined if that run is gone. A trigger never ages. */
+export function ageOfOwner(
+  { state, ageOf }: Pick<AuditInit, 'state' | 'ageOf'>,
+  owner: RunNumber,
+): number | undefined {
+  const run = state().runs.get(owner);
+  return owner === TRIGGERS ? 0 : run && ageOf(run);
+}
+
 export function* ownersOf(runs: Iterable<RunRecord>): Generator<Owner> {
   for (const run of runs)
     for (let module = -1; module < run.modules.length; module++) yield [run, module];
@@ -230,7 +255,7 @@ function likelyHolders({ run, module, blobs }: Item, nodes: readonly NodeId[]): 
   if (nodes.length <= COPIES) return nodes;
   const named = nodes.filter((node) => blobs.some(({ holders }) => holders.includes(node)));
   if (blobs.every(({ holders }) => holders.length >= COPIES)) return named;
-  return [...named, ...rankedNodes(nodes, run.number, module).slice(0, COPIES)];
+  return [...named, ...rankedNodes(nodes, run?.number ?? TRIGGERS, module).slice(0, COPIES)];
 }
 
 function holdersOf({ answers }: Item, blob: RetainedBlob): NodeId[] {

@@ -9,7 +9,7 @@ import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/
 import { isWithinRetention } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { all, wait, type Flow } from '../../flow.ts';
-import type { AuditInit } from './audit.ts';
+import { ageOfOwner, type AuditInit } from './audit.ts';
 import type { ShortBlob } from './shortfall.ts';
 
 export interface CopyRoundInit extends Pick<
@@ -69,11 +69,10 @@ export class CopyRound {
    * store the blob.
    */
   #add(blob: ShortBlob): Batch | undefined {
-    const { state, ageOf, targets } = this.#init;
+    const { state, targets } = this.#init;
     const { cid, tree, size, holder: source } = blob;
-    const run = state().runs.get(blob.run);
-    if (run === undefined || !state().sessionOfNode.has(source)) return undefined;
-    const ageMs = ageOf(run);
+    const ageMs = ageOfOwner(this.#init, blob.run);
+    if (ageMs === undefined || !state().sessionOfNode.has(source)) return undefined;
     const others = [...this.#stocks].filter(([node]) => node !== source && targets().has(node));
     const keeping = others.filter(([, { retentionMs }]) => isWithinRetention(ageMs, retentionMs));
     const able = keeping

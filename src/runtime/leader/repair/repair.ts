@@ -24,6 +24,7 @@ import {
   REPAIR_RETRY_MIN_MS,
 } from '../../blobs/limits.ts';
 import { retainedBy } from '../../blobs/retained.ts';
+import { triggerBlobs } from '../../blobs/trigger-blobs.ts';
 import { run, type Flow } from '../../flow.ts';
 import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
 import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';
@@ -80,6 +81,8 @@ export class Repair {
   readonly #disconnected = new Set<NodeId>();
   /** Whether a run has ended since the last audit of all runs began. */
   #hasRunEnded = false;
+  /** The blobs of the triggers at the last tick. */
+  #triggerBlobs: ReturnType<typeof triggerBlobs>;
   #stopped = false;
 
   constructor(init: RepairInit) {
@@ -94,6 +97,7 @@ export class Repair {
       copied: (blob) => this.#copied(blob),
     };
     this.#audit = new Audit(this.#parts);
+    this.#triggerBlobs = triggerBlobs(init.state());
   }
 
   stop(): void {
@@ -115,7 +119,7 @@ export class Repair {
       singleCopyBytes: bytesOf(single),
       offlineFiles: filesOf(offline),
       offlineBytes: bytesOf(offline),
-      checking: isUncertain && this.#init.state().runs.size > 0,
+      checking: isUncertain && this.#init.state().runs.size + this.#triggerBlobs.size > 0,
       outOfSpace: single.blobs > 0 && (this.#lastRound?.noSpace ?? 0) > 0,
     };
   }
@@ -194,6 +198,9 @@ export class Repair {
   /** Starts the work that is due. */
   tick(now: number): void {
     if (!this.#isActive) return;
+    const ofTriggers = triggerBlobs(this.#init.state());
+    if (ofTriggers !== this.#triggerBlobs) this.#upset();
+    this.#triggerBlobs = ofTriggers;
     // A missing blob can reappear when another run happens to store the same content, for example
     // as an intermediate checkpoint. Audit again after a run ends, so that such a blob gets its
     // second copy.
@@ -218,7 +225,7 @@ export class Repair {
     run(flow, { done, wanted: () => !this.#stopped });
   }
 
-  /** Schedules an immediate full audit, after nodes or runs were added or removed. */
+  /** Schedules an immediate full audit, after nodes, runs or triggers were added or removed. */
   #upset(): void {
     this.#upsets++;
     this.#auditAt = 0;

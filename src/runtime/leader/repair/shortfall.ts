@@ -10,7 +10,7 @@ export interface ShortBlob extends BlobRef {
   readonly holder: NodeId;
   /** Whether the holder could not be queried, so there is no source to copy from. */
   readonly offline: boolean;
-  /** The newest run that refers to the blob. `module` is the referring module in that run. */
+  /** The newest run that refers to the blob, or TRIGGERS. `module` is the referring module. */
   readonly run: RunNumber;
   readonly module: number;
   /** Whether other modules also refer to the blob. */

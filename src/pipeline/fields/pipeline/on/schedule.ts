@@ -1,5 +1,13 @@
 /** Reads `schedule`, `overlap` and `catch-up` under `on`. */
-import { Cron } from 'croner';
+import { cronProblem, timezoneProblem } from '../../../../core/schedule/cron.ts';
+import {
+  CATCH_UP_DEFAULT_MS,
+  CATCH_UP_MAX_MS,
+  CATCH_UP_MIN_MS,
+  CRON_LENGTH_MAX,
+  SCHEDULES_PER_TRIGGER_MAX,
+} from '../../../../records/automation/trigger-limits.ts';
+import type { Schedule } from '../../../../records/automation/trigger.ts';
 import type { InputNode } from '../../../text/input.ts';
 import { Fields } from '../../../text/map-reader.ts';
 import { didYouMean, type Problems } from '../../../text/problems.ts';
@@ -7,25 +15,16 @@ import { suggest } from '../../../text/suggest.ts';
 import * as types from '../../value-types.ts';
 import { defineTriggerKind } from './kind.ts';
 
-const SCHEDULES_MAX = 16;
-const CRON_LENGTH_MAX = 200;
-const CATCH_UP_MS_MIN = 60_000;
-const CATCH_UP_MS_MAX = 366 * 86_400_000;
-const CATCH_UP_MS_DEFAULT = 3_600_000;
-const overlaps = ['skip', 'allow'] as const;
-
-export interface Schedule {
-  readonly cron: string;
-  readonly timezone: string;
-}
+const overlaps = ['skip', 'queue', 'replace', 'allow'] as const;
 
 export interface ScheduleSettings {
   readonly schedule: readonly Schedule[];
-  readonly overlap: (typeof overlaps)[number];
+  readonly overlap: (typeof overlaps)[number] | 'default';
   readonly catchUpMs: number;
 }
 
-const CRON_FORM = 'five fields (minute, hour, day of month, month, day of week), or @daily';
+const CRON_FORM =
+  'a cron expression such as "30 3 * * MON-FRI", or @hourly, @daily, @weekly or @monthly';
 const ENTRY_FORM = '"0 3 * * *" or { cron: "0 3 * * *", timezone: Europe/Berlin }';
 
 const cronType = types.nonEmptyText(CRON_LENGTH_MAX);
@@ -47,15 +46,15 @@ export const scheduleKind = defineTriggerKind({
     schedule: {
       type: types.oneOrList(types.anyOf(cronType, entryType), {
         minItems: 1,
-        maxItems: SCHEDULES_MAX,
+        maxItems: SCHEDULES_PER_TRIGGER_MAX,
       }),
       description: 'The times at which a run starts. A string is a cron expression in UTC.',
     },
     overlap: {
       type: types.choice(overlaps),
       description:
-        "What happens at a scheduled time if the trigger's previous run has not finished.",
-      default: '`skip`',
+        'What happens if the trigger fires while one of its runs has not finished: start no run, wait for that run, cancel it, or run beside it.',
+      default: '`skip` for a scheduled time, otherwise `allow`',
     },
     'catch-up': {
       type: types.duration,
@@ -74,26 +73,23 @@ export const scheduleKind = defineTriggerKind({
           hint: 'remove the URL from `source`, and run `git clone` in a module',
         },
       );
-    if (node === undefined)
-      for (const key of ['overlap', 'catch-up'])
-        if (on.get(key) !== undefined)
-          problems.add(on.keySpan(key), `${on.label(key)} applies only to a \`schedule\``);
+    if (node === undefined && on.get('catch-up') !== undefined)
+      problems.add(
+        on.keySpan('catch-up'),
+        `${on.label('catch-up')} applies only to a \`schedule\``,
+      );
     return {
       schedule: node === undefined ? [] : readSchedules(node, on, problems),
-      overlap: readOverlap(on) ?? 'skip',
+      overlap: readOverlap(on) ?? 'default',
       catchUpMs:
-        on.duration('catch-up', { min: CATCH_UP_MS_MIN, max: CATCH_UP_MS_MAX }) ??
-        CATCH_UP_MS_DEFAULT,
+        on.duration('catch-up', { min: CATCH_UP_MIN_MS, max: CATCH_UP_MAX_MS }) ??
+        CATCH_UP_DEFAULT_MS,
     };
   },
-  toJson: ({ schedule, overlap, catchUpMs }) =>
-    schedule.length === 0
-      ? {}
-      : {
-          schedule: schedule.map(({ cron, timezone }) => ({ cron, timezone })),
-          overlap,
-          'catch-up': `${catchUpMs / 1000}s`,
-        },
+  toJson: ({ schedule, overlap, catchUpMs }) => ({
+    ...(overlap !== 'default' && { overlap }),
+    ...(schedule.length > 0 && { schedule, 'catch-up': `${catchUpMs}ms` }),
+  }),
 });
 
 function readOverlap(on: Fields): ScheduleSettings['overlap'] | undefined {
@@ -104,18 +100,16 @@ function readOverlap(on: Fields): ScheduleSettings['overlap'] | undefined {
     overlaps.find((word) => word === written) ??
     on.wrong(node, 'overlap', 'has an unknown value', {
       allowed: overlaps.join(', '),
-      hint:
-        didYouMean(suggest(written, overlaps)) ??
-        'to queue or cancel runs, use `allow` together with `concurrency`',
+      hint: didYouMean(suggest(written, overlaps)),
     })
   );
 }
 
 function readSchedules(node: InputNode, on: Fields, problems: Problems): Schedule[] {
   const items = node.kind === 'list' ? node.items : [node];
-  if (items.length > 0 && items.length <= SCHEDULES_MAX)
+  if (items.length > 0 && items.length <= SCHEDULES_PER_TRIGGER_MAX)
     return items.flatMap((item) => readSchedule(item, on, problems) ?? []);
-  on.wrong(node, 'schedule', `must have 1 to ${SCHEDULES_MAX} entries`);
+  on.wrong(node, 'schedule', `must have 1 to ${SCHEDULES_PER_TRIGGER_MAX} entries`);
   return [];
 }
 
@@ -157,12 +151,9 @@ function readTimezone(entry: Fields): string | undefined {
  * Bangladesh, and EST without daylight saving time.
  */
 function isTimezone(name: string): boolean {
-  if (!/^(?:UTC|GMT|[A-Za-z]+\/[\w+/-]{1,50})$/i.test(name)) return false;
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions().timeZone !== '';
-  } catch {
-    return false;
-  }
+  return (
+    /^(?:UTC|GMT|[A-Za-z]+\/[\w+/-]{1,50})$/i.test(name) && timezoneProblem(name) === undefined
+  );
 }
 
 function readCron(
@@ -172,22 +163,9 @@ function readCron(
   timezone: string,
 ): Schedule | undefined {
   const cron = node.kind === 'scalar' ? node.source.trim().replaceAll(/\s+/g, ' ') : '';
-  const fault = cronFault(cron, timezone);
-  if (fault === undefined) return { cron, timezone };
-  return fields.wrong(node, key, fault, { allowed: CRON_FORM });
-}
-
-/** Returns why a cron expression cannot be used, as the end of a sentence, or undefined if it can. */
-function cronFault(cron: string, timezone: string): string | undefined {
-  if (cron.length > CRON_LENGTH_MAX) return `is longer than ${CRON_LENGTH_MAX} characters`;
-  const count = cron === '' ? 0 : cron.split(' ').length;
-  if (count > 5) return `has ${count} fields; seconds, years and commands are not supported`;
-  // croner would take text with a colon for a single date.
-  if (cron.includes(':') || (count < 5 && !cron.startsWith('@'))) return 'is not a cron expression';
-  try {
-    const next = new Cron(cron, { timezone, mode: '5-part', sloppyRanges: true }).nextRun();
-    return next === null ? 'never fires, because no such date exists' : undefined;
-  } catch (error) {
-    return `is not a valid cron expression: ${(error as Error).message.replace(/^\w+: /, '')}`;
-  }
+  if (cron.length > CRON_LENGTH_MAX)
+    return fields.wrong(node, key, `is longer than ${CRON_LENGTH_MAX} characters`);
+  const problem = cronProblem(cron);
+  if (problem === undefined) return { cron, timezone };
+  return fields.wrong(node, key, problem, { allowed: CRON_FORM });
 }
