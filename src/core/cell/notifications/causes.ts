@@ -61,12 +61,17 @@ function extendStreak(state: CellState, run: RunRecord, receiver: Receiver): Ver
   const failures = (before?.failures ?? 0) + 1;
   const isQuiet =
     before !== undefined &&
-    run.spec.trigger !== undefined &&
+    isAutomatic(run) &&
     Math.abs(state.now - before.reportedAt) < REPEATED_FAILURE_QUIET_MS;
   write(state, 'streaks', key, { failures, reportedAt: isQuiet ? before.reportedAt : state.now });
   const { rows } = state.tables.streaks;
   if (rows.size > tables.streaks.keysMax) erase(state, 'streaks', rows.keys().next().value!);
   return [isQuiet ? undefined : 'failure', failures];
+}
+
+/** Whether a trigger started the run by itself. A person who starts a run wants its result. */
+function isAutomatic({ spec: { trigger }, rerunOf }: RunRecord): boolean {
+  return trigger !== undefined && trigger.kind !== 'manual' && rerunOf === 0;
 }
 
 function endStreak(state: CellState, run: RunRecord, receiver: Receiver): Verdict {
