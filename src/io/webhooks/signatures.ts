@@ -7,6 +7,8 @@ import { DELIVERY_AGE_MS_MAX } from './limits.ts';
 export interface Delivery {
   readonly headers: IncomingHttpHeaders;
   readonly body: Uint8Array;
+  /** The sender's address. It is absent for the Unix socket. */
+  readonly address?: string | undefined;
 }
 
 export type Verdict =

@@ -32,7 +32,7 @@ export async function withRemoteSource<T>(
     if (!(error instanceof GitFailure)) throw error;
     throw new SkeinError(
       'SOURCE_FETCH_FAILED',
-      `cannot fetch ${request.commit ?? request.ref} from ${url}: ${error.message}`,
+      `cannot fetch ${request.commit?.slice(0, 12) ?? request.ref} from ${url}: ${error.message}`,
     );
   }
 }

@@ -1,13 +1,10 @@
 /** Declares the settings under `on.webhook`, as they are stored with a trigger. */
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import { choice, struct, text, textMap, values, whole, type Infer } from '../shape.ts';
+import { choice, flag, struct, text, textMap, values, whole, type Infer } from '../shape.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from './trigger-limits.ts';
 
-/** Entries in each of `events`, `branches`, `tags` and `params` of a webhook. @limit pipeline */
+/** Entries in each of `events`, `branches`, `tags` and `params` of a webhook. @limit triggers */
 export const WEBHOOK_ENTRIES_MAX = 64;
-/** Unfinished runs of one webhook, unless it sets `max-runs`. @limit pipeline */
-export const WEBHOOK_RUNS_DEFAULT = 100;
-/** The `max-runs` of a webhook. @limit pipeline */
-export const WEBHOOK_RUNS_MAX = 1000;
 
 export const webhookProviders = ['github', 'gitlab', 'gitea', 'forgejo', 'standard'] as const;
 
@@ -28,7 +25,9 @@ export const webhookSettings = struct({
   /** The path of a payload field, such as `pusher.name`, by the parameter that receives it. */
   params: textMap(name, WEBHOOK_ENTRIES_MAX),
   /** Deliveries are refused while the trigger has this many unfinished runs. */
-  runsMax: whole(1, WEBHOOK_RUNS_MAX),
+  runsMax: whole(1, LIVE_RUNS_PER_TRIGGER_MAX),
+  /** Whether each run fetches a remote `source`. */
+  fetches: flag,
 });
 
 export type WebhookSettings = Infer<typeof webhookSettings>;

@@ -14,6 +14,7 @@ const plain: WebhookSettings = {
   payload: '',
   params: {},
   runsMax: 1,
+  fetches: false,
 };
 const after = 'a'.repeat(40);
 

@@ -1,9 +1,8 @@
 /** Reads `on.webhook`, which starts a run for each signed HTTP request. */
 import { SECRET_NAME } from '../../../../records/automation/secret.ts';
+import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../../records/automation/trigger-limits.ts';
 import {
   WEBHOOK_ENTRIES_MAX,
-  WEBHOOK_RUNS_DEFAULT,
-  WEBHOOK_RUNS_MAX,
   webhookProviders,
   type WebhookProvider,
   type WebhookSettings,
@@ -79,9 +78,9 @@ const webhookType = types.map({
     description: 'Sets parameters from fields of the JSON payload, as in `author: pusher.name`.',
   },
   'max-runs': {
-    type: types.integer(1, WEBHOOK_RUNS_MAX),
+    type: types.integer(1, LIVE_RUNS_PER_TRIGGER_MAX),
     description: 'Refuses deliveries while the trigger has this many unfinished runs.',
-    default: `\`${WEBHOOK_RUNS_DEFAULT}\``,
+    default: `\`${LIVE_RUNS_PER_TRIGGER_MAX}\``,
   },
 });
 
@@ -110,12 +109,13 @@ export const webhookKind = defineTriggerKind<WebhookTrigger>({
   },
   toJson({ webhook }): Record<string, Json> {
     if (webhook === undefined) return {};
-    const { runsMax, ...rest } = webhook;
+    const { runsMax, fetches: _fetches, ...rest } = webhook;
     const written = Object.entries(rest).filter(([, value]) => Object.keys(value).length > 0);
     return { webhook: { ...Object.fromEntries(written), 'max-runs': runsMax } };
   },
   suppliedParams,
-  recompiles: (settings) => suppliedParams(settings).length > 0,
+  recompiles: (settings) =>
+    settings.webhook?.fetches === true || suppliedParams(settings).length > 0,
 });
 
 function suppliedParams({ webhook }: WebhookTrigger): string[] {
@@ -150,9 +150,12 @@ function readWebhook(
     events,
     branches,
     tags,
+    fetches: hasRemoteSource,
     payload: readPayload(map, params),
     params: readMapping(map, params, problems),
-    runsMax: map.integer('max-runs', { min: 1, max: WEBHOOK_RUNS_MAX }) ?? WEBHOOK_RUNS_DEFAULT,
+    runsMax:
+      map.integer('max-runs', { min: 1, max: LIVE_RUNS_PER_TRIGGER_MAX }) ??
+      LIVE_RUNS_PER_TRIGGER_MAX,
   };
 }
 

@@ -1,0 +1,222 @@
+/**
+ * Turns webhook deliveries into runs. Senders wait only a few seconds and rarely retry, so the work
+ * continues after they hang up, and every verified delivery that fails is recorded with its trigger.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
+import type { Observer } from '../../ports/observer.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
+import { recompile } from '../automation/recompile.ts';
+import type { NodeBlobs } from '../blobs/node-blobs.ts';
+import { authenticate, notAuthenticated, type Authenticated } from './authenticate.ts';
+import { DELIVERIES_PENDING_MAX, DELIVERY_ANSWER_MS, DELIVERY_RETRY_MS_MAX } from './limits.ts';
+import { readDelivery, type WantedDelivery } from './read-delivery.ts';
+import type { Delivery } from './signatures.ts';
+
+export interface ReceiverInit {
+  readonly triggers: TriggerApi;
+  readonly blobs: NodeBlobs;
+  readonly observer: Observer;
+  /** The name of this node. */
+  readonly node: string;
+  /** @throws SkeinError SECRET_UNAVAILABLE */
+  readonly secretOf: (name: string) => Promise<string>;
+}
+
+export type DeliveryAnswer =
+  | { readonly status: 'started' | 'duplicate'; readonly runId: string }
+  | { readonly status: 'ignored' | 'pending'; readonly reason: string };
+
+/** The deliveries for one trigger that this node is working on, oldest first. */
+type Queue = Set<Promise<FireAnswer>>;
+
+/** The errors that end when the cluster has a leader again. */
+const passing: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED']);
+const RETRY_MS = 250;
+/** A delivery starts over at most this often because its trigger was edited. */
+const RESTARTS_MAX = 3;
+/** Strangers can cause some warnings, so at most one of them is logged in this time. */
+const WARNING_EVERY_MS = 10_000;
+
+export class WebhookReceiver {
+  readonly #init: ReceiverInit;
+  readonly #closing = new AbortController();
+  /** The queues by trigger ID. */
+  readonly #queues = new Map<string, Queue>();
+  #warnedAtMs = -Infinity;
+
+  constructor(init: ReceiverInit) {
+    this.#init = init;
+  }
+
+  /** @throws SkeinError UNAUTHORISED, LIMIT_EXCEEDED, or the reason why the run could not start. */
+  receive(name: string, delivery: Delivery): Promise<DeliveryAnswer> {
+    return new Promise((resolve, reject) => {
+      const answerAt = performance.now() + DELIVERY_ANSWER_MS;
+      const pending = (): void =>
+        resolve({
+          status: 'pending',
+          reason: 'the commit is still being fetched; `skein trigger view` shows the outcome',
+        });
+      const onRecorded = (): void =>
+        void setTimeout(pending, Math.max(0, answerAt - performance.now())).unref();
+      this.#deliver(name, delivery, onRecorded).then(resolve, reject);
+    });
+  }
+
+  /** Aborts all fetches. Their deliveries stay in the history of their triggers. */
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /** @param onRecorded Called when the delivery is in the trigger's history, before a fetch. */
+  async #deliver(
+    name: string,
+    delivery: Delivery,
+    onRecorded: () => void,
+  ): Promise<DeliveryAnswer> {
+    const receivedAtMs = Date.now();
+    const init = { ...this.#init, onProblem: (message: string) => this.#warnRarely(message) };
+    for (let restarts = 0; ; restarts++) {
+      const hook = await this.#retried(() => authenticate(init, name, delivery, receivedAtMs));
+      let answer: FireAnswer;
+      try {
+        const wanted = readDelivery(hook.settings, delivery);
+        if (typeof wanted === 'string') return { status: 'ignored', reason: wanted };
+        answer = await this.#enqueue(hook, wanted, onRecorded);
+        if (answer.outcome === 'skipped' && answer.reason === 'changed') {
+          if (restarts < RESTARTS_MAX) continue;
+          throw new SkeinError('REQUEST_INVALID', answer.message, { status: 409 });
+        }
+      } catch (error) {
+        answer = await this.#recordFailure(hook, error);
+      }
+      return answerOf(answer);
+    }
+  }
+
+  /** Runs start in the order of their deliveries, so that a slow fetch cannot put an old commit last. */
+  #enqueue(
+    hook: Authenticated,
+    wanted: WantedDelivery,
+    onRecorded: () => void,
+  ): Promise<FireAnswer> {
+    const { trigger } = hook;
+    const queue: Queue = this.#queues.get(trigger.id) ?? new Set();
+    if (queue.size >= DELIVERIES_PENDING_MAX)
+      throw new SkeinError(
+        'LIMIT_EXCEEDED',
+        `this node was already working on ${DELIVERIES_PENDING_MAX} deliveries for the trigger`,
+        { retryable: true },
+      );
+    const turn = Promise.allSettled(queue);
+    const started: Promise<FireAnswer> = this.#start(hook, wanted, turn, onRecorded).finally(() => {
+      queue.delete(started);
+      if (queue.size === 0) this.#queues.delete(trigger.id);
+    });
+    this.#queues.set(trigger.id, queue.add(started));
+    return started;
+  }
+
+  async #start(
+    hook: Authenticated,
+    wanted: WantedDelivery,
+    turn: Promise<unknown>,
+    onRecorded: () => void,
+  ): Promise<FireAnswer> {
+    if (hook.settings.fetches) {
+      // This also spares the fetch for a redelivery, and for a trigger that is paused or full.
+      const detail = `${this.#init.node} was fetching ${wanted.push?.commit.slice(0, 12) ?? 'the source'}`;
+      const answer = await this.#fire(hook, { withheld: { reason: 'fetching', detail } });
+      if (answer.outcome !== 'skipped' || answer.reason !== 'fetching') return answer;
+      onRecorded();
+    }
+    await turn;
+    const spec = await this.#compile(hook, wanted);
+    return this.#fire(hook, spec && { spec });
+  }
+
+  /** Returns undefined if the delivery changes nothing in the registered run. */
+  async #compile(
+    { trigger, settings }: Authenticated,
+    { payload, params: mapped, push }: WantedDelivery,
+  ): Promise<RunSpec | undefined> {
+    const { blobs, secretOf } = this.#init;
+    if (!settings.fetches && settings.payload === '' && Object.keys(settings.params).length === 0)
+      return undefined;
+    const params = { ...mapped };
+    if (settings.payload !== '')
+      params[settings.payload] = { cid: (await blobs.putBytes(payload)).cid, name: 'payload.json' };
+    const fetch = async ({ secret }: { readonly secret?: string }) => ({
+      ...push,
+      credentials: secret === undefined ? undefined : await this.#retried(() => secretOf(secret)),
+      signal: this.#closing.signal,
+    });
+    return recompile(trigger.spec, Object.keys(settings.params), { params, fetch }, blobs);
+  }
+
+  #fire(
+    { trigger, id, address }: Authenticated,
+    more: Pick<FireRequest, 'spec' | 'withheld'> = {},
+  ): Promise<FireAnswer> {
+    const { triggers, node } = this.#init;
+    const by = { name: 'webhook', address, node };
+    const occasion = { kind: 'webhook', id } as const;
+    return this.#retried(() =>
+      triggers.fire({ trigger, version: trigger.version, occasion, by, ...more }),
+    );
+  }
+
+  /**
+   * Records why a delivery started no run, and throws the error again. It returns only if the
+   * delivery turns out to have a run after all.
+   */
+  async #recordFailure(hook: Authenticated, error: unknown): Promise<FireAnswer> {
+    const detail = error instanceof Error ? error.message : String(error);
+    this.#warn(`a delivery for trigger ${hook.trigger.name} started no run: ${detail}`);
+    const withheld = { reason: 'failed', detail } as const;
+    const answer = await this.#fire(hook, { withheld }).catch(() => undefined);
+    if (answer?.outcome === 'duplicate') return answer;
+    throw error;
+  }
+
+  async #retried<T>(request: () => Promise<T>): Promise<T> {
+    const end = performance.now() + DELIVERY_RETRY_MS_MAX;
+    for (;;) {
+      if (this.#closing.signal.aborted)
+        throw new SkeinError('NODE_STOPPING', 'the node is stopping');
+      try {
+        return await request();
+      } catch (error) {
+        if (!isSkeinError(error) || !passing.has(error.code)) throw error;
+        if (performance.now() > end) {
+          this.#warnRarely(`a delivery was dropped: ${error.message}`);
+          // The sender may be a stranger, and the message can name nodes.
+          throw new SkeinError(error.code, 'The cluster is not available');
+        }
+      }
+      await sleep(RETRY_MS);
+    }
+  }
+
+  #warn(message: string): void {
+    this.#init.observer.notify({ level: 'warn', event: 'webhook-failed', message });
+  }
+
+  #warnRarely(message: string): void {
+    if (performance.now() - this.#warnedAtMs < WARNING_EVERY_MS) return;
+    this.#warnedAtMs = performance.now();
+    this.#warn(message);
+  }
+}
+
+function answerOf(answer: FireAnswer): DeliveryAnswer {
+  if (answer.outcome !== 'skipped')
+    return { status: answer.outcome === 'fired' ? 'started' : 'duplicate', runId: answer.runId };
+  const { reason, message } = answer;
+  if (reason === 'removed') throw notAuthenticated();
+  if (reason === 'full') throw new SkeinError('LIMIT_EXCEEDED', message, { retryable: true });
+  if (reason === 'refused') throw new SkeinError('REQUEST_INVALID', message, { status: 422 });
+  return { status: 'ignored', reason: message };
+}
