@@ -143,17 +143,17 @@ export class WebhookReceiver {
     { payload, params: mapped, push }: WantedDelivery,
   ): Promise<RunSpec | undefined> {
     const { blobs, secretOf } = this.#init;
-    if (!settings.fetches && settings.payload === '' && Object.keys(settings.params).length === 0)
-      return undefined;
+    const { spec, placeholders = [] } = trigger;
     const params = { ...mapped };
     if (settings.payload !== '')
       params[settings.payload] = { cid: (await blobs.putBytes(payload)).cid, name: 'payload.json' };
+    if (placeholders.length + Object.keys(params).length === 0) return undefined;
     const fetch = async ({ secret }: { readonly secret?: string }) => ({
       ...push,
       credentials: secret === undefined ? undefined : await this.#retried(() => secretOf(secret)),
       signal: this.#closing.signal,
     });
-    return recompile(trigger.spec, Object.keys(settings.params), { params, fetch }, blobs);
+    return recompile(spec, placeholders, { params, fetch }, blobs);
   }
 
   #fire(
