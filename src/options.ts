@@ -104,6 +104,16 @@ export interface NodeOptions {
    */
   readonly httpAllowHost: readonly string[];
   /**
+   * A TCP port that serves only webhooks. 0 picks any free port.
+   * @default none
+   */
+  readonly hookPort?: number;
+  /**
+   * The IP address or host name on which `hookPort` listens.
+   * @default '127.0.0.1'
+   */
+  readonly hookHost?: string;
+  /**
    * A secret bearer token that every HTTP request over TCP must carry. If it is '', the token is
    * read from `httpTokenFile`. In that case, the user who runs the node needs no token, provided
    * that the operating system can identify the caller.
@@ -307,6 +317,12 @@ export function resolveOptions(
     (text, origin) => oneOf(text, origin, Object.keys(timingProfiles) as ProfileName[]),
     fallback.profile,
   );
+  const hookPort = one<number | undefined>('hook-port', parsePort, undefined);
+  const hookHost = one<string | undefined>('hook-host', parseHost, undefined);
+  if (hookHost !== undefined && hookPort === undefined)
+    throw new SkeinError('OPTION_INVALID', '--hook-host needs --hook-port', {
+      option: 'hook-host',
+    });
   const options: NodeOptions = {
     bootstrap: [...new Set(many('bootstrap', parseAddress))],
     name: one('name', parseName, fallback.name),
@@ -319,6 +335,8 @@ export function resolveOptions(
     httpPort: port('http-port', fallback.httpPort),
     httpHost: one('http-host', parseHost, fallback.httpHost),
     httpAllowHost: [...new Set(many('http-allow-host', parseHostName))],
+    ...(hookPort === undefined ? {} : { hookPort }),
+    ...(hookHost === undefined ? {} : { hookHost }),
     httpToken: parseToken(env['SKEIN_HTTP_TOKEN']),
     httpTokenFile: one('http-token-file', parsePath, fallback.httpTokenFile),
     tlsCert: one('tls-cert', parsePath, ''),

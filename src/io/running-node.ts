@@ -43,6 +43,8 @@ export interface RunningNode {
    * disabled.
    */
   readonly httpUrl: string;
+  /** The URL of the port that serves only webhooks, if there is one. */
+  readonly hookUrl?: string;
   /** The HTTPS address and the certificate's SHA-256 fingerprint at startup, if HTTPS is enabled. */
   readonly https?: { readonly url: string; readonly fingerprint: string };
   /** A description of who may use the HTTP API, or '' if HTTP over TCP is disabled. */

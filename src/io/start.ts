@@ -48,6 +48,7 @@ import type { ClusterKey } from './key/cluster-key.ts';
 import type { Keyring } from './key/keyring.ts';
 import { KeyRotator } from './key/rotation.ts';
 import { KeyringSealer } from './key/sealer.ts';
+import { secretReader, startWebhooks, type Webhooks } from './webhooks/start-webhooks.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
@@ -157,6 +158,10 @@ async function assemble(
   const place = submissionStore(api, blobs);
   const submissions = new SubmissionThreads({ place });
   opened.push(() => submissions.close());
+  const secretOf = secretReader(runtime);
+  const receiving = { triggers: api.triggers, blobs, observer, node: name, secretOf };
+  const webhooks = await startWebhooks(receiving, options, basis.certificate);
+  opened.push(() => webhooks.close());
   const http =
     access === undefined
       ? undefined
@@ -179,6 +184,8 @@ async function assemble(
             }),
             rotate: (request) => rotator.rotate(request),
           },
+          webhooks: webhooks.receiver,
+          secretOf,
           version: VERSION,
           token: access.token,
           clusterAccess: new ClusterAccess(runtime),
@@ -195,6 +202,7 @@ async function assemble(
     runtime,
     ...ports,
     http,
+    webhooks,
     submissions,
     rotator,
     watches,
@@ -215,6 +223,7 @@ async function assemble(
     joinLines: joinLines(transport, key, options),
     httpUrl: http?.url ?? '',
     ...(http?.https === undefined ? {} : { https: http.https }),
+    ...(webhooks.url === undefined ? {} : { hookUrl: webhooks.url }),
     httpAccess: access?.shown ?? '',
     ...(access?.newToken === undefined ? {} : { newHttpToken: access.newToken }),
     socketPath: dataDir.socketPath,
@@ -442,6 +451,7 @@ interface Parts {
   readonly executor: ProcessExecutor;
   readonly blobStore: DirectoryBlobStore;
   readonly http: HttpListener | undefined;
+  readonly webhooks: Webhooks;
   readonly submissions: SubmissionThreads;
   readonly rotator: KeyRotator;
   readonly watches: Watches;
@@ -485,6 +495,7 @@ function closeAll(parts: Parts): Promise<void> {
       for (const timer of parts.timers) clearInterval(timer);
       parts.watches.stop();
       parts.submissions.close();
+      await parts.webhooks.close();
       await parts.http?.close();
       parts.rotator.stop();
       parts.runtime.stop();

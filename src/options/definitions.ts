@@ -154,6 +154,23 @@ const optionDefinitions = [
     meaning: 'Accept this additional name in the Host header, for example that of a reverse proxy.',
   },
   {
+    flag: 'hook-port',
+    env: 'SKEIN_HOOK_PORT',
+    value: 'PORT',
+    group: 'HTTP',
+    fallback: 'none',
+    meaning:
+      'Also accept webhooks on this TCP port, which serves nothing else. 0 picks any free port.',
+  },
+  {
+    flag: 'hook-host',
+    env: 'SKEIN_HOOK_HOST',
+    value: 'HOST',
+    group: 'HTTP',
+    fallback: '127.0.0.1',
+    meaning: 'Listen on this address with --hook-port.',
+  },
+  {
     flag: 'http-token-file',
     env: 'SKEIN_HTTP_TOKEN_FILE',
     value: 'FILE',

@@ -51,6 +51,8 @@ const kinds = {
   httpPort: port,
   httpHost: text,
   httpAllowHost: texts,
+  hookPort: ['0 to 65535', (value) => isPort({ port: value, fixed: true })],
+  hookHost: text,
   httpToken: text,
   httpTokenFile: text,
   tlsCert: text,

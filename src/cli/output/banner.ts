@@ -19,6 +19,7 @@ export function startBlock(
     ...node.joinLines.slice(0, 1).map((best): [string, string] => ['Address', addressOf(best)]),
     ...httpRows(node, paint),
   ];
+  if (node.hookUrl !== undefined) rows.push(['Webhooks', `${node.hookUrl}/hooks/TRIGGER`]);
   return [
     paint('bold', `skein ${version}`),
     ...rows.map(([name, text]) => `  ${name.padEnd(8)} ${text}`),
@@ -74,6 +75,7 @@ export function startData(node: RunningNode, version: string): Record<string, un
     cluster: node.clusterName,
     httpUrl: node.httpUrl,
     ...(node.https && { httpsUrl: node.https.url, tlsFingerprint: node.https.fingerprint }),
+    ...(node.hookUrl === undefined ? {} : { hookUrl: node.hookUrl }),
     httpAccess: node.httpAccess,
     addresses: node.addresses,
     join: node.joinLines.map((join) => join.text),

@@ -7,6 +7,7 @@ import {
   flag,
   list,
   optional,
+  prose,
   struct,
   text,
   values,
@@ -24,6 +25,7 @@ import {
   TRIGGER_SPEC_LENGTH_MAX,
   TRIGGER_TIME_MAX,
 } from './trigger-limits.ts';
+import { webhookSettings } from './webhook.ts';
 
 /** A wall-clock time in Unix milliseconds. */
 const time = whole(0, TRIGGER_TIME_MAX);
@@ -52,6 +54,7 @@ export const triggerSettings = struct({
   /** How late the last missed time may still fire, or 0 for `CATCH_UP_DEFAULT_MS`. */
   catchUpMs: whole(CATCH_UP_MIN_MS, CATCH_UP_MAX_MS, 0),
   files: optional(filesTrigger),
+  webhook: optional(webhookSettings),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 
@@ -79,6 +82,8 @@ export const triggerPause = struct({ reason: text(OCCASION_LENGTH_MAX), by: who 
  * - `duplicate`: an equal trigger with the same name fired instead.
  * - `full`: the trigger had `LIVE_RUNS_PER_TRIGGER_MAX` unfinished runs.
  * - `refused`: the cluster refused the run, for example because of one of its limits.
+ * - `fetching`: a node was fetching the source files, and has reported nothing since.
+ * - `failed`: a node could not prepare the run.
  */
 export const skipReasons = [
   'overlap',
@@ -88,6 +93,8 @@ export const skipReasons = [
   'duplicate',
   'full',
   'refused',
+  'fetching',
+  'failed',
 ] as const;
 export type SkipReason = (typeof skipReasons)[number];
 
@@ -138,6 +145,13 @@ export const triggerWriteFields = {
   value: text(TRIGGER_SPEC_LENGTH_MAX + 16 * 1024),
 } as const;
 
+/** Why a node has no run to start for an occasion, or none yet. */
+const withheld = struct({
+  reason: choice('fetching', 'failed'),
+  detail: prose(OCCASION_LENGTH_MAX),
+});
+export type Withheld = Infer<typeof withheld>;
+
 /** The fields that the request and the log command `fire` share. */
 export const fireFields = {
   name,
@@ -152,6 +166,8 @@ export const fireFields = {
   spec: text(TRIGGER_SPEC_LENGTH_MAX),
   /** The file that the occasion stands for, which the trigger then counts as seen. */
   file: optional(seenFile),
+  /** If it is set, the occasion is only recorded. */
+  withheld: optional(withheld),
 } as const;
 
 /** The scheduled times that were missed before the one that a `fire` command is for. */

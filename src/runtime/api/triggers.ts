@@ -7,6 +7,7 @@ import type {
   SkipReason,
   TriggerKind,
   TriggerValue,
+  Withheld,
 } from '../../records/automation/trigger.ts';
 import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
 
@@ -67,6 +68,8 @@ export interface FireRequest extends Pick<SubmitOptions, 'by'> {
   readonly spec?: RunSpec;
   /** A file that the trigger has seen is a duplicate. Its `runId` is '' if the run is forgotten. */
   readonly file?: SeenFile;
+  /** Records in the history why there is no run, instead of starting one. */
+  readonly withheld?: Withheld;
 }
 
 export type FireAnswer =

@@ -92,7 +92,8 @@ export class RuntimeTriggerApi implements TriggerApi {
     await this.#request({ type: 'trigger', action: 'remove', name, row, value: '', write });
   }
 
-  async fire({ trigger, version, occasion, spec, file, by }: FireRequest): Promise<FireAnswer> {
+  async fire(request: FireRequest): Promise<FireAnswer> {
+    const { trigger, version, occasion, spec, file, withheld, by } = request;
     const encoded = spec === undefined ? '' : encodeRun(spec);
     if (spec !== undefined) await this.#gather(spec);
     const reply = await this.#request({
@@ -104,6 +105,9 @@ export class RuntimeTriggerApi implements TriggerApi {
       occasion: occasionId(occasion.id),
       spec: encoded,
       ...(file && { file }),
+      ...(withheld && {
+        withheld: { ...withheld, detail: shortened(withheld.detail, OCCASION_LENGTH_MAX) },
+      }),
       ...(by && { by }),
     });
     if (reply.type === 'run')

@@ -10,7 +10,6 @@ import { TRIGGERS_LEVEL, triggerValueOf } from '../../core/cell/triggers/rows.ts
 import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
-import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../records/automation/trigger-limits.ts';
 import type { Occasion, SkipReason } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../api/triggers.ts';
 import { watchView } from './watch-queries.ts';
@@ -25,7 +24,7 @@ export function triggersUnavailable(): SkeinError {
 
 /**
  * Says why an occasion started no run.
- * @param detail The ID of the unfinished run for `overlap`, or the message for `refused`.
+ * @param detail The ID of the unfinished run for `overlap`, the limit for `full`, or a message.
  */
 export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: string): string {
   switch (reason) {
@@ -40,9 +39,13 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
     case 'duplicate':
       return 'left to an equal trigger with the same name';
     case 'full':
-      return `the trigger had reached its limit of ${LIVE_RUNS_PER_TRIGGER_MAX} unfinished runs`;
+      return `the trigger had reached its limit of ${detail} unfinished runs`;
     case 'refused':
       return `the run was refused: ${detail}`;
+    case 'fetching':
+      return `no run yet: ${detail}; if that node has stopped since, deliver it again`;
+    case 'failed':
+      return detail;
     case 'changed':
       return 'the trigger was edited in the meantime';
     case 'removed':

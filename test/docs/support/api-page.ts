@@ -53,6 +53,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Triggers', /^\/api\/v1\/triggers/],
   ['Notifications', /^\/api\/v1\/receivers/],
+  ['Webhooks', /^\/hooks/],
   ['Replicated tables', /^\/api\/v1\/tables/],
   ['Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],
   ['Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],

@@ -48,6 +48,8 @@ test('each role can call exactly its own routes', async () => {
   const document = await call(OWNER, 'GET /api/v1/openapi.json');
   const all = Object.entries(document.json<{ paths: Record<string, object> }>().paths)
     .flatMap(([path, item]) => Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`))
+    // No role is enough for a webhook, which needs a signature (test/e2e/webhooks.e2e.ts).
+    .filter((route) => route !== 'POST /hooks/{trigger}')
     .sort();
   const expected = {
     nobody: routesOf(granted.anyone),

@@ -154,7 +154,7 @@ function skip(
   state: CellState,
   command: Fire,
   reason: SkipReason,
-  { run = '', detail = '' } = {},
+  { run = '', detail = '' }: { readonly run?: string; readonly detail?: string } = {},
 ): Applied {
   const entry = { outcome: reason, run, detail: clip(detail, OCCASION_LENGTH_MAX) };
   record(state, command.row, { ...entryOf(command), ...entry });
@@ -162,7 +162,8 @@ function skip(
 }
 
 function start(state: CellState, row: Row, command: Fire): Applied {
-  const { name, kind, occasion, legacyKeys, by } = command;
+  const { name, kind, occasion, legacyKeys, by, withheld } = command;
+  if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored } = triggerValueOf(row.versions[0]);
   const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
   const live = liveRunsOf(state, row.id);
@@ -170,7 +171,9 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'overlap', { run: live[0]!.runId });
   const current = live.filter((run) => cancelledFor(run) === undefined);
   const staying = overlap === 'replace' ? live.length - current.length : live.length;
-  if (staying >= LIVE_RUNS_PER_TRIGGER_MAX) return skip(state, command, 'full');
+  const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
+  if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
+  if (withheld !== undefined) return skip(state, command, withheld.reason, withheld);
 
   const given = decodeStoredRun(command.spec || stored);
   if (given === undefined)

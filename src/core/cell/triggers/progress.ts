@@ -95,9 +95,9 @@ function keyOf({ kind, id, since, time }: Occasion): string {
   return `${kind} ${time - since} ${id}`;
 }
 
-/** Decides between two accounts of one occasion. A run outranks a skip, and `elsewhere` is last. */
+/** Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last. */
 function outranks(a: Occasion, b: Occasion): boolean {
   const rank = ({ outcome, time, run, detail }: Occasion): string =>
-    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere')} ${time} ${outcome} ${run} ${detail}`;
+    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${time} ${outcome} ${run} ${detail}`;
   return rank(a) > rank(b);
 }

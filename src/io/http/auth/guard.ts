@@ -34,9 +34,9 @@ export function callerOf(request: FastifyRequest): Caller {
  * @throws SkeinError UNAUTHORISED, or LIMIT_EXCEEDED after many failed logins
  */
 export async function guard(request: FastifyRequest, init: GuardInit): Promise<Caller | undefined> {
-  if (!init.isLocalSocket(request)) checkHostAndOrigin(request, init);
   const { isOpen, operationOf } = request.routeOptions.config;
-  const role = operationOf?.(request)?.operation.role;
+  const { role, isSigned } = operationOf?.(request)?.operation ?? {};
+  if (!init.isLocalSocket(request) && isSigned !== true) checkHostAndOrigin(request, init);
   if (isOpen === true || role === 'anyone') return undefined;
   const caller = await init.authenticate(request);
   // This response is unauthenticated, so it must not contain a local path.

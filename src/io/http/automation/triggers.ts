@@ -10,6 +10,7 @@ import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeApi, TriggerView } from '../../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../automation/fire-trigger.ts';
+import type { Changes } from '../../automation/recompile.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import { callerOf } from '../auth/guard.ts';
 import { textOfRun } from '../routes/run-origin.ts';
@@ -31,6 +32,8 @@ import {
 export interface TriggerRoutesInit {
   readonly api: NodeApi;
   readonly blobs: NodeBlobs;
+  /** Reads the secret with the credentials of a remote `source`. */
+  readonly secretOf?: (name: string) => Promise<string>;
 }
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
@@ -176,7 +179,10 @@ function readRoutes(app: FastifyInstance, { api, blobs }: TriggerRoutesInit): vo
   );
 }
 
-function triggerVerbs(app: FastifyInstance, { api, blobs }: TriggerRoutesInit): void {
+function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRoutesInit): void {
+  const fetch: Changes['fetch'] = async ({ secret }) => ({
+    credentials: secret === undefined ? undefined : await secretOf?.(secret),
+  });
   const verb = verbs(app, '/api/v1/triggers/:trigger');
   const writing = { role: 'runner', headers: keyHeader, answer: triggerSchema } as const;
   verb(
@@ -214,7 +220,13 @@ function triggerVerbs(app: FastifyInstance, { api, blobs }: TriggerRoutesInit): 
       const { requestKey = randomUUID() } = keyOf(headers);
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;
-      const answer = await fireTrigger(triggers, blobs, trigger, { occasion, by }, body ?? {});
+      const answer = await fireTrigger(
+        triggers,
+        blobs,
+        trigger,
+        { occasion, by },
+        { ...body, fetch },
+      );
       if (answer.outcome === 'skipped')
         throw new SkeinError(
           'REQUEST_INVALID',

@@ -5,6 +5,7 @@
 import { createServer, type Server } from 'node:http';
 import { isIP, type Server as NetServer, type Socket } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
+import type { FastifyInstance } from 'fastify';
 import type { PortOption } from '../../../options.ts';
 import { SkeinError } from '../../../errors.ts';
 import { Connections } from './connections.ts';
@@ -73,18 +74,13 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
     pageUrls: () => pageUrls(init.host, portOf(tcp), init.certificate?.current()),
   });
   await app.ready();
-  const newServer = (): Server =>
-    createServer(
-      { headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0, keepAliveTimeout: KEEP_ALIVE_MS },
-      (request, response) => app.routing(request, response),
-    );
-  const tcp = newServer();
+  const tcp = newServer(app);
   const closeHandshakes =
     init.certificate === undefined
       ? undefined
       : acceptTls(tcp, init.certificate, (secure, socket) => connections.secured(secure, socket));
   connections.watch(tcp);
-  const local = newServer();
+  const local = newServer(app);
   local.maxConnections = HTTP_CONNECTIONS_MAX;
   local.on('connection', (socket: Socket) => localSockets.add(socket));
   const hand = (socket: Socket): void => void local.emit('connection', socket);
@@ -109,6 +105,13 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   if (certificate === undefined) return listener;
   const httpsUrl = httpsUrls(init.host, port, certificate)[0]!;
   return { ...listener, https: { url: httpsUrl, fingerprint: certificate.leaf.fingerprint256 } };
+}
+
+export function newServer(app: FastifyInstance): Server {
+  return createServer(
+    { headersTimeout: REQUEST_TIMEOUT_MS, requestTimeout: 0, keepAliveTimeout: KEEP_ALIVE_MS },
+    (request, response) => app.routing(request, response),
+  );
 }
 
 /**
@@ -174,7 +177,7 @@ function tryListen(
   });
 }
 
-function portOf(server: Server): number {
+export function portOf(server: Server): number {
   const address = server.address();
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
@@ -213,12 +216,12 @@ function otherAddresses(host: string): string[] {
     .map(({ address }) => address);
 }
 
-function shownHost(host: string): string {
+export function shownHost(host: string): string {
   if (host === '0.0.0.0' || host === '::') return '127.0.0.1';
   return host.includes(':') ? `[${host}]` : host;
 }
 
-function closeServer(server: Server): Promise<void> {
+export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     const force = setTimeout(() => server.closeAllConnections(), CLOSE_GRACE_MS);
     const done = (): void => {

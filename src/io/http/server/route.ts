@@ -13,6 +13,8 @@ export interface Operation {
   readonly summary: string;
   /** The least role that may call the route (`auth/roles.ts`). */
   readonly role: RequiredRole;
+  /** Set if the handler verifies a signature. Any `Host` and `Origin` are then accepted. */
+  readonly isSigned?: true;
   /**
    * Whether the audit log records successful requests (`auth/audit-hook.ts`).
    * @default true, unless the method is GET or the role is `viewer`

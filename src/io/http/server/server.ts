@@ -11,6 +11,8 @@ import type { NodeApi } from '../../../runtime/api.ts';
 import type { ClusterAccess } from '../../../runtime/client/cluster-access.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import { acceptLongBodies, blobRoutes } from '../routes/blobs.ts';
+import { hookRoutes } from '../automation/hooks.ts';
+import type { WebhookReceiver } from '../../webhooks/receiver.ts';
 import { cacheRoutes } from '../routes/caches.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import { auditChanges } from '../auth/audit-hook.ts';
@@ -114,6 +116,13 @@ export interface HttpInit extends NodeControls {
    */
   readonly keys?: KeyService;
   /**
+   * Handles webhook deliveries.
+   * @default they are refused
+   */
+  readonly webhooks?: WebhookReceiver;
+  /** Reads a secret that the node itself needs. The value must never reach a response. */
+  readonly secretOf?: (name: string) => Promise<string>;
+  /**
    * Returns the URL of the HTTP server, for the status response.
    * @default ''
    */
@@ -125,9 +134,9 @@ export interface HttpInit extends NodeControls {
   readonly pageUrls?: () => readonly string[];
 }
 
-export function buildServer(init: HttpInit): FastifyInstance {
-  const app = fastify({
-    bodyLimit: init.bodyBytesMax ?? HTTP_BODY_BYTES_MAX,
+export function newApp(bodyLimit = HTTP_BODY_BYTES_MAX): FastifyInstance {
+  return fastify({
+    bodyLimit,
     forceCloseConnections: true,
     exposeHeadRoutes: false,
     // Routes are validated with zod, so stop fastify from loading its two JSON schema compilers.
@@ -138,6 +147,10 @@ export function buildServer(init: HttpInit): FastifyInstance {
     frameworkErrors: (error, _request, reply) =>
       void sendProblem(reply as FastifyReply, problemOf(error)),
   });
+}
+
+export function buildServer(init: HttpInit): FastifyInstance {
+  const app = newApp(init.bodyBytesMax);
   const streams = new Set<EventStream>();
   const served = collectRoutes(app);
   acceptEmptyJson(app);
@@ -174,6 +187,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   blobRoutes(app, init.blobs);
   cacheRoutes(app, init.api);
   receiverRoutes(app, init.api);
+  hookRoutes(app, init.webhooks);
   fileRoutes(app, init.api, init.blobs);
   specRoutes(app, init.api, init.blobs);
   queueRoutes(app, init.api);
@@ -307,7 +321,11 @@ function collectRoutes(app: FastifyInstance): Served {
   };
 }
 
-function answerProblems(app: FastifyInstance, observer: Observer, routes: readonly Route[]): void {
+export function answerProblems(
+  app: FastifyInstance,
+  observer: Observer,
+  routes: readonly Route[],
+): void {
   app.setNotFoundHandler((request) => {
     const path = request.url.split('?')[0] ?? '';
     const allowed = routes.filter((route) => route.pattern.test(path)).map((route) => route.method);

@@ -63,16 +63,8 @@ export const scheduleKind = defineTriggerKind({
       default: '`1h`',
     },
   },
-  read(on, problems, { hasRemoteSource }): ScheduleSettings {
+  read(on, problems): ScheduleSettings {
     const node = on.get('schedule');
-    if (node !== undefined && hasRemoteSource)
-      problems.add(
-        on.keySpan('schedule'),
-        `${on.label('schedule')} cannot fetch a remote \`source\``,
-        {
-          hint: 'remove the URL from `source`, and run `git clone` in a module',
-        },
-      );
     if (node === undefined && on.get('catch-up') !== undefined)
       problems.add(
         on.keySpan('catch-up'),
