@@ -6,7 +6,6 @@ import { Cron } from 'croner';
 import type { Schedule } from '../../records/automation/trigger.ts';
 import { wallText } from '../lib/wall-text.ts';
 
-const MINUTE_MS = 60_000;
 /** 2024-01-01. Any time serves to find out whether a schedule ever fires. */
 const SOME_TIME = 1_704_067_200_000;
 const NICKNAME = /^@(?:yearly|annually|monthly|weekly|daily|midnight|hourly)$/;
@@ -75,19 +74,4 @@ export function nextTimes(schedules: readonly Schedule[], after: number, count: 
     times.push(next);
   }
   return times;
-}
-
-/**
- * Returns the last time from `first` to `until`. It bisects, so a gap of years takes about 25 steps.
- * @param first A time of the schedules, not after `until`.
- */
-export function lastTime(schedules: readonly Schedule[], first: number, until: number): number {
-  let last = first;
-  for (let end = until, from = first; ; from = last + Math.floor((end - last) / 2)) {
-    if (end - last <= MINUTE_MS) from = last;
-    const next = nextTime(schedules, from) ?? Infinity;
-    if (next <= end) last = next;
-    else if (from === last) return last;
-    else end = from;
-  }
 }

@@ -1,7 +1,6 @@
 /** Decides which scheduled time of a trigger is due. */
-import type { Schedule, TriggerProgress } from '../../records/automation/trigger.ts';
+import type { TriggerProgress } from '../../records/automation/trigger.ts';
 import { isTrusted } from '../cell/triggers/progress.ts';
-import { lastTime } from './cron.ts';
 
 /**
  * Returns the time after which scheduled times are still open.
@@ -13,9 +12,10 @@ export function openAfter(
   isYielding: boolean,
   wall: number,
 ): number | undefined {
-  const noted = history.find(({ kind, time }) => kind === 'schedule' && isTrusted(time, wall));
-  if (!isTrusted(firedUpTo, wall)) return undefined;
-  return Math.max(firedUpTo, isYielding ? (noted?.time ?? 0) : 0);
+  const noted = isYielding
+    ? history.find(({ kind, time }) => kind === 'schedule' && isTrusted(time, wall))?.time
+    : undefined;
+  return isTrusted(firedUpTo, wall) ? Math.max(firedUpTo, noted ?? 0) : noted;
 }
 
 export interface Due {
@@ -25,9 +25,26 @@ export interface Due {
   readonly missed?: { readonly first: number; readonly last: number };
 }
 
+/** Returns the first scheduled time after the given one, if there is any. */
+type Next = (after: number) => number | undefined;
+
 /** @param first The first open time, which is not after `wall`. */
-export function dueAt(schedules: readonly Schedule[], first: number, wall: number): Due {
-  const time = lastTime(schedules, first, wall);
+export function dueAt(next: Next, first: number, wall: number): Due {
+  const time = lastTime(next, first, wall);
   if (time === first) return { time };
-  return { time, missed: { first, last: lastTime(schedules, first, time - 1) } };
+  return { time, missed: { first, last: lastTime(next, first, time - 1) } };
+}
+
+const MINUTE_MS = 60_000;
+
+/** Returns the last time from `first` to `until`. It bisects, so years take about 25 steps. */
+function lastTime(next: Next, first: number, until: number): number {
+  let [last, end, from] = [first, until, first];
+  for (;;) {
+    const time = next(from) ?? Infinity;
+    if (time <= end) last = time;
+    else if (from === last) return last;
+    else end = from;
+    from = end - last <= MINUTE_MS ? last : last + Math.floor((end - last) / 2);
+  }
 }

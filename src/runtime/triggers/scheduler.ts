@@ -8,7 +8,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import { progressOf } from '../../core/cell/triggers/progress.ts';
 import { leavesSchedules, triggerValueOf } from '../../core/cell/triggers/rows.ts';
-import { nextTime } from '../../core/schedule/cron.ts';
+import type { nextTime } from '../../core/schedule/cron.ts';
 import { dueAt, openAfter } from '../../core/schedule/due.ts';
 import type { NodeContext } from '../context.ts';
 
@@ -24,6 +24,7 @@ export type ScheduledFire = Omit<Extract<Command, { type: 'fire' }>, 'now' | 'le
 
 export interface SchedulerInit {
   readonly context: Pick<NodeContext, 'now' | 'note' | 'timing'>;
+  readonly nextTime: typeof nextTime;
   state(): CellState;
   /** Returns the wall-clock time that most nodes agree on. */
   wall(): number;
@@ -82,6 +83,7 @@ export class Scheduler {
     if (Math.abs(wall - now - this.#offset) > JUMP_MS) {
       this.#unsureSince = now;
       this.#earliest = 0;
+      this.#plans.clear();
     }
     this.#offset = wall - now;
     // Two other clocks are needed to outvote this one.
@@ -111,13 +113,15 @@ export class Scheduler {
 
   #plan(name: string, { versions }: Row, after: number | undefined, wall: number): Plan {
     const { schedule } = triggerValueOf(versions[0]).on;
-    const next = this.#computed(name, () => nextTime(schedule, after ?? wall)) ?? Infinity;
+    const next =
+      this.#computed(name, () => this.#init.nextTime(schedule, after ?? wall)) ?? Infinity;
     return { version: versions[0].id, after, next };
   }
 
   #fire(name: string, { id, versions }: Row, plan: Plan, wall: number): Plan {
     const { schedule } = triggerValueOf(versions[0]).on;
-    const due = this.#computed(name, () => dueAt(schedule, plan.next, wall));
+    const next = (after: number): number | undefined => this.#init.nextTime(schedule, after);
+    const due = this.#computed(name, () => dueAt(next, plan.next, wall));
     if (due === undefined) return { ...plan, next: Infinity };
     const { time, missed } = due;
     const trigger = { name, row: id, version: plan.version, spec: '' };

@@ -1,5 +1,6 @@
 /** The log command `trigger`, which adds, edits, pauses, resumes or removes a trigger. */
 import { FILE_TRIGGERS_MAX } from '../../../records/automation/files.ts';
+import { TRIGGERS_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -64,10 +65,21 @@ function put(state: CellState, command: Write): Reply {
   const table = state.tables.triggers;
   const named = () => (table.rows.get(name) ?? []).filter((row) => id === '' || row.id === id);
   const [before, another] = named();
+  if (!table.rows.has(name) && table.rows.size >= TRIGGERS_MAX)
+    return refuse(
+      'LIMIT_EXCEEDED',
+      `the cluster has reached its limit of ${TRIGGERS_MAX} triggers`,
+    );
+  if (another !== undefined) {
+    const ids = named().map((row) => row.id);
+    return refuse(
+      'REQUEST_INVALID',
+      `several triggers are named ${name} since a merge; remove all but one of ${ids.join(', ')}`,
+    );
+  }
   const old = before && triggerValueOf(before.versions[0]);
   // Adding the same trigger again is not a write, so it cannot conflict with a real edit.
-  const isSingle = another === undefined && before?.versions.length === 1;
-  if (isSingle && isSameTrigger(old!, value)) return ok;
+  if (before?.versions.length === 1 && isSameTrigger(old!, value)) return ok;
   if (value.on.files && !old?.on.files && fileTriggers(state).length >= FILE_TRIGGERS_MAX)
     return refuse('LIMIT_EXCEEDED', `a cluster can have ${FILE_TRIGGERS_MAX} file triggers`);
   const row = { key: name, row: id, value: text, write: writeOf(state, command) };
