@@ -43,6 +43,7 @@ import { ProcessDisk } from './ports/process-disk.ts';
 import { SimNode } from './sim-node.ts';
 import type { SyncedLog } from './synced-log.ts';
 import { Trace } from './kernel/trace.ts';
+import { simulatedNextTime } from './ports/schedule.ts';
 
 export interface ClusterInit {
   readonly seed: string;
@@ -245,6 +246,7 @@ export class Cluster {
         executor,
         evaluateCondition,
         notifier: this.receivers.notifier(node.name, process),
+        nextTime: simulatedNextTime,
         blobs: new SimBlobStore(node.blobs, process),
         sealer: node.sealer,
         compressor: node.compresses

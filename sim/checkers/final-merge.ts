@@ -58,6 +58,7 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   const state = cluster.leader()?.replica?.state;
   if (cluster.violation === undefined && state !== undefined) {
     cluster.checkers.states.compareAll(nodes);
+    cluster.checkers.triggers.finish(state);
     lookForRuns(cluster, state, workload);
     cluster.checkers.merges.finish(state);
   }

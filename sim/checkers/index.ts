@@ -38,6 +38,7 @@ import { StateChecker } from './state.ts';
 import { SyncChecker } from './sync.ts';
 import { TableChecker } from './tables.ts';
 import { TimingChecker } from './timing.ts';
+import { TriggerChecker } from './triggers.ts';
 import { WriteChecker } from './writes.ts';
 
 export class Checkers {
@@ -64,6 +65,7 @@ export class Checkers {
   readonly limits: LimitChecker;
   readonly stability: StabilityChecker;
   readonly timing: TimingChecker;
+  readonly triggers: TriggerChecker;
   readonly merges: MergeChecker;
   readonly notifications: NotificationChecker;
   readonly tables: TableChecker;
@@ -108,6 +110,7 @@ export class Checkers {
     const reads = new ReadChecker(report, this.logs);
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
+    this.triggers = new TriggerChecker(report, () => conditions.now());
     this.merges = new MergeChecker(report);
     this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);
@@ -127,6 +130,7 @@ export class Checkers {
       this.policies,
       this.conditions,
       this.requests,
+      this.triggers,
       this.merges,
       this.notifications,
       this.tables,

@@ -22,6 +22,7 @@ import { resumeApart } from '../scenarios/resume-apart.ts';
 import { notifiedAgain } from '../scenarios/notified-again.ts';
 import { notifiedApart } from '../scenarios/notified-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
+import { schedulesApart } from '../scenarios/schedules-apart.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
 import { cancelResent } from '../scenarios/cancel-resent.ts';
 import { publishedApart } from '../scenarios/published-apart.ts';
@@ -81,6 +82,7 @@ export const cellDrills = {
   eitherOfTwo,
   resumeApart,
   rowsWithoutRuns,
+  schedulesApart,
   offlineListed,
   notifiedAgain,
   notifiedApart,

@@ -1,5 +1,5 @@
 /** Lists all mutants. A mutant disables one protocol rule through a flag that only tests set. */
-import { cellMutants, policyMutants } from '../../src/core/cell/spec/mutants.ts';
+import { cellMutants, policyMutants, triggerMutants } from '../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../src/runtime/mutants.ts';
 import { ackMutants } from './early-acks.ts';
@@ -22,6 +22,7 @@ export const mutants: readonly Mutant[] = [
   ...raftMutants,
   ...cellMutants,
   ...policyMutants.filter(({ rule }) => rule !== 'claims: hedging'),
+  ...triggerMutants,
   ...runtimeMutants,
   ...timingMutants,
   ...ackMutants,

@@ -17,6 +17,7 @@ import { DRIFT_MAX } from '../faults/faults.ts';
 import { drawOptions, type SimArguments, type SimOptions } from './options.ts';
 import type { SimNode } from '../sim-node.ts';
 import { Notifying } from '../workload/notifying.ts';
+import { Triggering } from '../workload/triggering.ts';
 import { Workload } from '../workload/workload.ts';
 
 /**
@@ -199,8 +200,11 @@ export class Simulation {
     this.#cellsFormed = cluster.newCells;
     cluster.line('world', 'faults begin');
     cluster.network.options = faults.network;
+    const triggering = new Triggering(cluster);
+    triggering.start();
     this.#injector.start(faultMs, this.#options.parting);
     cluster.run(faultMs);
+    triggering.stop(this.#options.parting !== undefined);
     this.#injector.stop();
     this.#workload.stop();
     this.#notifying.stop();
@@ -311,6 +315,8 @@ export class Simulation {
     if (state !== undefined) this.#workload.lookAtAll(state);
     if (state !== undefined && cluster.newCells === this.#cellsFormed)
       cluster.checkers.tables.finish(state);
+    if (state !== undefined && cluster.newCells === this.#cellsFormed)
+      cluster.checkers.triggers.finish(state);
     this.#tidy();
     for (const run of replicas[0]?.replica?.state.runs.values() ?? []) {
       const open = run.modules.filter((module) => !isFinal(module.phase));

@@ -31,6 +31,7 @@ import { resumeApart } from './resume-apart.ts';
 import { notifiedAgain } from './notified-again.ts';
 import { notifiedApart } from './notified-apart.ts';
 import { offlineListed } from './offline-listed.ts';
+import { schedulesApart } from './schedules-apart.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
 import { cancelResent } from './cancel-resent.ts';
 import { publishedApart } from './published-apart.ts';
@@ -120,6 +121,7 @@ export const scenarios: readonly Scenario[] = [
   resumeApart,
   resumeAfterFailure,
   rowsWithoutRuns,
+  schedulesApart,
   offlineListed,
   notifiedAgain,
   notifiedApart,

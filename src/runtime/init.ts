@@ -36,6 +36,7 @@ import type { Beacon } from '../protocol/messages.ts';
 import type { Proposals } from './member/proposals.ts';
 import type { RuntimeMutant } from './mutants.ts';
 import type { NodeConditions } from './node-conditions.ts';
+import type { nextTime } from '../core/schedule/cron.ts';
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -52,6 +53,8 @@ export interface NodePorts {
    * such conditions fail.
    */
   readonly evaluateCondition?: EvaluateCondition;
+  /** Computes scheduled times. If it is undefined, schedules are cron expressions. */
+  readonly nextTime?: typeof nextTime;
   /** Evaluates the expressions in cache keys. If it is undefined, the keys are used literally. */
   readonly evaluateCacheKeys?: EvaluateCacheKeys;
   /** The fencing hook. If undefined, only an operator can confirm that a node is off. */

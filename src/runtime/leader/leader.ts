@@ -36,6 +36,7 @@ import { SessionOpenings } from './session-openings.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';
+import { nextTime } from '../../core/schedule/cron.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -146,6 +147,7 @@ export class Leader {
     });
     this.scheduler = new Scheduler({
       context,
+      nextTime: context.ports.nextTime ?? nextTime,
       state: () => replica.state,
       wall: () => replica.wall,
       propose: (fire, done) =>
