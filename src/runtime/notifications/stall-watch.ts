@@ -46,9 +46,13 @@ export class StallWatch {
     this.#hooks = hooks;
   }
 
-  /** The receivers that this node could not notify of the current stall. */
-  problems(): DeliveryProblem[] {
-    return this.#isReported ? [...this.#problems.values()] : [];
+  /** Adds the receivers that this node could not notify of the current stall, unless listed. */
+  withOwnProblems(known: readonly DeliveryProblem[]): readonly DeliveryProblem[] {
+    const own = this.#isReported ? [...this.#problems.values()] : [];
+    return [
+      ...known,
+      ...own.filter((one) => known.every(({ receiver }) => receiver !== one.receiver)),
+    ];
   }
 
   tick(): void {
