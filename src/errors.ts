@@ -20,6 +20,10 @@ export const errorCodes = {
   RUN_LIVE: 'The run is still in progress; only finished runs can be rerun or removed.',
   RUN_SUCCEEDED: 'The run has no failed modules to rerun.',
   RUN_SPEC_GONE: 'The specification of the run is no longer stored, so it cannot be rerun.',
+  WAIT_NOT_FOUND: 'The run has no approval or event with this name.',
+  WAIT_NOT_OPEN:
+    'The module cannot be answered now: its wait has not begun or has ended, or the cluster is partitioned.',
+  WAIT_ANSWERED: 'The wait already has a different answer, and the first answer counts.',
   REQUEST_INVALID: 'The request body or a query parameter is invalid.',
   REQUEST_TOO_LARGE: 'The request, a module or a value exceeds a size limit.',
   KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',
@@ -71,6 +75,7 @@ export const errorCodes = {
   MODULE_OUTPUT: 'An output of the module is malformed or larger than 4 KB.',
   MODULE_CONDITION:
     'The `if` condition of a module cannot be evaluated with the outputs of its dependencies.',
+  MODULE_REJECTED: 'The approval was rejected.',
   MODULE_FOREACH: 'The `foreach` list is invalid, or one of its items failed.',
   MODULE_INPUT: 'An input file of the module could not be fetched from any node.',
   INPUT_MISSING:

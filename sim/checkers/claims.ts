@@ -445,6 +445,8 @@ export class ClaimChecker implements Checker {
     ]!;
     this.#modules.get(`${applied.cell} ${event.run}/${event.module}`)!.values =
       module.outcome?.values ?? {};
+    // A `wait` module is never executed. `WaitChecker` checks how it ends.
+    if (spec.wait !== undefined) return;
     const recorded = this.#values(applied.cell, run, event.module)['sum'];
     const needs = Object.fromEntries(
       (spec.env[ITEM_ONLY_VARIABLE] === undefined ? spec.needs : []).map((need) => [

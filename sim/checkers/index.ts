@@ -40,6 +40,7 @@ import { TableChecker } from './tables.ts';
 import { TimingChecker } from './timing.ts';
 import { TriggerChecker } from './triggers.ts';
 import { WriteChecker } from './writes.ts';
+import { WaitChecker } from './waits.ts';
 
 export class Checkers {
   readonly logs: Logs;
@@ -135,6 +136,7 @@ export class Checkers {
       this.notifications,
       this.tables,
       new WriteChecker(report),
+      new WaitChecker(report),
       new IdempotencyChecker(report, ledger, nodeOf),
       this.retries,
       this.reservations,

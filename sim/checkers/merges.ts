@@ -15,6 +15,7 @@ import {
   type RunRecord,
 } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
+import { isRejected, waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 
 interface Successes {
   readonly runId: string;
@@ -51,7 +52,7 @@ export class MergeChecker implements Checker {
       if (event.type !== 'module' || module === undefined) continue;
       const name = moduleName(module);
       if (command?.type === 'invalidate') this.#remade.add(`${run.requestKey} ${name}`);
-      if (event.phase === 'succeeded')
+      if (event.phase === 'succeeded' && waitOf(module) === undefined)
         this.#of(run).modules.set(name, run.expansions.get(module.template)?.count);
       if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
     }
@@ -105,7 +106,8 @@ export class MergeChecker implements Checker {
     for (const { runId, requestKey, hasSucceeded, modules } of this.#runs.values()) {
       const run = findRun(state, runId);
       if (run?.requestKey !== requestKey) continue;
-      if (hasSucceeded && run.phase !== 'succeeded')
+      // A rejection outranks an approval, and an answer to other inputs is not imported.
+      if (hasSucceeded && run.phase !== 'succeeded' && !waitsOf(run).some(isRejected))
         this.#report('S48', `run ${runId} had succeeded but is now ${run.phase}`);
       const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
       for (const [name, items] of modules) {

@@ -11,6 +11,7 @@ import { logDrills } from './drills-log.ts';
 import { conditionDrills } from './drills-conditions.ts';
 import { policyDrills } from './drills-policies.ts';
 import { workDrills } from './drills-work.ts';
+import { waitDrills } from './drills-waits.ts';
 
 export const drills = {
   ...electionDrills,
@@ -23,6 +24,7 @@ export const drills = {
   ...levelDrills,
   ...cellDrills,
   ...fileDrills,
+  ...waitDrills,
 } satisfies Readonly<Record<string, Drill | Scenario>>;
 
 export type DrillName = keyof typeof drills;

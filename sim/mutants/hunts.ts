@@ -217,6 +217,12 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'key-from-run-id', invariants: ['S51'], drill: 'duplicateApart', seed: '1' },
   { mutant: 'commit-mark-ignored', invariants: ['S44'], drill: 'takeoverKeepsId', seed: '1' },
   { mutant: 'number-outlives-cell', invariants: ['S44'], drill: 'cancelOnTheWay', seed: '1' },
+  { mutant: 'answer-taken-apart', invariants: ['S77'], drill: 'rejectedApart', seed: '1' },
+  { mutant: 'rejection-not-merged', invariants: ['S78'], drill: 'rejectedApart', seed: '1' },
+  { mutant: 'early-approval-taken', invariants: ['S75'], drill: 'hastyAnswers', seed: '1' },
+  { mutant: 'early-event-dropped', invariants: ['S76'], drill: 'hastyAnswers', seed: '1' },
+  { mutant: 'second-answer-accepted', invariants: ['S76'], drill: 'hastyAnswers', seed: '1' },
+  { mutant: 'approval-outlives-inputs', invariants: ['S79'], drill: 'approvedAndLost', seed: '1' },
 ];
 
 /**

@@ -89,6 +89,8 @@ import { voterBehind } from './voter-behind.ts';
 import { wholeLan } from './whole-lan.ts';
 import { wipedVoter } from './wiped-voter.ts';
 import { workerFailure } from './worker-failure.ts';
+import { longApproval } from './long-approval.ts';
+import { rejectedApart } from './rejected-apart.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -130,6 +132,8 @@ export const scenarios: readonly Scenario[] = [
   groupApart,
   overtakenApart,
   duplicateApart,
+  rejectedApart,
+  longApproval,
   takeoverKeepsId,
   minorityWorks,
   lostIdentity,

@@ -24,6 +24,7 @@ import { Repeating, type RepeatMix } from './repeating.ts';
 import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
+import { Answering } from './waits.ts';
 
 export interface WorkloadMix {
   /** Mean interval in ms between two new runs, across all clients. */
@@ -118,6 +119,7 @@ export class Workload {
   readonly #groups: Prng;
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
+  readonly #answering: Answering;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
   /**
@@ -150,6 +152,7 @@ export class Workload {
     this.#groups = random.fork('groups');
     this.#checkpoints = random.fork('checkpoints');
     this.#steps = random.fork('steps');
+    this.#answering = new Answering(cluster, random.fork('waits'));
     this.#pausing =
       mix.policies === undefined
         ? undefined
@@ -223,6 +226,7 @@ export class Workload {
     this.#stopped = true;
     this.#pausing?.stop();
     this.#repeating?.stop();
+    this.#answering.stop();
   }
 
   /** Number of acknowledged pauses of runs and of the queue. */
@@ -241,6 +245,7 @@ export class Workload {
    */
   resumeAll(state: CellState, nodes: readonly SimNode[]): void {
     this.#pausing?.resumeAll(state, nodes);
+    this.#answering.answerAll(nodes);
     for (const node of nodes) reuploadBundles(node);
   }
 
@@ -272,11 +277,12 @@ export class Workload {
       policies === undefined
         ? kept
         : withGroup(this.#groups, policies, withPolicies(this.#policies, policies, kept));
+    const whole = this.#repeating?.instead(spec) ?? spec;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),
       key,
-      spec: this.#repeating?.instead(spec) ?? spec,
+      spec: isUpgraded ? this.#answering.withWaits(whole) : whole,
       attempt: 0,
       asked: new Set(),
       answered: false,

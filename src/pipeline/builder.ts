@@ -399,6 +399,13 @@ export interface ModuleDefinition extends PassthroughFields {
    * The name of a function that an embedding program has registered with `createNode({ modules })`.
    */
   readonly call?: string;
+  /**
+   * Waits for an approval, an event or a duration instead of running anything. With only a
+   * `message`, the module waits for approval.
+   */
+  readonly wait?:
+    | 'approval'
+    | { readonly event?: string; readonly duration?: Duration; readonly message?: string };
   readonly needs?: string | readonly string[];
   /** An alias of `needs`. */
   readonly dependsOn?: string | readonly string[];

@@ -52,6 +52,7 @@ import {
 import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 import { deliveryProblem, PROBLEMS_SENT_MAX } from '../records/automation/notifications.ts';
+import { answerFields } from '../records/automation/wait.ts';
 
 export type { AssignItem } from './assign-codec.ts';
 
@@ -159,6 +160,7 @@ const clientRequest = union({
   fire: struct({ ...fireFields, by: added(5, actor) }),
   forgetFiles: struct({ ...forgetFilesFields, write }),
   watcher: struct({ ...watcherFields, write }),
+  answer: struct({ run: count, ...answerFields, write }),
 });
 
 export const workMessage = union({

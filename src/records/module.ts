@@ -27,6 +27,7 @@ import {
   type PassthroughOf,
 } from './shape.ts';
 import { stepsAction } from './steps.ts';
+import { wait } from './automation/wait.ts';
 
 const name = text(limits.NAME_LENGTH_MAX, 1);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
@@ -407,6 +408,8 @@ export const moduleTemplate = struct({
   caches: added(3, list(keyedCache, limits.CACHES_PER_MODULE_MAX)),
   excusedItems,
   cacheHints: added(5, cacheHints),
+  /** Makes the module wait instead of running its action (`core/cell/waits`). */
+  wait: added(5, wait),
 });
 
 export type ModuleAction = Infer<typeof action>;
@@ -440,7 +443,7 @@ export const passthroughFields = Object.entries(moduleTemplate.fields).filter(
 );
 
 export type ModuleSummary = PassthroughFields &
-  Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems'>;
+  Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems' | 'wait'>;
 
 /**
  * The module fields, besides name and dependencies, that are kept after a run has finished. Most
@@ -454,6 +457,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
     condition: added(3, condition),
     continueOnError: added(3, flag),
     excusedItems,
+    wait: added(5, wait),
   },
 };
 

@@ -46,6 +46,7 @@ import type {
 import type { LogEvent, LogOptions } from './api/logs.ts';
 import type { NotificationsApi } from './api/notifications.ts';
 import type { TriggerApi } from './api/triggers.ts';
+import type { AnswerRequest, AnswerResult } from './waits/api.ts';
 
 export type * from './api/cluster.ts';
 export type * from './api/events.ts';
@@ -111,6 +112,11 @@ export interface NodeApi {
   remove(run: string, options: WriteOptions): Promise<RunSummary | Pick<RunSummary, 'runId'>>;
   /** Cancels a run and stops its running modules. */
   cancel(run: string, reason?: string, options?: WriteOptions): Promise<Warned<RunSummary>>;
+  /**
+   * Approves or rejects a module, or sends an event to a run. The first answer counts.
+   * @throws SkeinError WAIT_NOT_FOUND, WAIT_NOT_OPEN or WAIT_ANSWERED
+   */
+  answer?(run: string, request: AnswerRequest, options?: WriteOptions): Promise<AnswerResult>;
   /** Lists all retained runs, newest first. */
   runs(
     options?: ReadOptions & { readonly limit?: number; readonly phase?: RunPhase },

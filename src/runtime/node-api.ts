@@ -69,6 +69,8 @@ import { tablesUnavailable } from './client/tables.ts';
 import { oneByOne } from './client/events/watch.ts';
 import { writeId } from './client/write-ids.ts';
 import { RuntimeTriggerApi } from './triggers/trigger-api.ts';
+import { checkedAnswer } from './waits/answer-request.ts';
+import type { AnswerRequest, AnswerResult, RecordedAnswer } from './waits/api.ts';
 
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
@@ -213,6 +215,31 @@ export class RuntimeNodeApi implements NodeApi {
       )
         throw late;
       return this.#warned(now);
+    });
+  }
+
+  answer(run: string, request: AnswerRequest, options: WriteOptions = {}): Promise<AnswerResult> {
+    return this.#withKey(options, async (key) => {
+      const given = checkedAnswer(request);
+      const { verb, name, values } = given;
+      const operation = [verb, name, ...Object.entries(values).flat()];
+      // A repeated request for `latest` must not answer a newer run.
+      const earlier = (await this.#accepted(options, operation)) ?? [];
+      const found = await this.#resolve(isLatest(run) ? (earlier.at(-1) ?? run) : run, STRONG);
+      const { runId, shortId } = found.summary;
+      const recorded = async (): Promise<RecordedAnswer | null> =>
+        (await this.#read('answer', { run: runId, verb, name }, STRONG)) as RecordedAnswer | null;
+      const changed = earlier.includes(runId) || (await recorded()) === null;
+      const write = writeId(key, operation, runId);
+      await this.#ofRun(found, (number) =>
+        this.#write({ type: 'answer', run: number, ...given, write }),
+      );
+      const first = await recorded();
+      if (first !== null) return { runId, shortId, ...first, changed };
+      throw new SkeinError(
+        'WAIT_NOT_OPEN',
+        `the answer to ${name} of run ${shortId} no longer counts, because the run has changed since`,
+      );
     });
   }
 

@@ -22,6 +22,8 @@ export interface TrackedModule {
   readonly startedAt: number;
   readonly durationMs: number;
   readonly note: string;
+  /** Whether the module waits for an approval, an event or a duration, as `note` describes. */
+  readonly isWaitOpen?: boolean;
   /** The sequence number of the latest event for this module. */
   readonly sequence: number;
 }
@@ -56,6 +58,7 @@ export class RunTracker {
   readonly #modules = new Map<string, TrackedModule>();
   /** The running modules by name, in start order. */
   readonly #running = new Map<string, TrackedModule>();
+  readonly #waits = new Map<string, TrackedModule>();
   readonly #nodes = new Set<string>();
   /**
    * The `foreach` modules whose items are known. A module with at least one item is also added to
@@ -151,6 +154,11 @@ export class RunTracker {
     return [...this.#running.values()];
   }
 
+  /** The modules that wait for an approval, an event or a duration. */
+  get waits(): readonly TrackedModule[] {
+    return [...this.#waits.values()];
+  }
+
   /** The number of nodes that have run a module of this run so far. */
   get nodeCount(): number {
     return this.#nodes.size;
@@ -184,6 +192,7 @@ export class RunTracker {
         startedAt,
         durationMs,
         note,
+        isWaitOpen: event.waitsFor !== undefined,
         sequence,
       },
       at,
@@ -229,6 +238,7 @@ export class RunTracker {
     this.#modules.set(module.name, module);
     if (
       same(module.phase, known.phase) &&
+      (module.isWaitOpen === true) === (known.isWaitOpen === true) &&
       module.attempt === known.attempt &&
       module.fence === known.fence
     )
@@ -237,6 +247,8 @@ export class RunTracker {
     if (shown) this.#count(known.phase, -1);
     if (shown) this.#count(module.phase, 1);
     this.#running.delete(module.name);
+    if (module.isWaitOpen === true) this.#waits.set(module.name, module);
+    else this.#waits.delete(module.name);
     if (shown && isRunning(module.phase)) this.#running.set(module.name, module);
     if (module.node !== '') this.#nodes.add(module.node);
     return { at, before: known.phase, module };

@@ -29,6 +29,7 @@ import { failureBlocks } from '../output/failures.ts';
 import { waitForRun } from './wait.ts';
 import { type ViewFlags, viewPipeline, view } from './runs/view.ts';
 import { addList } from './runs/list.ts';
+import { addAnswers } from './automation/answers.ts';
 
 interface ShowFlags extends WriteFlags {
   readonly output: Format;
@@ -116,6 +117,7 @@ export const addRuns: AddCommand = (program, context) => {
     context,
     'resume',
   );
+  addAnswers(runs, context);
   addResults(runs, context);
   addRerun(runs, context);
   withNode(

@@ -69,6 +69,7 @@ function transitionWords(
   const on = module.node === '' ? '' : ` on ${oneLine(module.node)}`;
   const attempt = module.attempt > 1 ? ` (attempt ${module.attempt})` : '';
   const why = module.note === '' ? '' : `: ${oneLine(module.note)}`;
+  if (module.isWaitOpen === true) return paint('yellow', oneLine(module.note));
   switch (module.phase) {
     case 'claimed':
     case 'running':
@@ -143,6 +144,8 @@ export function liveBlock(
         `  ${paint('cyan', '●')} ${oneLine(module.title)}  ${paint('dim', `${oneLine(module.node)} ${clock(now - module.startedAt)}${moduleProgressText(tracker.progressOf(module.name))}`)}`,
     );
   if (running.length > BLOCK_ROWS_MAX) rows.push(`  … and ${running.length - BLOCK_ROWS_MAX} more`);
+  for (const { title } of tracker.waits.slice(0, BLOCK_ROWS_MAX))
+    rows.push(`  ${paint('yellow', '○')} ${oneLine(title)}  ${paint('dim', 'waiting')}`);
   if (waiting !== '') rows.push(`  ${paint('yellow', `waiting: ${waiting}`)}`);
   return [headerLine(view, tracker, now, paint), ...rows].join('\n');
 }

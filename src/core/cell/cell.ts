@@ -37,6 +37,8 @@ import { fire } from './triggers/fire.ts';
 import { forgetFiles } from './triggers/seen-files.ts';
 import { reportWatcher } from './triggers/watchers.ts';
 import { writeTrigger } from './triggers/write.ts';
+import { advanceWaits } from './answers/advance.ts';
+import { answer } from './answers/answers.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -150,6 +152,8 @@ const refusedWhenMoving: ReadonlySet<Command['type']> = new Set([
   'reuse',
   'invalidate',
   'adopt',
+  'waits',
+  'answer',
   'fire',
 ]);
 
@@ -241,6 +245,10 @@ function applyFounded(
       return forgetFiles(state, command);
     case 'watcher':
       return reportWatcher(state, command);
+    case 'waits':
+      return advanceWaits(state, command);
+    case 'answer':
+      return answer(state, command);
     default:
       return unreachable(command);
   }

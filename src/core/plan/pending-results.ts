@@ -103,6 +103,7 @@ export class PendingResults {
       module.phase === 'waiting' &&
       module.run.waves === null &&
       specOf(module).foreach === undefined &&
+      specOf(module).wait === undefined &&
       followsSuccess(module) &&
       module.waitingOn > 0 &&
       module.waitingOn === this.met.get(module)

@@ -44,6 +44,7 @@ import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
 import { resolveTrigger } from './trigger-context.ts';
+import { withoutExecution } from './waits.ts';
 
 export interface CompileOptions extends FileOptions, GitContextOptions {
   /**
@@ -183,7 +184,7 @@ async function compileWith(
           return withOnlyItems(compiled, module, items.get(module.name), standIns);
         }),
         paths,
-      ).map(withBuiltinTools),
+      ).map((module) => withoutExecution(withBuiltinTools(module))),
     ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),

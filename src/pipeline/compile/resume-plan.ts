@@ -109,7 +109,8 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const successes = then.successes.get(name);
     if (earlier === undefined || successes === undefined) continue;
     const old = then.spec.modules[earlier]!;
-    const forced = overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
+    const forced =
+      module.wait === undefined && overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
     const matched = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
     // An item that can read its index may do other work at another index.
     const keepsPlace = !forced && (seesItsPlace(module) || outputsReadIndex(module));
@@ -203,6 +204,9 @@ function changeOf(
     ...takenParams(module),
     ...Array.from(definition.matchAll(/\bparams\s*\.\s*([\w-]+)/gi), ([, name]) => name!),
   ]);
+  // An answer was given for the run as a whole.
+  if (module.wait !== undefined && changed.size > 0)
+    return 'the parameters or source files have changed';
   const readsAll = /\bparams\s*[[)},]|SKEIN_PARAMS_FILE/i.test(definition);
   // A function receives every value, but only the files that it lists in `inputs`.
   const readsValues = scriptOf(module.action) === undefined;

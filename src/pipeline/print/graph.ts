@@ -67,7 +67,7 @@ function json({ name, modules }: Graph): string {
   const nodes = modules.map((module, position) => ({
     name: module.name,
     wave: waves[position] ?? 0,
-    action: module.action.type,
+    action: module.wait === undefined ? module.action.type : 'wait',
     needs: needNames(modules, module),
     durationMs: module.durationMs,
     effectful: module.effectful,

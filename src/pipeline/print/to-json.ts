@@ -7,6 +7,7 @@ import { withDeferredExpressions } from '../fields/module/deferred-values.ts';
 import { jsonOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
+import { withoutExecutionKeys } from '../fields/module/action/wait.ts';
 
 /**
  * Returns the pipeline as JSON. If a `modules` function generates the modules, call
@@ -23,5 +24,5 @@ export function pipelineToJson(pipeline: Pipeline): Record<string, Json> {
 function moduleToJson(module: PipelineModule, pipeline: Pipeline): Json {
   const json: Record<string, Json> = {};
   for (const field of jsonOrder) Object.assign(json, field.toJson?.(module, pipeline));
-  return withDeferredExpressions(json, module);
+  return withDeferredExpressions(withoutExecutionKeys(json), module);
 }

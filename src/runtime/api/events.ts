@@ -34,6 +34,8 @@ export interface RunEvent {
   readonly note: string;
   /** Whether the event ends an execution that produced log output. */
   readonly printed: boolean;
+  /** Set while the module waits for an approval, an event or a duration. */
+  readonly waitsFor?: 'approval' | 'event' | 'duration';
   /**
    * Set when a `foreach` module has just been expanded: the number of items created. The items
    * (`NAME[0]`, `NAME[1]`, …) are now ready modules of the run. Null for all other events.

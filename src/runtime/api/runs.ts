@@ -223,6 +223,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
     readonly fence: Fence;
     readonly startedAt: number;
   } | null;
+  /** Set while the module waits for an approval, an event or a duration. */
+  readonly waitsFor?: 'approval' | 'event' | 'duration';
 }
 
 /** A run with its modules. */

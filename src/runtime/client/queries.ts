@@ -45,6 +45,7 @@ import { listRuns, moduleView, nodeWork, runSummary, runViewInSlices } from './v
 import { acceptedWrites } from './write-ids.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
 import { fileAdmission, listSeenFiles, watchedTriggers } from '../triggers/watch-queries.ts';
+import { recordedAnswer } from '../waits/views.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -88,6 +89,7 @@ export function* answerInSlices(
       yield* runExplanation(state, run, new Explainer(state, known), known.now ?? 0, slice),
     );
   }
+  if (query === 'answer') return plain(recordedAnswer(state, argument));
   if (query === 'explainModule') return yield* explainModule(state, context, argument, slice);
   if (query === 'explainQueue')
     return plain(yield* queueExplanation(state, new Explainer(state, context()), slice));

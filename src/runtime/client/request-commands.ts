@@ -21,6 +21,7 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
     case 'delete':
     case 'forgetFiles':
     case 'watcher':
+    case 'answer':
     case 'audit':
       return [{ ...request, now }];
     case 'trigger':

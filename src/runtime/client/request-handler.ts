@@ -121,7 +121,8 @@ export class RequestHandler {
     done: (reply: Reply | undefined) => void,
   ): void {
     const leader = this.#hooks.leader();
-    if (leader === undefined) {
+    // A leader that has just restarted may have been replaced, so it takes no answers yet.
+    if (leader === undefined || (request.type === 'answer' && leader.planning.isDelayed)) {
       this.#context.defer(() => done(undefined));
       return;
     }
@@ -214,6 +215,7 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
 
 /** Returns the lowest protocol level that supports this request. */
 export function levelOf(request: ClientRequest): number {
+  if (request.type === 'answer') return TABLES_LEVEL;
   if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
     return TABLES_LEVEL;
   if (request.type === 'rerun' && request.keepFailed === true) return TABLES_LEVEL;

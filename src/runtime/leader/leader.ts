@@ -37,6 +37,7 @@ import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';
 import { nextTime } from '../../core/schedule/cron.ts';
+import { WaitKeeper } from '../waits/wait-keeper.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -64,6 +65,7 @@ export class Leader {
   readonly #rivals: DivergedCells;
   readonly #reuse: Reuse;
   readonly #conditions: Conditions;
+  readonly #waits: WaitKeeper;
   readonly #results: ResultIntake;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
@@ -137,6 +139,9 @@ export class Leader {
       state: () => replica.state,
       propose: (items) => replica.propose({ type: 'decide', now: replica.stamp(), items }),
     });
+    this.#waits = new WaitKeeper((runs) =>
+      replica.propose({ type: 'waits', now: replica.stamp(), runs }),
+    );
     this.#openings = new SessionOpenings({
       context,
       replica,
@@ -160,6 +165,7 @@ export class Leader {
     this.sessions.reset(replica.state, context.now(), (node) => context.isThere(node));
     this.planning.rebuild();
     this.#reuse.rebuild(replica.state);
+    this.#waits.rebuild(replica.state);
     if (!mutant(context.init, 'conditions-left-open')) this.#conditions.rebuild();
     this.#deadlines.rebuild(replica.state, context.now());
     this.#copies.rebuild();
@@ -218,6 +224,7 @@ export class Leader {
     if (events.length === 0) return this.#conditions.onEvents(events);
     for (const event of events) this.#onEvent(event);
     this.#reuse.onEvents(this.#state, events);
+    this.#waits.onEvents(this.#state, events);
     this.#conditions.onEvents(events);
     this.planning.onEvents(events);
   }
@@ -501,6 +508,7 @@ export class Leader {
     if (overdue.length > 0)
       this.#replica.propose({ type: 'release', now: stamp, claims: overdue, reason: 'timeout' });
     this.planning.tick(stamp);
+    if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);
     this.#retirement.tick(now);
     this.#rivals.tick(now);
     this.scheduler.tick();

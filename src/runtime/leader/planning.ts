@@ -59,6 +59,11 @@ export class Planning {
     return this.#init.replica.state;
   }
 
+  /** Whether the leader still waits, after a restart, to learn if it has been replaced. */
+  get isDelayed(): boolean {
+    return !this.#lookAround.isOver;
+  }
+
   rebuild(): void {
     this.#planner.rebuild(this.#state);
   }

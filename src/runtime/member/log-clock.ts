@@ -63,6 +63,11 @@ export class LogClock {
     return Math.floor(this.#clock.wall() + this.#aheadMs);
   }
 
+  /** Whether log time will be corrected when the cell is next idle. */
+  get needsCorrection(): boolean {
+    return this.#asksWall || this.#isAhead;
+  }
+
   wallSet(): void {
     this.#aheadMs = 0;
     this.#asksWall = true;

@@ -38,6 +38,7 @@ import { SnapshotPace } from './snapshot-pace.ts';
 import { establishesCell } from '../storage/inspect.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
+import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -298,7 +299,10 @@ export class Replica {
    */
   stamp(): number {
     const { now, runs, finished, unfinished } = this.state;
-    return this.#logClock.stamp(now, runs.size === finished.size && unfinished.size === 0);
+    const isIdle =
+      runs.size === finished.size ||
+      (this.#logClock.needsCorrection && areAllRunsParked(this.state));
+    return this.#logClock.stamp(now, isIdle && unfinished.size === 0);
   }
 
   /**

@@ -231,6 +231,8 @@ export class RunModel {
     this.sequence = event.sequence;
     if (event.type !== 'module') return event.type === 'run';
     if (event.items !== null) return true;
+    // The run's reason, which says what it waits for, is only in the table.
+    if (event.waitsFor !== undefined) return true;
     const position = this.#index.positionOf(event.module);
     if (position === undefined) return true;
     const phase = event.phase as Phase;

@@ -56,7 +56,7 @@ export function Run({ id }: { id: string }) {
       <div class="run-view">
         <Head run={run} model={model} cleansUp={cleansUp} />
         <Failures model={model} />
-        {run.finishedAt === null && model.counts.ready > 0 ? (
+        {run.finishedAt === null && (model.counts.ready > 0 || run.reason !== '') ? (
           <WaitingReasons run={run.runId} model={model} />
         ) : null}
         <Tabs />

@@ -139,6 +139,8 @@ function compare(
     case 'move':
     case 'rival':
     case 'vouch':
+    case 'waits':
+    case 'answer':
     case 'audit':
     case 'forgetFiles':
     case 'watcher':

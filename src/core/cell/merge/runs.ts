@@ -26,6 +26,8 @@ import { pairs, sameResults, noteModuleRanTwice, takeResults } from './shared-ru
 import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
+import { ancestorsOf } from '../waits/status.ts';
+import { failIfOverruled, overrules } from './waits.ts';
 
 /**
  * Adds a run that this cell does not have.
@@ -86,7 +88,7 @@ export function mergeRun(
   raiseFences(state, other);
   passOnCancel(state, own, other, events);
   const hadSucceeded = own.phase === 'succeeded';
-  const run = other.phase === 'succeeded' && !hadSucceeded ? other : own;
+  const run = other.phase === 'succeeded' && !hadSucceeded && !overrules(own, other) ? other : own;
   if (run === other) replace(state, own, other, events);
   else combine(state, own, other, events);
   if (run.phase === 'succeeded' && !hadSucceeded) settleDuplicates(state, run, events);
@@ -153,6 +155,7 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
     writable.startedAt = other.startedAt;
     if (own.phase === 'queued') writable.phase = 'running';
   }
+  failIfOverruled(state, own, other, events);
   if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
   const gaveWay = isCancelledAsDuplicate(state, other);
   const reason = gaveWay && isPreferred(state, own) ? undefined : cancelledFor(other);
@@ -180,7 +183,9 @@ function keepResults(
   const { modules } = own.spec;
   const same = new Uint8Array(modules.length);
   for (const template of topologicalOrder(modules)) {
-    const sameInputs = modules[template]!.needs.every((need) => same[need] === 1);
+    const { needs, wait } = modules[template]!;
+    const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[template]!)];
+    const sameInputs = inputs.every((need) => same[need] === 1);
     for (const theirs of new Set([...producersOf(other, template), other.modules[template]!])) {
       const result = resultOf(theirs, sameInputs);
       const changed = result === undefined ? undefined : keepResult(state, own, result);

@@ -25,6 +25,7 @@ import {
 } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { takeWait } from './waits.ts';
 
 export function takeResults(
   state: CellState,
@@ -47,6 +48,12 @@ export function takeResults(
   for (const template of order) {
     if (isRunFinal(own.phase)) return;
     const isSettled = settled.has(template);
+    if (own.spec.modules[template]!.wait !== undefined) {
+      const [ours, theirs] = [own.modules[template]!, other.modules[template]!];
+      takeWait(state, ours, theirs, { isSame, isSettled }, events);
+      same.delete(template);
+      continue;
+    }
     if (!isSettled && !own.spec.modules[template]!.needs.every(isSame)) continue;
     if (isSettled && mustRunOwnItems(state, own.modules[template]!, other)) continue;
     if (isSettled) takeItems(state, own.modules[template]!, other, events);

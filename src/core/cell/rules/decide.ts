@@ -3,7 +3,7 @@
  * them itself, because the expression library changes between versions and string comparison
  * depends on the node's Unicode tables. All members therefore take the result from the log.
  */
-import { begin, endModule, maybeEndRun, releaseBehind } from './finish.ts';
+import { begin, dropKeptEvent, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
@@ -47,6 +47,7 @@ function answer(
   const isSound = Number.isInteger(under) && under >= 0 && under <= ALL_STATUSES_MASK;
   if (problem !== '' || !isSound || items.length > FOREACH_ITEMS_MAX) {
     const message = problem === '' ? sentence('conditionInvalid') : problem;
+    dropKeptEvent(state, module);
     setOutcome(state, module, ownFailure('MODULE_CONDITION', message), 0);
     return endModule(state, module, 'failed', message, events);
   }

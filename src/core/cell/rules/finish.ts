@@ -43,7 +43,7 @@ import {
   type RunRecord,
   type Waves,
 } from '../state/state.ts';
-import { summarise } from './summary.ts';
+import { summarise, valuesBytes } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -111,11 +111,19 @@ function closeModule(
   writable.notBefore = 0;
   if (module.earlier.length > 0) writable.earlier = [];
   if (phase !== 'failed') writable.checkpoint = null;
+  if (phase !== 'succeeded') dropKeptEvent(state, module);
   events.push(moduleEvent(state, module));
   if (module.item !== -1) return;
   const { waves, flow } = module.run;
   if (waves !== null) waves.open[waves.of[module.index]!]!--;
   if (flow !== null) flow.statuses[module.index] = statusOfEnded(module, flow);
+}
+
+/** Drops an event that was kept for a `wait` module, which has now ended without it. */
+export function dropKeptEvent(state: CellState, module: ModuleRecord): void {
+  if (module.outcome?.ok !== true || specOf(module).wait === undefined) return;
+  editRun(state, module.run).valuesBytes -= valuesBytes(module.outcome);
+  editModule(state, module).outcome = null;
 }
 
 /**
@@ -263,7 +271,8 @@ export function begin(
     return false;
   }
   if (specOf(module).foreach !== undefined) return expand(state, module, events, itemsUnder);
-  setPhase(state, module, 'ready', '');
+  // A `wait` module is never claimed. The leader opens its wait (`answers/advance.ts`).
+  setPhase(state, module, specOf(module).wait === undefined ? 'ready' : 'waiting', '');
   events.push(moduleEvent(state, module));
   return false;
 }

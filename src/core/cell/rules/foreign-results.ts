@@ -77,6 +77,9 @@ export function keepResult(
   if (mutant(state.hooks, 'foreign-success-dropped')) return undefined;
   const known = moduleFor(run, result);
   if (known?.phase === 'succeeded') return undefined;
+  // An answer belongs to its inputs, and never replaces a rejection or a timeout.
+  if (known !== undefined && specOf(known).wait !== undefined)
+    return result.sameInputs && mayChange(known) ? record(state, run, result) : undefined;
   const template = run.modules[result.template]!;
   if (run.summary || mayChange(known ?? template)) return record(state, run, result);
   const deferred = (editRun(state, run).deferred ??= new Map());

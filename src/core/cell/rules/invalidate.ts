@@ -27,6 +27,7 @@ import {
 import type { CellEvent, Command } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { reopenWave, restPhase } from '../state/waves.ts';
+import { approvalsBehind, isBypassed } from '../waits/ask-again.ts';
 
 export function invalidate(
   state: CellState,
@@ -85,7 +86,23 @@ function invalidateOne(state: CellState, module: ModuleRecord, events: CellEvent
       sentence('lostDependency', { loss, module: moduleName(missing) }),
       events,
     );
-  reopen(state, module, loss, events);
+  const approvals = mutant(state.hooks, 'approval-outlives-inputs') ? [] : approvalsBehind(module);
+  const bypassed = approvals.find((one) => one.phase === 'succeeded' && isBypassed(one, module));
+  if (bypassed !== undefined) {
+    const reason = sentence('lostAfterApproval', { loss, module: moduleName(bypassed) });
+    return failRun(state, run, reason, events);
+  }
+  reopen(state, module, sentence('rebuilding', { loss }), loss, events);
+  const note = sentence('askedAgain', { module: moduleName(module) });
+  for (const approval of approvals) {
+    editModule(state, approval).startedAt = 0;
+    if (approval.phase === 'succeeded') reopen(state, approval, note, loss, events);
+    else {
+      setPhase(state, approval, 'waiting', note);
+      events.push(moduleEvent(state, approval));
+    }
+    if (approval.waitingOn > 0) run.flow?.answers.delete(approval.index);
+  }
 }
 
 /** Describes the lost outputs of a module, and the nodes that stored them. */
@@ -97,7 +114,13 @@ function lostText(state: CellState, module: ModuleRecord): string {
   return sentence(names.length === 1 ? 'outputLostWith' : 'outputsLostWith', values);
 }
 
-function reopen(state: CellState, module: ModuleRecord, loss: string, events: CellEvent[]): void {
+function reopen(
+  state: CellState,
+  module: ModuleRecord,
+  note: string,
+  loss: string,
+  events: CellEvent[],
+): void {
   const { run } = module;
   const totals = editRun(state, run);
   totals.valuesBytes -= valuesBytes(module.outcome);
@@ -138,7 +161,7 @@ function reopen(state: CellState, module: ModuleRecord, loss: string, events: Ce
   if (module.item !== -1) return reopenItem(state, module, loss, events);
   const holdsWaves = run.waves !== null && reopenWave(run.waves, module.index);
   if (run.flow !== null) run.flow.statuses[module.index] = 0;
-  setPhase(state, module, restPhase(module), sentence('rebuilding', { loss }));
+  setPhase(state, module, restPhase(module), note);
   events.push(moduleEvent(state, module));
   holdChildren(state, module, events);
   if (holdsWaves) holdLaterWaves(state, run, events);
@@ -213,6 +236,8 @@ function holdLaterWaves(state: CellState, run: RunRecord, events: CellEvent[]): 
 }
 
 function hold(state: CellState, module: ModuleRecord, note: string, events: CellEvent[]): void {
+  if (module.phase === 'waiting' && module.waitingOn > 0 && specOf(module).wait !== undefined)
+    module.run.flow?.answers.delete(module.index);
   if (module.phase !== 'ready' || restPhase(module) === 'ready') return;
   // The condition must be evaluated again, because the outputs that it reads may change.
   if (module.item === -1) module.run.flow?.answers.delete(module.index);

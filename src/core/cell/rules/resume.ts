@@ -16,6 +16,7 @@ import { inputsHashOfModule } from '../state/inputs.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isOutdated } from './foreign-results.ts';
+import { ancestorsOf } from '../waits/status.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -63,7 +64,18 @@ export function earlierResult(state: CellState, module: ModuleRecord): EarlierRe
   const readsIndex = (spec: ModuleSpec): boolean => seesItsPlace(spec) || outputsReadIndex(spec);
   const isSameWork =
     comparison.hasSameInputs && !isOutdated(source) && !(hasMoved && readsIndex(specOf(module)));
+  // An answer is reused only if none of the dependencies ran again, even with equal outputs.
+  if (specOf(module).wait !== undefined)
+    return isWhole && isSameWork && hasOnlyReusedNeeds(module, before) ? source : undefined;
   return isWhole && (entry.forced || isSameWork) ? source : 'unusable';
+}
+
+function hasOnlyReusedNeeds(module: ModuleRecord, before: RunRecord): boolean {
+  const origins = new Set([before.number, ...before.modules.map(({ reusedFrom }) => reusedFrom)]);
+  origins.delete(0);
+  return [...ancestorsOf(module)]
+    .flatMap((need) => producersOf(module.run, need))
+    .every(({ phase, reusedFrom }) => phase === 'skipped' || origins.has(reusedFrom));
 }
 
 /** Returns the index of the same item in the earlier run, or -1. */

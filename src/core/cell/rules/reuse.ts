@@ -41,7 +41,7 @@ export function takeCached(
  * Ends a module of a resumed run with its earlier result. If that result cannot be reused, an
  * effectful module fails instead of running a second time.
  */
-function takeEarlier(state: CellState, module: ModuleRecord, events: CellEvent[]): boolean {
+export function takeEarlier(state: CellState, module: ModuleRecord, events: CellEvent[]): boolean {
   const source = earlierResult(state, module);
   if (source === undefined) return false;
   // The result gets no cache key, because it may have been made with other source files.

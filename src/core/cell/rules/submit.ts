@@ -28,6 +28,8 @@ import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
 import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent, Command, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { isApproval, openWaitsOf } from '../waits/status.ts';
+import { notifyReplaced } from '../notifications/causes.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -190,11 +192,19 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
   const { concurrency } = run.spec;
   if (concurrency === undefined || run.group === null) return;
   const { group: name, cancelInProgress, queue } = concurrency;
-  const reason = sentence('replaced', { run: run.shortId, group: name });
+  const [holder = run] = run.group.runs;
+  const names = { run: run.shortId, group: name };
+  const approval = cancelInProgress ? undefined : openWaitsOf(holder).find(isApproval);
+  const reason =
+    approval !== undefined
+      ? sentence('replacedBehindApproval', { ...names, holder: holder.shortId })
+      : sentence('replaced', names);
   for (const other of [...run.group.runs].toReversed()) {
     if (other === run) continue;
     const waits = waitsForTurn(state, other);
     const isCancelled = other.flow?.ending?.cancelled === true;
+    if (waits && queue === 'single' && approval !== undefined)
+      notifyReplaced(state, other, approval);
     if (waits ? queue === 'single' : cancelInProgress && !isCancelled)
       cancelRun(state, other, reason, events);
   }

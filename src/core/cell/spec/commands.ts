@@ -38,6 +38,7 @@ import {
   ROW_VALUE_LENGTH_MAX,
 } from './limits.ts';
 import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
+import { answerFields } from '../../../records/automation/wait.ts';
 
 /** The maximum length of a user-supplied reason in a command. The state stores a shorter prefix. */
 const REASON_LENGTH_MAX = 4096;
@@ -360,5 +361,9 @@ export function commandShape(parts: CommandParts) {
     forgetFiles: struct({ now: time, ...forgetFilesFields, write }),
     /** Records why a node cannot watch the directory of a trigger. */
     watcher: struct({ now: time, ...watcherFields, write }),
+    /** Opens the waits of these runs that are due, and ends those whose time has come. */
+    waits: struct({ now: time, runs: values(run, ITEMS_PER_ENTRY_MAX) }),
+    /** Approves or rejects a module, or sends an event to a run. */
+    answer: struct({ now: time, run, ...answerFields, write }),
   });
 }

@@ -5,6 +5,36 @@
  */
 export const cellMutants = [
   {
+    name: 'answer-taken-apart',
+    rule: 'claims: waits',
+    breaks: 'Both sides of a partition take answers and let waits time out.',
+  },
+  {
+    name: 'early-approval-taken',
+    rule: 'claims: waits',
+    breaks: 'An approval that comes before its wait is taken.',
+  },
+  {
+    name: 'early-event-dropped',
+    rule: 'claims: waits',
+    breaks: 'An event that comes before its wait is acknowledged but not kept.',
+  },
+  {
+    name: 'second-answer-accepted',
+    rule: 'claims: waits',
+    breaks: 'An answer that contradicts the first one is acknowledged.',
+  },
+  {
+    name: 'rejection-not-merged',
+    rule: 'claims: waits',
+    breaks: 'A merge ignores a rejection on the other side.',
+  },
+  {
+    name: 'approval-outlives-inputs',
+    rule: 'claims: waits',
+    breaks: 'An approval still counts after its inputs were rebuilt.',
+  },
+  {
     name: 'tombstones-dropped',
     rule: 'merges: tables',
     breaks:

@@ -24,6 +24,8 @@ import { childrenInSlices, orderInSlices, type Children } from './needs.ts';
 import { checkOf, Problem, TextCheck } from './record-check.ts';
 import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts';
 import { kindOf } from '../../../records/actions.ts';
+import { EVENT_NAME } from '../../../records/automation/wait.ts';
+import { WAITS_PER_RUN_MAX } from '../../../records/automation/wait-limits.ts';
 
 /** Checking a module costs 50 `Slice` steps, plus one per 64 characters of text. */
 const MODULE_STEPS = 50;
@@ -128,6 +130,7 @@ class SpecCheck extends TextCheck {
 function contradictionIn(module: ModuleSpec): string {
   const { action, policy, effectful, cache, checkpoint, files } = module;
   const { cacheable, hasFiles } = kindOf(action);
+  if (module.wait !== undefined) return contradictionInWait(module);
   if (cache === true && !cacheable)
     return 'cannot be cached, because the code of a registered function is unknown';
   if (!hasFiles) {
@@ -143,6 +146,13 @@ function contradictionIn(module: ModuleSpec): string {
     return 'has a checkpoint interval that is not a whole number of milliseconds';
   if (files !== undefined && hasNameTwice(files)) return 'names an input or an output twice';
   return policy === undefined ? '' : contradictionOf(policy, effectful);
+}
+
+function contradictionInWait({ wait, foreach, files, cache, effectful }: ModuleSpec): string {
+  if (foreach !== undefined) return 'has `wait`, so it cannot have `foreach` or a matrix';
+  if (files !== undefined || cache === true || effectful)
+    return 'has `wait`, so it cannot have files, be cached or be effectful';
+  return wait?.kind === 'event' && !EVENT_NAME.test(wait.event) ? 'has an invalid event name' : '';
 }
 
 function contradictionOf({ limits, hedgeFactor }: ModulePolicy, effectful: boolean): string {
@@ -208,6 +218,11 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
     names.add(module.name);
     if (slice.spent(MODULE_STEPS + (check.length - before) / TEXT_PER_STEP)) yield undefined;
   }
+  if (spec.modules.filter(({ wait }) => wait !== undefined).length > WAITS_PER_RUN_MAX)
+    throw new Problem(
+      'LIMIT_EXCEEDED',
+      `a run may have at most ${WAITS_PER_RUN_MAX} modules with \`wait\``,
+    );
   const clash = itemNameProblem(spec.modules);
   if (clash !== '') throw new Problem('PIPELINE_INVALID', clash);
   const children = yield* childrenInSlices(spec.modules, slice);

@@ -105,6 +105,10 @@ export const notes = {
   succeededElsewhereOn: {
     stored: 'succeeded on {node} during a partition, while the other side recorded it as {phase}',
   },
+  approved: { stored: 'approved by {by}' },
+  rejected: { stored: 'rejected by {by}' },
+  signalled: { stored: 'event {event} was sent by {by}' },
+  askedAgain: { stored: 'needs approval again because {module} is being rebuilt' },
 } as const;
 
 /** The reasons why a run failed or was cancelled. */
@@ -139,6 +143,15 @@ export const reasons = {
   lostDependency: {
     stored: 'OUTPUT_LOST: {loss}, and {module}, which it needs, was made again and did not succeed',
     shown: 'OUTPUT_LOST: {loss}, and its dependency {module} did not succeed when it ran again',
+  },
+  rejectedElsewhere: {
+    stored: 'MODULE_REJECTED: on the other side of a partition, {module} was {note}',
+  },
+  lostAfterApproval: {
+    stored: 'OUTPUT_LOST: {loss}, and rebuilt outputs would bypass the approval {module}',
+  },
+  replacedBehindApproval: {
+    stored: 'replaced by run {run} of group {group}, while run {holder} waits for approval',
   },
 } as const;
 
@@ -272,4 +285,5 @@ export const errors = {
     stored:
       'its result from run {run} cannot be reused, and it is effectful; name it in `--rerun` to repeat it',
   },
+  rejectedFor: { stored: 'rejected by {by}: {comment}' },
 } as const;

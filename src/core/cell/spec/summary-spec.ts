@@ -55,8 +55,8 @@ function keptDescriptions(
 }
 
 /**
- * Returns a function that selects a module's `if` and `continue-on-error`, so that they can be
- * shown after the run has finished. If the run's conditions total more than
+ * Returns a function that selects a module's `if`, `continue-on-error` and `wait`, so that they
+ * can be shown after the run has finished. If the run's conditions total more than
  * `SUMMARY_TEXT_LENGTH_MAX`, no `if` is kept.
  */
 export function keptConditions({ modules }: RunSpec): (position: number) => ModuleSummary {
@@ -65,12 +65,13 @@ export function keptConditions({ modules }: RunSpec): (position: number) => Modu
     0,
   );
   return (position) => {
-    const { condition, continueOnError, excusedItems } = modules[position]!;
-    if ((condition ?? continueOnError ?? excusedItems) === undefined) return noDescription;
+    const { condition, continueOnError, excusedItems, wait } = modules[position]!;
+    if ((condition ?? continueOnError ?? excusedItems ?? wait) === undefined) return noDescription;
     return {
       ...(condition === undefined || length > SUMMARY_TEXT_LENGTH_MAX ? {} : { condition }),
       ...(continueOnError === true ? { continueOnError } : {}),
       ...(excusedItems === undefined ? {} : { excusedItems }),
+      ...(wait === undefined ? {} : { wait }),
     };
   };
 }

@@ -112,6 +112,7 @@ const features: readonly VersionedFeature[] = [
     name: '`steps`',
     usage: ofModules(({ action }) => (action.type === 'steps' ? true : undefined)),
   },
+  { since: 5, name: '`wait`', usage: ofModules(({ wait }) => wait) },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

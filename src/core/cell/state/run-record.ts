@@ -115,9 +115,9 @@ function firstPhase(module: ModuleSpec): 'ready' | 'waiting' {
   return module.needs.length === 0 && !needsEvaluation(module) ? 'ready' : 'waiting';
 }
 
-/** Whether a module has a list or a condition that must be examined before it can become ready. */
-export function needsEvaluation({ foreach, condition }: ModuleSpec): boolean {
-  return foreach !== undefined || condition !== undefined;
+/** Whether a module has a list, a condition or a wait, and so does not start out ready. */
+export function needsEvaluation({ foreach, condition, wait }: ModuleSpec): boolean {
+  return (foreach ?? condition ?? wait) !== undefined;
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
-import { openNeeds } from './accessors.ts';
+import { openNeeds, specOf } from './accessors.ts';
 import { isUnanswered, judge } from './conditions.ts';
 import { orderInSlices, type Children } from '../spec/needs.ts';
 import type { ModuleRecord, Waves } from './state.ts';
@@ -67,17 +67,18 @@ export function nextWave(waves: Waves): boolean {
 }
 
 /** Whether a module is waiting for a dependency or for its wave. */
-function isHeld(module: ModuleRecord): boolean {
+export function isHeld(module: ModuleRecord): boolean {
   const { waves } = module.run;
   return openNeeds(module) > 0 || (waves !== null && waves.of[module.template]! > waves.current);
 }
 
 /**
  * Returns the phase that an unfinished, unclaimed module should have. It is `waiting` while a
- * dependency, its wave or its condition is pending.
+ * dependency, its wave or its condition is pending, and always for a `wait` module.
  */
 export function restPhase(module: ModuleRecord): 'waiting' | 'ready' {
-  return isHeld(module) || isUnanswered(module) ? 'waiting' : 'ready';
+  const waits = specOf(module).wait !== undefined;
+  return waits || isHeld(module) || isUnanswered(module) ? 'waiting' : 'ready';
 }
 
 /** Whether a module is only waiting for the leader to evaluate its condition. */

@@ -41,11 +41,18 @@ import {
   type PlacementSource,
 } from './placement.ts';
 import type { Reason } from './reason-code.ts';
-import { admissionReasons, fileReasons, memoryReason, waitingReasons } from './reasons.ts';
+import {
+  admissionReasons,
+  fileReasons,
+  memoryReason,
+  waitingReasons,
+  waitReasons,
+} from './reasons.ts';
 import { awaitedService, failedService } from './services.ts';
 import { formatList, nodeName, onNode, formatSpan } from './format.ts';
 import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '../limits.ts';
 import { triedNodes } from '../tried.ts';
+import { openWaitsOf } from '../../cell/waits/status.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -161,6 +168,7 @@ export class Explainer {
     if (isFinal(phase)) return [{ code: 'ended', text: this.#ended(module) }];
     if (phase === 'claimed') return [{ code: 'executing', text: this.#executing(module) }];
     if (phase === 'expanded') return [{ code: 'items', text: itemsText(module) }];
+    if (specOf(module).wait !== undefined) return waitReasons(this.#state, module, this.#now);
     const kept =
       phase === 'waiting'
         ? waitingReasons(this.#state, module, this.#now)
@@ -188,7 +196,7 @@ export class Explainer {
 
   #nodes(module: ModuleRecord): readonly NodeExplanation[] {
     const { phase } = module;
-    if (isFinal(phase) || phase === 'expanded') return [];
+    if (isFinal(phase) || phase === 'expanded' || specOf(module).wait !== undefined) return [];
     if (phase !== 'claimed') {
       const places = openNeeds(module) > 0 ? undefined : inputLocations(module);
       return this.#view(module).stands.map(({ node, nodeId, verdict, text }) => ({
@@ -207,6 +215,13 @@ export class Explainer {
         ? []
         : [{ node: nodeName(this.#state, nodeId), nodeId, verdict: 'executes', text }];
     });
+  }
+
+  /** Explains each open wait of a run as a group of its own. */
+  waits(run: RunRecord): ExplainedGroup[] {
+    return openWaitsOf(run)
+      .slice(0, EXPLAIN_GROUPS_MAX)
+      .map((module) => ({ modules: [moduleName(module)], count: 1, ...this.module(module) }));
   }
 
   /**

@@ -3,6 +3,8 @@
 export type ReasonCode =
   | 'needs'
   | 'barrier'
+  /** The module waits for an approval, an event or a duration. */
+  | 'wait'
   | 'retry'
   | 'queue-paused'
   | 'run-paused'

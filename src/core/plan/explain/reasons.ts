@@ -44,6 +44,8 @@ import {
 } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { queuedBehind } from '../../cell/state/trigger-runs.ts';
+import { isOpen, mayDecide } from '../../cell/waits/status.ts';
+import { runWaitText, waitText } from './waits.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
@@ -53,6 +55,17 @@ export function waitingReasons(state: CellState, module: ModuleRecord, now: numb
     ...groupReason(state, module.run),
     ...pauseReasons(state, module.run, now),
   ];
+}
+
+/** Returns the reasons why a `wait` module has not ended. */
+export function waitReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
+  const apart = mayDecide(state, module.run) ? [] : apartReasons(state, module, now);
+  if (isOpen(module)) return [{ code: 'wait', text: waitText(module) }, ...apart];
+  const held = [...waitingReasons(state, module, now), ...apart];
+  if (held.length > 0) return held;
+  const isFirst = module.run.remade === 0;
+  const text = isFirst ? 'about to start waiting' : 'waiting for its inputs to be rebuilt';
+  return [{ code: 'wait', text }];
 }
 
 /** Returns the reasons why a ready module cannot be claimed. */
@@ -87,6 +100,7 @@ function needsReason(state: CellState, module: ModuleRecord, now: number): Reaso
     .sort((a, b) => rank(a) - rank(b) || a.index - b.index)
     .map((need) => {
       const name = moduleName(need);
+      if (isOpen(need)) return `${name} (${specOf(need).wait!.kind})`;
       if (need.phase === 'expanded') return `${name} (${itemsText(need)})`;
       if (state.awaitingCopies.has(need.fence))
         return `${name} (its artifacts are being replicated)`;
@@ -239,7 +253,10 @@ export function groupReason(state: CellState, run: RunRecord): Reason[] {
     seat === undefined
       ? ''
       : `, which is still stopping on ${nodeName(state, state.sessions.get(seat.session)?.nodeId ?? '')}`;
-  return [{ code: 'group', text: `waiting for ${where}${until}` }];
+  const holder = state.runs.get(ahead.run);
+  const wait = holder === undefined ? '' : runWaitText(holder);
+  const because = wait === '' ? '' : `, in which ${wait}`;
+  return [{ code: 'group', text: `waiting for ${where}${until}${because}` }];
 }
 
 function parallelReason(run: RunRecord): Reason[] {
@@ -258,6 +275,7 @@ function apartReasons(state: CellState, module: ModuleRecord, now: number): Reas
   const isLeft = yieldProblem(state, module.run) !== '';
   const waits =
     waitsWithGroup(state, module.run) ||
+    specOf(module).wait !== undefined ||
     limitsOf(module).some(({ key }) => key === REMOTE_KEY || !isOwnKey(key));
   if (!isLeft && !(waits && hasExclusiveDivergedCell(state))) return [];
   const names = absentNodes(state).map((node) => nodeName(state, node));

@@ -25,11 +25,12 @@ export interface Unplaceable {
  * `EXPLAIN_GROUPS_MAX` groups.
  */
 export function unplaceable(
-  modules: readonly Pick<ModuleSpec, 'requires' | 'action' | 'foreach'>[],
+  modules: readonly Pick<ModuleSpec, 'requires' | 'action' | 'foreach' | 'wait'>[],
   nodes: readonly OfferedNode[],
 ): Unplaceable[] {
   const kinds = new Map<string, { readonly requirement: Requirement; readonly at: number[] }>();
   for (const [position, module] of modules.entries()) {
+    if (module.wait !== undefined) continue;
     for (const requires of requiresOf(module)) {
       const requirement = requirementOf({ action: module.action, requires });
       const kind = kinds.get(requirement.key);

@@ -47,6 +47,7 @@ import { specRoutes } from '../routes/spec.ts';
 import { tableRoutes } from '../routes/tables.ts';
 import { rerunSubmission } from '../routes/run-origin.ts';
 import { submitRoutes, type CheckPipeline } from '../routes/submit.ts';
+import { answerRoutes } from '../automation/answers.ts';
 
 export interface HttpInit extends NodeControls {
   readonly api: NodeApi;
@@ -185,6 +186,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
     }),
   );
   blobRoutes(app, init.blobs);
+  answerRoutes(app, init.api);
   cacheRoutes(app, init.api);
   receiverRoutes(app, init.api);
   hookRoutes(app, init.webhooks);

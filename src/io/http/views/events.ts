@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { ClusterEvent, RunEvent, RunProgress } from '../../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
 import { modulePhase, runPhase } from './runs.ts';
+import { waitKinds } from '../../../records/automation/wait.ts';
 
 export const runEventSchema = z
   .strictObject({
@@ -21,6 +22,10 @@ export const runEventSchema = z
     durationMs: z.number(),
     note: z.string(),
     printed: z.boolean(),
+    waitsFor: z
+      .enum(waitKinds)
+      .exactOptional()
+      .meta({ description: 'Set while the wait of a `wait` module is open' }),
     items: count.nullable().meta({
       description:
         'Number of items that the module has expanded into: NAME[0], NAME[1], …, all ready to run',

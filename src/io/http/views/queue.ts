@@ -50,6 +50,7 @@ const reasonCodes = [
   'holder',
   'soon',
   'no-leader',
+  'wait',
   'items',
   'executing',
   'ended',

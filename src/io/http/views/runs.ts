@@ -19,6 +19,7 @@ import {
   timeText,
   values,
 } from './common.ts';
+import { waitKinds } from '../../../records/automation/wait.ts';
 
 const status = z.enum(['pending', 'running', 'completed', 'failed']);
 export const runPhase = z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']);
@@ -177,6 +178,10 @@ const moduleView = z.strictObject({
     .meta({ description: 'The second execution of a hedged module, running alongside the first' }),
   ...passthroughSchemas,
   ...conditionFieldsShape,
+  waitsFor: z
+    .enum(waitKinds)
+    .exactOptional()
+    .meta({ description: 'Set while the wait of a `wait` module is open' }),
 });
 
 const policy = z.strictObject({

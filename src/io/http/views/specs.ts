@@ -66,7 +66,8 @@ export function presentModuleDefinition(
     runId,
     module: name,
     kind: action.type,
-    command: kindOf(action).describe(action),
+    command:
+      module.wait === undefined ? kindOf(action).describe(action) : `wait: ${module.wait.kind}`,
     variables: Object.entries({ ...spec.env, ...module.env }).map(([variable, written]) => ({
       name: variable,
       written,

@@ -22,6 +22,7 @@ import { requiresField } from './requires.ts';
 import { retryField } from './retry.ts';
 import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
+import { waitField } from './action/wait.ts';
 
 export const moduleFields = [
   nameField,
@@ -50,6 +51,7 @@ export const moduleFields = [
   itemsField,
   declaredField,
   deferredField,
+  waitField,
 ] as const;
 
 export const moduleKeys = keysOf(moduleFields);

@@ -19,7 +19,7 @@ export const timeoutField = defineField({
     timeout: {
       type: types.anyOf(types.duration, zero),
       description: 'The time limit of one attempt. `0` means no limit.',
-      default: '`30m`',
+      default: '`30m`, or no limit with `wait`',
     },
     'timeout-minutes': {
       type: types.anyOf(types.number({ minimum: 0 }), types.expression),
@@ -44,8 +44,9 @@ function checkTimeout(fields: Fields, problems: Problems): number {
     );
   }
   if (node?.kind === 'scalar' && node.value === 0) return 0;
+  const defaultMs = fields.get('wait') === undefined ? DEFAULT_TIMEOUT_MS : 0;
   return (
     fields.duration('timeout', { min: 0, max: TIMEOUT_MS_MAX }) ??
-    (minutes === undefined ? DEFAULT_TIMEOUT_MS : Math.round(minutes * 60_000))
+    (minutes === undefined ? defaultMs : Math.round(minutes * 60_000))
   );
 }

@@ -1,13 +1,16 @@
 /**
  * Selects the cell events that are visible to watchers of runs, and converts them to `RunEvent`.
  */
-import { moduleName } from '../../../core/cell/state/accessors.ts';
+import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { titleField } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, RunPhase } from '../../../core/cell/spec/types.ts';
 import { shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
 import type { RunEvent } from '../../api.ts';
 import { nodeName, shownPhase } from '../views/views.ts';
+import { isOpen } from '../../../core/cell/waits/status.ts';
+import { waitText } from '../../../core/plan/explain/waits.ts';
+import { waitsForField } from '../../waits/views.ts';
 
 type EventOfRun = Extract<
   CellEvent,
@@ -127,6 +130,9 @@ function saidOfModule(
     durationMs: outcome?.durationMs ?? 0,
     note: shownNote(event.note),
     printed: outcome !== undefined && (outcome.tail !== '' || outcome.log !== undefined),
+    ...(event.phase === 'waiting' &&
+      record !== undefined &&
+      isOpen(record) && { note: waitText(record), ...waitsForField(record) }),
   };
 }
 
@@ -135,7 +141,7 @@ export function* eventsOf(run: RunRecord): Generator<VisibleEvent> {
   const base = { runId: run.runId, run: run.number };
   yield { type: 'runSubmitted', ...base, at: run.submittedAt };
   for (const module of run.modules) {
-    if (module.phase === 'waiting') continue;
+    if (module.phase === 'waiting' && specOf(module).wait === undefined) continue;
     const expansion = run.expansions.get(module.index);
     if (expansion !== undefined)
       yield {

@@ -19,6 +19,8 @@ import { pauseReasons } from '../../../core/plan/explain/reasons.ts';
 import { formatSpan } from '../../../core/plan/explain/format.ts';
 import type { ModuleExplanation, NodeView, RunExplanation } from '../../api.ts';
 import { shownPhase } from './views.ts';
+import { openWaitsOf } from '../../../core/cell/waits/status.ts';
+import { runWaitText } from '../../../core/plan/explain/waits.ts';
 
 export function moduleExplanation(module: ModuleRecord, explainer: Explainer): ModuleExplanation {
   const { run, phase } = module;
@@ -48,7 +50,8 @@ export function* runExplanation(
       summary: `the run has ${phase === 'cancelled' ? 'been cancelled' : phase}`,
       groups: [],
     };
-  const counts = `${countOf(run, 'claimed')} running, ${countOf(run, 'ready')} ready, ${countOf(run, 'waiting')} waiting for dependencies`;
+  const waits = openWaitsOf(run).length;
+  const counts = `${countOf(run, 'claimed')} running, ${countOf(run, 'ready')} ready, ${countOf(run, 'waiting') - waits} waiting for dependencies`;
   const taken = run.unconfirmed.size;
   const files =
     taken === 0
@@ -58,10 +61,12 @@ export function* runExplanation(
         ];
   const summary = [
     counts,
+    ...(waits === 0 ? [] : [runWaitText(run)]),
     ...files,
     ...pauseReasons(state, run, Math.max(now, state.now)).map(({ text }) => text),
   ].join('; ');
-  return { runId, shortId, phase, summary, groups: yield* explainer.run(run, slice) };
+  const groups = [...(yield* explainer.run(run, slice)), ...explainer.waits(run)];
+  return { runId, shortId, phase, summary, groups };
 }
 
 /**
@@ -73,7 +78,7 @@ export function withGossip<
 >(explained: E, members: readonly NodeView[]): E {
   if (
     explained.reasons.some(
-      ({ code }) => code === 'executing' || code === 'items' || code === 'ended',
+      ({ code }) => code === 'executing' || code === 'items' || code === 'ended' || code === 'wait',
     )
   )
     return explained;

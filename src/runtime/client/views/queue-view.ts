@@ -25,6 +25,7 @@ import {
   RUNS_IN_QUEUE_SHOWN_MAX,
 } from '../../limits.ts';
 import { nodeName, shownCount } from './views.ts';
+import { runWaitText } from '../../../core/plan/explain/waits.ts';
 
 /**
  * Returns the queue summary.
@@ -35,12 +36,11 @@ export function queueView(state: CellState, now: number): QueueView {
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
     runs.reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
-  const waitingRuns = runs.flatMap((run): WaitingRun[] =>
-    groupReason(state, run).map(({ text }) => {
-      const { runId, shortId, spec } = run;
-      return { runId, shortId, name: spec.name, waits: text };
-    }),
-  );
+  const waitingRuns = runs.flatMap((run): WaitingRun[] => {
+    const { runId, shortId, spec } = run;
+    const waits = groupReason(state, run)[0]?.text ?? runWaitText(run);
+    return waits === '' ? [] : [{ runId, shortId, name: spec.name, waits }];
+  });
   return {
     paused: state.queuePaused,
     runs: runs.length,

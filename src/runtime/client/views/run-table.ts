@@ -18,6 +18,7 @@ import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
 import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
+import { waitOf } from '../../../core/cell/waits/status.ts';
 
 /** The number of failures included with their log tails. The rest can be requested individually. */
 const FAILURES_SHOWN_MAX = 50;
@@ -80,7 +81,8 @@ export function* runTable(
     columns.phase.push(shownPhase(module.phase, module));
     columns.node.push(nodeOf(module.nodeId));
     columns.attempt.push(module.attempt);
-    const { claimedAt } = countingTimes(module);
+    // A `wait` module has a start time, but no execution to draw.
+    const claimedAt = waitOf(module) === undefined ? countingTimes(module).claimedAt : 0;
     columns.startedAfterMs.push(claimedAt === 0 ? -1 : Math.max(0, claimedAt - run.submittedAt));
     columns.durationMs.push(outcome?.durationMs ?? 0);
     columns.readyAfterMs.push(

@@ -31,6 +31,8 @@ import type {
   Status,
 } from '../../api.ts';
 import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
+import { runWaitText } from '../../../core/plan/explain/waits.ts';
+import { waitsForField } from '../../waits/views.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -130,11 +132,11 @@ function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'conc
   return { concurrency: { group: concurrency.group, waitsFor } };
 }
 
-/** Returns why the run did not succeed, why it is cleaning up, or which run it is waiting for. */
+/** Returns why the run did not succeed, why it is cleaning up, or what it is waiting for. */
 function reasonOf(state: CellState, run: RunRecord): string {
   const ending = run.flow?.ending ?? null;
   if (ending !== null) return `${shownReason(ending.reason)}; cleaning up`;
-  return groupReason(state, run)[0]?.text ?? shownReason(run.reason);
+  return groupReason(state, run)[0]?.text ?? (runWaitText(run) || shownReason(run.reason));
 }
 
 export function nodeName(state: CellState, node: NodeId | ''): string {
@@ -256,6 +258,7 @@ export function moduleView(
     copy: hedgeView(state, module),
     ...passthroughFieldsOf(spec),
     ...conditionFieldsOf(spec, isExcused(module)),
+    ...waitsForField(module),
   };
 }
 

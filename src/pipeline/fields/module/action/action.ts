@@ -176,6 +176,8 @@ const functionPattern = /^[A-Za-z_$][A-Za-z0-9_$.:/-]*$/;
 const exportPattern = /^[A-Za-z_$][A-Za-z0-9_$]*$/;
 
 const NO_ACTION: PipelineAction = { type: 'run', command: 'true' };
+/** The placeholder action of a module with `wait`, which is never assigned to a node. */
+const NEVER_RUN: PipelineAction = { type: 'run', command: 'false' };
 
 function checkAction(
   fields: Fields,
@@ -186,6 +188,7 @@ function checkAction(
   const where = fields.where;
   const given = ['run', 'steps', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
   const [key, second] = given;
+  if (fields.get('wait') !== undefined) return { action: NEVER_RUN, actionSpan: keySpan };
   if (key === undefined) {
     problems.add(keySpan, `${where} has nothing to run`, {
       allowed: '`run`, `steps`, `uses` or `call`',

@@ -1,0 +1,132 @@
+/**
+ * Queries about `wait` modules. Such a module is never ready or claimed. It keeps the phase
+ * `waiting` until it ends, and its wait is *open* from the time in `startedAt`. An event that
+ * arrives earlier is kept as the module's outcome.
+ */
+import type { Wait } from '../../../records/automation/wait.ts';
+import { mutant } from '../../lib/mutants.ts';
+import type { RunSpec } from '../spec/types.ts';
+import { specOf } from '../state/accessors.ts';
+import { queueIsPaused } from '../state/admission.ts';
+import { judge } from '../state/conditions.ts';
+import { aheadOf } from '../state/groups.ts';
+import {
+  hasExclusiveDivergedCell,
+  waitsWithGroup,
+  yieldProblem,
+} from '../state/remote-executions.ts';
+import {
+  countOf,
+  isFinal,
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
+import { isHeld } from '../state/waves.ts';
+
+const positionsBySpec = new WeakMap<RunSpec, readonly number[]>();
+
+/** Returns the `wait` modules of a run. */
+export function waitsOf({ spec, modules }: RunRecord): ModuleRecord[] {
+  let positions = positionsBySpec.get(spec);
+  if (positions === undefined) {
+    const found: number[] = [];
+    for (const [at, { wait }] of spec.modules.entries()) if (wait !== undefined) found.push(at);
+    positionsBySpec.set(spec, (positions = found));
+  }
+  return positions.map((at) => modules[at]!);
+}
+
+export function waitOf(module: ModuleRecord): Wait | undefined {
+  return specOf(module).wait;
+}
+
+export function isApproval(module: ModuleRecord): boolean {
+  return waitOf(module)?.kind === 'approval';
+}
+
+export function isRejected({ phase, outcome }: ModuleRecord): boolean {
+  return phase === 'failed' && outcome?.error?.code === 'MODULE_REJECTED';
+}
+
+/** Returns the positions of a module's direct and indirect dependencies. */
+export function ancestorsOf({ run, index }: ModuleRecord): ReadonlySet<number> {
+  const { modules } = run.spec;
+  const found = new Set(modules[index]!.needs);
+  for (const at of found) for (const need of modules[at]!.needs) found.add(need);
+  return found;
+}
+
+/** Whether a `wait` module is past its dependencies, its wave and its condition. */
+export function isReached(module: ModuleRecord): boolean {
+  const { run, phase } = module;
+  if (phase !== 'waiting' || isHeld(module) || judge(module) !== 'run') return false;
+  if (run.remade === 0 || module.startedAt !== 0 || !isApproval(module)) return true;
+  // An indirect dependency may be running again although the direct ones have ended.
+  return [...ancestorsOf(module)].every((at) => isFinal(run.modules[at]!.phase));
+}
+
+export function isOpen(module: ModuleRecord): boolean {
+  return module.startedAt !== 0 && waitOf(module) !== undefined && isReached(module);
+}
+
+export function openWaitsOf(run: RunRecord): ModuleRecord[] {
+  return isRunFinal(run.phase) ? [] : waitsOf(run).filter(isOpen);
+}
+
+/** Whether a wait may open. It is held back by whatever keeps its whole run from starting modules. */
+export function mayOpen(state: CellState, module: ModuleRecord): boolean {
+  const { run } = module;
+  return (
+    module.startedAt === 0 &&
+    isReached(module) &&
+    !queueIsPaused(state) &&
+    run.paused === null &&
+    aheadOf(state, run) === undefined &&
+    !waitsWithGroup(state, run) &&
+    yieldProblem(state, run) === ''
+  );
+}
+
+/**
+ * Whether this cell may end a run's waits. The rule is that of effectful modules, so at most one
+ * side of a partition does.
+ */
+export function mayDecide(state: CellState, run: RunRecord): boolean {
+  if (!run.shared || mutant(state.hooks, 'answer-taken-apart')) return true;
+  return yieldProblem(state, run) === '' && !hasExclusiveDivergedCell(state);
+}
+
+/** Returns the log time at which an open wait elapses, or Infinity. */
+export function elapsesAt(module: ModuleRecord): number {
+  const { kind, durationMs } = waitOf(module)!;
+  return kind === 'duration' ? module.startedAt + durationMs : Infinity;
+}
+
+/** Returns the log time at which an open wait times out, or Infinity. */
+export function timesOutAt(module: ModuleRecord): number {
+  const { timeoutMs } = specOf(module);
+  return timeoutMs === 0 ? Infinity : module.startedAt + timeoutMs;
+}
+
+/** Returns the log time at which an open wait ends without a further answer, or Infinity. */
+export function endsAt(module: ModuleRecord): number {
+  return module.outcome === null ? Math.min(elapsesAt(module), timesOutAt(module)) : 0;
+}
+
+/** Whether every live run only waits for answers without a time limit, so no timer is running. */
+export function areAllRunsParked(state: CellState): boolean {
+  for (const { claims } of state.sessions.values()) if (claims.size > 0) return false;
+  for (const run of state.runs.values()) {
+    if (isRunFinal(run.phase)) continue;
+    const waits = waitsOf(run).filter(({ phase, startedAt }) => !isFinal(phase) && startedAt !== 0);
+    const isQueued = run.startedAt === 0 && aheadOf(state, run) !== undefined;
+    const isParked =
+      countOf(run, 'ready') === 0 &&
+      waits.length > 0 &&
+      waits.every((module) => endsAt(module) === Infinity);
+    if (!isParked && !isQueued) return false;
+  }
+  return true;
+}

@@ -1,0 +1,38 @@
+/** Declares what a `wait` module waits for, and the answers that end such a wait. */
+import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
+import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
+import { choice, struct, text, textMap, whole, type Infer } from '../shape.ts';
+import {
+  ANSWER_VALUE_LENGTH_MAX,
+  ANSWER_VALUES_MAX,
+  WAIT_MESSAGE_LENGTH_MAX,
+} from './wait-limits.ts';
+
+/** Matches the name of an event. It is safe in URLs and shell commands. */
+export const EVENT_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,99}$/;
+
+export const waitKinds = ['approval', 'event', 'duration'] as const;
+export type WaitKind = (typeof waitKinds)[number];
+
+export const wait = struct({
+  kind: choice(...waitKinds),
+  /** The name of the event, or '' for the other kinds. */
+  event: text(NAME_LENGTH_MAX),
+  /** The time to wait, or 0 for the other kinds. */
+  durationMs: whole(0, DURATION_MS_MAX),
+  /** The text that is shown while the module waits, or ''. */
+  message: text(WAIT_MESSAGE_LENGTH_MAX),
+});
+export type Wait = Infer<typeof wait>;
+
+/** The fields of an answer, which the client request and the log command share. */
+export const answerFields = {
+  verb: choice('approve', 'reject', 'signal'),
+  /** The name of the module, or for `signal` the name of the event. */
+  name: text(NAME_LENGTH_MAX),
+  /** The values of an event, or the `comment` of an approval or a rejection. */
+  values: textMap(text(ANSWER_VALUE_LENGTH_MAX), ANSWER_VALUES_MAX),
+  /** The name of the actor who answered. */
+  by: text(AUDIT_TEXT_LENGTH_MAX),
+};
+export type Answer = Infer<ReturnType<typeof struct<typeof answerFields>>>;

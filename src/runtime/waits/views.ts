@@ -1,0 +1,30 @@
+/** Builds the API's views of waits and of their answers. */
+import type { Json } from '../../core/cell/spec/types.ts';
+import { findRun } from '../../core/cell/state/accessors.ts';
+import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
+import { addressedBy, isAnswered } from '../../core/cell/answers/answers.ts';
+import { isOpen, isRejected, waitOf } from '../../core/cell/waits/status.ts';
+import type { Answer, WaitKind } from '../../records/automation/wait.ts';
+import type { RecordedAnswer } from './api.ts';
+
+/** Returns the field `waitsFor`, which a module has only while its wait is open. */
+export function waitsForField(module: ModuleRecord): { readonly waitsFor?: WaitKind } {
+  return isOpen(module) ? { waitsFor: waitOf(module)!.kind } : {};
+}
+
+/** Answers the `answer` query with the recorded answer, or null if there is none. */
+export function recordedAnswer(state: CellState, argument: Json): RecordedAnswer | null {
+  const target = (argument ?? {}) as Pick<Answer, 'verb' | 'name'> & { readonly run?: Json };
+  const run = typeof target.run === 'string' ? findRun(state, target.run) : undefined;
+  const answered = run === undefined ? [] : addressedBy(run, target).filter(isAnswered);
+  const [first] = answered;
+  if (first === undefined) return null;
+  const { answer: _answer, by = '', at = '', ...values } = first.outcome!.values;
+  return {
+    answer: target.verb === 'signal' ? 'received' : isRejected(first) ? 'rejected' : 'approved',
+    by: by as string,
+    at: at as string,
+    values: values as Record<string, string>,
+    isKept: answered.every(({ phase }) => phase === 'waiting'),
+  };
+}
