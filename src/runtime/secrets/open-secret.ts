@@ -1,25 +1,14 @@
 /** Decrypts secrets on the node that uses them. */
 import { describeUnusable, type SealedSecret } from '../../core/cell/secrets/lookup.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Sealer } from '../../ports/sealer.ts';
+import type { SecretsHost } from './host.ts';
 import { keyIdOf, openText } from './sealed-text.ts';
 
 export interface OpenedSecret {
   readonly value: string;
   /** The values that lost in a merge. They are never used, but they are masked. */
   readonly conflicts: readonly string[];
-}
-
-/** The parts of `NodeRuntime` that reading a secret needs. */
-interface Reader {
-  readonly context: { readonly ports: { readonly sealer: Sealer } };
-  read(
-    query: string,
-    argument: Json,
-    strong: boolean,
-    done: (error: SkeinError | undefined, value?: Json) => void,
-  ): void;
 }
 
 /** Returns the error SECRET_UNAVAILABLE if the secret is missing, ambiguous or unreadable. */
@@ -42,7 +31,7 @@ export function openSecret(sealer: Sealer, secret: SealedSecret): OpenedSecret |
  * @param strong Whether the read must see every write that has completed.
  */
 export function readSecret(
-  runtime: Reader,
+  runtime: Pick<SecretsHost, 'context' | 'read'>,
   name: string,
   strong: boolean,
   done: (result: OpenedSecret | SkeinError) => void,

@@ -1,6 +1,12 @@
 /** Finds secrets in a cell's state, where their values are encrypted. */
-import type { CellState } from '../state/state.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { specOf } from '../state/accessors.ts';
+import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { decodeValue } from '../tables/values.ts';
+
+/** The number of missing secrets that a refusal names. */
+const NAMED_MAX = 10;
 
 export interface SealedSecret {
   readonly name: string;
@@ -20,9 +26,46 @@ export function sealedSecret(state: CellState, name: string): SealedSecret {
   return { name, count: rows.length, sealed };
 }
 
+/**
+ * Identifies the writes that set the current values of these secrets. It reveals nothing about the
+ * values, and stays the same when they are resealed.
+ */
+export function secretsVersion(state: CellState, names: readonly string[]): string {
+  const hasher = new Hasher();
+  for (const name of names) {
+    const rows = state.tables.secrets.rows.get(name) ?? [];
+    hasher.word(rows.length);
+    for (const { id, versions } of rows) hasher.text(id).text(versions[0].id);
+  }
+  return hasher.hex();
+}
+
 /** Says why a name with a count other than 1 cannot be used, and how to correct that. */
 export function describeUnusable({ name, count }: Pick<SealedSecret, 'name' | 'count'>): string {
   return count === 0
     ? `the secret ${name} does not exist; create it with \`skein secret set ${name}\``
     : `${count} secrets are named ${name} since a merge; replace them with \`skein secret set ${name}\`, or see \`skein secret list\``;
+}
+
+/**
+ * Returns why a new run must be refused because of its secrets, or undefined. Modules that cannot
+ * run do not count: those whose result is reused, and those whose `if` is already false.
+ */
+export function secretsProblem(state: CellState, run: RunRecord): string | undefined {
+  if (mutant(state.hooks, 'missing-secret-accepted')) return undefined;
+  const unusable = new Map<string, { readonly module: string; readonly count: number }>();
+  for (const record of run.modules) {
+    const { name: module, secrets, condition } = specOf(record);
+    if (secrets === undefined || isFinal(record.phase) || condition?.under === 0) continue;
+    for (const name of secrets) {
+      const count = state.tables.secrets.rows.get(name)?.length ?? 0;
+      if (count !== 1 && !unusable.has(name)) unusable.set(name, { module, count });
+    }
+  }
+  const [first, ...others] = unusable;
+  if (first === undefined) return undefined;
+  const [name, { module, count }] = first;
+  const more = others.slice(0, NAMED_MAX).map(([other]) => other);
+  const also = more.length === 0 ? '' : `. Also unavailable: ${more.join(', ')}`;
+  return `module "${module}": ${describeUnusable({ name, count })}${also}`;
 }

@@ -1,0 +1,105 @@
+/** Sets, lists and removes secrets through any node. A value is encrypted before it leaves the node. */
+import type { Json } from '../../core/cell/spec/types.ts';
+import { encodeValue } from '../../core/cell/tables/values.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { WriteRequest } from '../../protocol/messages.ts';
+import { checkSecretName, checkSecretValue } from '../../records/automation/secret.ts';
+import { writeId } from '../client/write-ids.ts';
+import type { SecretsHost } from './host.ts';
+import { secretsUnavailable, type SecretView } from './list-secrets.ts';
+import { readSecret, type OpenedSecret } from './open-secret.ts';
+import { sealText } from './sealed-text.ts';
+
+export class ClusterSecrets {
+  readonly #host: SecretsHost;
+
+  constructor(host: SecretsHost) {
+    this.#host = host;
+  }
+
+  /** Whether this node has the cluster key with this fingerprint. */
+  hasKey(keyId: string): boolean {
+    const { sealer } = this.#host.context.ports;
+    return sealer.keyId() === keyId || sealer.earlierKeyIds().includes(keyId);
+  }
+
+  /** Without a quorum, this reads the node's last state. */
+  list(): Promise<SecretView[]> {
+    return this.#read('secrets', null, this.#host.hasQuorum);
+  }
+
+  /**
+   * Creates a secret or replaces its value. This also resolves its conflicts, and removes any other
+   * secrets that a merge left under the name.
+   * @param requestKey Repeating a request with the same key succeeds and changes nothing.
+   */
+  async set(name: string, value: string, by: string, requestKey: string): Promise<void> {
+    checkSecretName(name);
+    checkSecretValue(value);
+    const { sealer, clock } = this.#host.context.ports;
+    const write = writeId(requestKey, ['setSecret', name]);
+    const [first, ...others] = await this.#read<SecretView>('secrets', name, true);
+    const isRepeated = await this.#wasAccepted(write);
+    const place = { table: 'secrets', key: name } as const;
+    const fields = { sealed: sealText(sealer, place, value), by, at: Math.round(clock.wall()) };
+    const row = others.length === 0 ? '' : first!.id;
+    await this.#write({ type: 'put', ...place, row, value: encodeValue('secrets', fields), write });
+    if (!isRepeated) {
+      for (const { id } of others) await this.#write({ type: 'delete', ...place, row: id });
+      return;
+    }
+    const stored = await new Promise<OpenedSecret | SkeinError>((resolve) =>
+      readSecret(this.#host, name, true, resolve),
+    );
+    if (isSkeinError(stored) && stored.code !== 'SECRET_UNAVAILABLE') throw stored;
+    if (isSkeinError(stored) || stored.value !== value)
+      throw new SkeinError(
+        'REQUEST_KEY_USED',
+        `this request key has already set ${name}, which does not have the given value now`,
+      );
+  }
+
+  /**
+   * Removes all secrets with a name, or only the one with the ID `id`.
+   * @param requestKey Repeating a request with the same key succeeds and changes nothing.
+   */
+  async remove(name: string, id: string, requestKey: string): Promise<void> {
+    checkSecretName(name);
+    const write = writeId(requestKey, ['removeSecret', name, id]);
+    const found = await this.#read<SecretView>('secrets', name, true);
+    if (found.some((secret) => id === '' || secret.id === id))
+      return this.#write({ type: 'delete', table: 'secrets', key: name, row: id, write });
+    if (await this.#wasAccepted(write)) return;
+    throw new SkeinError(
+      'SECRET_UNAVAILABLE',
+      `no secret is named ${name}${id === '' ? '' : ` and has the ID ${id}`}`,
+      { status: 404 },
+    );
+  }
+
+  async #wasAccepted(write: string): Promise<boolean> {
+    return (await this.#read<string>('acceptedWrites', write, true)).length > 0;
+  }
+
+  #read<Item>(query: string, argument: Json, strong: boolean): Promise<Item[]> {
+    return new Promise((resolve, reject) =>
+      this.#host.read(query, argument, strong, (error, value) => {
+        if (error === undefined) return resolve(value as unknown as Item[]);
+        // An older leader does not know the query.
+        const isOld = error.code === 'REQUEST_INVALID' || error.code === 'VERSION_MISMATCH';
+        reject(isOld ? secretsUnavailable() : error);
+      }),
+    );
+  }
+
+  #write(request: WriteRequest): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#host.write(request, (error) => {
+        if (error === undefined) return resolve();
+        if (error.code !== 'LIMIT_EXCEEDED') return reject(error);
+        const hint = 'Remove a secret with `skein secret rm NAME`.';
+        reject(new SkeinError(error.code, error.message, { hint, status: 409 }));
+      }),
+    );
+  }
+}
