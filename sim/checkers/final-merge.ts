@@ -11,6 +11,7 @@ import type { Cluster } from '../cluster.ts';
 import { healNodes } from '../runner/core-heal.ts';
 import { isFormed } from '../runner/formation.ts';
 import { CANCEL_REASON } from '../history/sim-client.ts';
+import { demandResealed } from '../workload/secrets.ts';
 import type { Workload } from '../workload/workload.ts';
 import { LivenessChecker } from './liveness.ts';
 import { demandRepair } from './repair.ts';
@@ -49,6 +50,8 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   }
   const { cell, state: merged } = cluster.leader()!.replica!;
   cluster.checkers.tables.finish(merged);
+  cluster.checkers.secrets.finish(merged);
+  demandResealed(cluster);
   new LivenessChecker(cluster, { cell, nodes, broken: new Map() }, workload).check();
   if (!cluster.runUntil(() => workload.waiting().length === 0, TOLD_MS, 100))
     cluster.report(

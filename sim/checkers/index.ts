@@ -33,6 +33,7 @@ import { ReadChecker } from './reads.ts';
 import { RequestChecker } from './requests.ts';
 import { RetryChecker } from './retries.ts';
 import { ReservationChecker } from './reservations.ts';
+import { SecretChecker } from './secrets.ts';
 import { StabilityChecker } from './stability.ts';
 import { StateChecker } from './state.ts';
 import { SyncChecker } from './sync.ts';
@@ -70,6 +71,7 @@ export class Checkers {
   readonly merges: MergeChecker;
   readonly notifications: NotificationChecker;
   readonly tables: TableChecker;
+  readonly secrets: SecretChecker;
   /**
    * The checkers that implement each hook. Precomputed because most hooks fire often and few
    * checkers use them.
@@ -148,6 +150,8 @@ export class Checkers {
       this.timing,
       this.ages,
     ];
+    this.secrets = new SecretChecker(report, ledger);
+    this.#all.push(this.secrets);
     this.#calls = callsOf(this.#all);
   }
 

@@ -21,6 +21,7 @@ import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
 import { resumeApart } from '../scenarios/resume-apart.ts';
 import { notifiedAgain } from '../scenarios/notified-again.ts';
 import { notifiedApart } from '../scenarios/notified-apart.ts';
+import { secretsApart } from '../scenarios/secrets-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
@@ -81,6 +82,7 @@ export const cellDrills = {
   oneNumberTwice,
   eitherOfTwo,
   resumeApart,
+  secretsApart,
   rowsWithoutRuns,
   schedulesApart,
   offlineListed,

@@ -30,6 +30,7 @@ import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
 import { notifiedAgain } from './notified-again.ts';
 import { notifiedApart } from './notified-apart.ts';
+import { secretsApart } from './secrets-apart.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
@@ -121,6 +122,7 @@ export const scenarios: readonly Scenario[] = [
   replacedInTurn,
   twoApart,
   resumeApart,
+  secretsApart,
   resumeAfterFailure,
   rowsWithoutRuns,
   schedulesApart,

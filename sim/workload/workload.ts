@@ -21,6 +21,7 @@ import { drawPipeline, type PipelineMix } from './pipelines.ts';
 import { Pausing } from './pausing.ts';
 import { withGroup, withPolicies, type PolicyMix } from './policies.ts';
 import { Repeating, type RepeatMix } from './repeating.ts';
+import { Secrets, type SecretMix } from './secrets.ts';
 import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -52,6 +53,8 @@ export interface WorkloadMix {
    * @default none
    */
   readonly repeats?: RepeatMix;
+  /** Secrets and key rotations. @default none */
+  readonly secrets?: SecretMix;
 }
 
 export interface ClientActivityMix {
@@ -120,6 +123,7 @@ export class Workload {
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
   readonly #answering: Answering;
+  readonly #secrets: Secrets | undefined;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
   /**
@@ -153,6 +157,7 @@ export class Workload {
     this.#checkpoints = random.fork('checkpoints');
     this.#steps = random.fork('steps');
     this.#answering = new Answering(cluster, random.fork('waits'));
+    this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
       mix.policies === undefined
         ? undefined
@@ -183,6 +188,7 @@ export class Workload {
 
   start(): void {
     this.#next();
+    this.#secrets?.start();
     this.#pausing?.start();
     this.#repeating?.start(this.#clients, this.#known, () => this.#newKey());
     if (this.#mix.curiosity !== undefined) this.#look(this.#mix.curiosity);
@@ -224,6 +230,7 @@ export class Workload {
   /** Stops submitting new runs. Unanswered requests are still retried until they are answered. */
   stop(): void {
     this.#stopped = true;
+    this.#secrets?.stop();
     this.#pausing?.stop();
     this.#repeating?.stop();
     this.#answering.stop();
@@ -277,7 +284,8 @@ export class Workload {
       policies === undefined
         ? kept
         : withGroup(this.#groups, policies, withPolicies(this.#policies, policies, kept));
-    const whole = this.#repeating?.instead(spec) ?? spec;
+    const named = this.#secrets?.name(spec) ?? spec;
+    const whole = this.#repeating?.instead(named) ?? named;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),

@@ -6,6 +6,7 @@ import { VERSION } from '../version.ts';
 import { addAudit } from './commands/access/audit.ts';
 import { addTrigger } from './commands/automation/trigger.ts';
 import { addToken } from './commands/access/token.ts';
+import { addSecret } from './commands/automation/secret.ts';
 import { addNotify } from './commands/automation/notify.ts';
 import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
@@ -118,7 +119,7 @@ const commandGroups: Readonly<
   ],
   'Cluster commands': [addInvite, addJoin, addNode, addKey, addCluster, addLog],
   'Configuration commands': [addConfig, addDoctor, addNotify],
-  'Access commands': [addToken, addAudit],
+  'Access commands': [addToken, addSecret, addAudit],
   'Service commands': [addService, addStop],
   'Storage commands': [addBlob, addCache, addBackup],
   'Other commands': [addCompletion, addVersion],

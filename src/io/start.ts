@@ -18,6 +18,7 @@ import { ClusterAccess } from '../runtime/client/cluster-access.ts';
 import { RuntimeNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
+import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
 import { programName } from './program-name.ts';
 import { VERSION } from '../version.ts';
 import { loadAverage, probeCapabilities } from './capabilities/capabilities.ts';
@@ -182,13 +183,19 @@ async function assemble(
               profile: options.profile,
               addresses: transport.joinAddresses(),
             }),
-            rotate: (request) => rotator.rotate(request),
+            rotate: async (request) => {
+              const rotated = await rotator.rotate(request);
+              // A backup that follows the rotation must not need the old key.
+              await new Promise((done) => runtime.resealer.reseal(done));
+              return rotated;
+            },
           },
           webhooks: webhooks.receiver,
           secretOf,
           version: VERSION,
           token: access.token,
           clusterAccess: new ClusterAccess(runtime),
+          secrets: new ClusterSecrets(runtime),
           isTrusted: access.isTrusted,
           userOf: access.userOf,
           ...listen,

@@ -2,7 +2,8 @@
  * The codec for claims assigned to a worker. It is hand-written for speed, because the leader
  * encodes one claim per module.
  */
-import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../core/cell/spec/limits.ts';
+import type { SealedSecret } from '../core/cell/secrets/lookup.ts';
+import { HOLDERS_MAX, NEED_FAILURES_MAX, ROW_VALUE_LENGTH_MAX } from '../core/cell/spec/limits.ts';
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef, Json } from '../core/cell/spec/types.ts';
@@ -59,6 +60,8 @@ export interface AssignItem {
    * @default `legacyKey` in `core/cell/state/idempotency.ts`
    */
   readonly idempotencyKey?: string;
+  /** The encrypted secrets that the module names, and their `secretsVersion`. */
+  readonly secrets?: { readonly version: string; readonly list: readonly SealedSecret[] };
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -88,8 +91,12 @@ export function assignFields(item: AssignItem): unknown[] {
 function lastFields(
   written: unknown,
   needEnds: unknown,
-  { memory, idempotencyKey }: AssignItem,
+  { memory, idempotencyKey, secrets }: AssignItem,
 ): unknown[] {
+  if (secrets !== undefined) {
+    const list = secrets.list.map(({ name, count, sealed }) => [name, count, ...sealed]);
+    return [written, needEnds ?? [], memory ?? 0, idempotencyKey ?? '', secrets.version, list];
+  }
   if (idempotencyKey !== undefined) return [written, needEnds ?? [], memory ?? 0, idempotencyKey];
   if (memory !== undefined) return [written, needEnds ?? [], memory];
   if (needEnds !== undefined) return [written, needEnds];
@@ -131,16 +138,25 @@ export function readAssign(r: Reader): AssignItem {
   const written = r.json();
   const needEnds = r.remaining === 0 ? [] : r.list(readEnd);
   const memory = r.remaining === 0 ? 0 : r.int();
-  const idempotencyKey = r.remaining === 0 ? undefined : r.text();
+  const idempotencyKey = r.remaining === 0 ? '' : r.text();
+  const secrets = r.remaining === 0 ? undefined : { version: r.string(), list: r.list(readSecret) };
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
     ...(memory === 0 ? {} : { memory }),
-    ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
+    ...(idempotencyKey === '' ? {} : { idempotencyKey }),
+    ...(secrets === undefined ? {} : { secrets }),
   };
   const { item } = claim;
   if (written === null || item?.source.type !== 'value') return ended;
   return { ...ended, item: { ...item, source: { ...item.source, written } } };
+}
+
+function readSecret(r: Reader): SealedSecret {
+  const [name, count] = [r.string(), r.int()];
+  const sealed: string[] = [];
+  while (r.remaining > 0) sealed.push(r.string(ROW_VALUE_LENGTH_MAX));
+  return { name, count, sealed };
 }
 
 function itemFields(item: AssignItem['item']): unknown {

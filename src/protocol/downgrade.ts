@@ -25,8 +25,8 @@ function withoutWriteId(command: Command): Command {
 }
 
 /**
- * Removes what level 5 added to results: the log index, the failed step, the kept directory and the
- * unread files.
+ * Removes what level 5 added to results: the log index, the failed step, the kept directory, the
+ * unread files and the version of the secrets.
  */
 export function withoutLogDetails<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
@@ -47,8 +47,11 @@ function resultWithoutServices(item: ResultItem): ResultItem {
 }
 
 function resultWithoutLogDetails(item: ResultItem): ResultItem {
-  const { logIndex, unread, log, error, ...rest } = item.outcome;
-  if ((logIndex ?? unread ?? log?.index ?? error?.step ?? error?.keptDirectory) === undefined)
+  const { logIndex, unread, secretsVersion, log, error, ...rest } = item.outcome;
+  if (
+    (logIndex ?? unread ?? secretsVersion ?? log?.index ?? error?.step ?? error?.keptDirectory) ===
+    undefined
+  )
     return item;
   const outcome = {
     ...rest,

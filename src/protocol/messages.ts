@@ -153,7 +153,14 @@ const clientRequest = union({
    * `put` and `delete` write to a replicated table. Their fields match the log commands of the same
    * names.
    */
-  put: struct({ table: name, key: name, row: name, value: text(ROW_VALUE_LENGTH_MAX), write }),
+  put: struct({
+    table: name,
+    key: name,
+    row: name,
+    value: text(ROW_VALUE_LENGTH_MAX),
+    write,
+    reseals: added(5, name),
+  }),
   delete: struct({ table: name, key: name, row: name, write }),
   audit: struct({ changes: list(change, AUDIT_BATCH_MAX) }),
   trigger: struct({ ...triggerWriteFields, write }),

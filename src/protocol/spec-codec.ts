@@ -201,7 +201,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     error === null ? null : errorFields(error),
   ];
   const more = [files, log, digests, beginning, names, remark, memoryUsed, logIndex, unread];
-  const last = more.findLastIndex((field) => field !== undefined) + 1;
+  const last = [...more, outcome.secretsVersion].findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
   if (last >= 2) fields.push(encodeLogRef(log));
   if (last >= 3) fields.push(flat(digests ?? {}));
@@ -211,7 +211,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 6) fields.push(remark ?? '');
   if (last >= 7) fields.push(memoryUsed ?? null);
   if (last >= 8) fields.push(logIndex ?? '');
-  if (last >= 9) fields.push(unread!);
+  if (last >= 9) fields.push(unread ?? 0);
+  if (last >= 10) fields.push(outcome.secretsVersion);
   return fields;
 }
 
@@ -241,6 +242,7 @@ export function readOutcome(reader: Reader): Outcome {
   const memoryUsed = reader.remaining === 0 ? null : reader.intOrNull();
   const logIndex = reader.remaining === 0 ? '' : reader.string(LOG_INDEX_INLINE_LENGTH_MAX);
   const unread = reader.remaining === 0 ? 0 : reader.int();
+  const secretsVersion = reader.remaining === 0 ? '' : reader.string();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -254,6 +256,7 @@ export function readOutcome(reader: Reader): Outcome {
     ...(memoryUsed === null ? {} : { memoryUsed }),
     ...(logIndex === '' ? {} : { logIndex }),
     ...(unread === 0 ? {} : { unread }),
+    ...(secretsVersion === '' ? {} : { secretsVersion }),
   };
 }
 

@@ -3,6 +3,11 @@
  * src/pipeline compiles it from the user's pipeline. To add a field, append it to `moduleTemplate`
  * with `added(…)` or `passthrough(…)`.
  */
+import {
+  SECRET_NAME,
+  SECRET_NAME_LENGTH_MAX,
+  SECRETS_PER_MODULE_MAX,
+} from './automation/secret.ts';
 import * as limits from './limits.ts';
 import {
   added,
@@ -410,6 +415,8 @@ export const moduleTemplate = struct({
   cacheHints: added(5, cacheHints),
   /** Makes the module wait instead of running its action (`core/cell/waits`). */
   wait: added(5, wait),
+  /** The names of the secrets that the module's expressions read. It gets no others. */
+  secrets: added(5, values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX)),
 });
 
 export type ModuleAction = Infer<typeof action>;

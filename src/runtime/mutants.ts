@@ -9,6 +9,16 @@ export const runtimeMutants = [
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',
   },
   {
+    name: 'secrets-not-given',
+    rule: 'secrets',
+    breaks: 'A module is started without the secrets that it names.',
+  },
+  {
+    name: 'only-leader-reseals',
+    rule: 'secrets',
+    breaks: 'Only the leader reseals secrets, although it may lack their key.',
+  },
+  {
     name: 'tables-not-sent',
     rule: 'merges: tables',
     breaks: 'A cell closes without sending its replicated tables to the merge target.',

@@ -36,6 +36,8 @@ export type ConditionCode =
   | 'supervisor-lost'
   /** The node cannot process the files of a directory that it watches for a trigger. */
   | 'watch-failed'
+  /** A merge found secrets that were set on both sides. The leader reports it. */
+  | 'secret-conflict'
   /** The node's clock differs from the majority's. */
   | 'clock-differs'
   /** Other nodes run a version that is incompatible with this one. */

@@ -56,6 +56,8 @@ import { WatchClient, WatchServer } from './client/events/watch.ts';
 import { UsageHistory } from './cluster/usage-history.ts';
 import { reportedConditions } from './cluster/reported-conditions.ts';
 import { Worker } from './worker/worker.ts';
+import { ConflictWatch } from './secrets/conflict-watch.ts';
+import { Resealer } from './secrets/resealer.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -99,6 +101,8 @@ export class NodeRuntime {
   readonly #room: DiskSpaceWatch;
   readonly #finder: CellFinder;
   readonly mergeSource: MergeSource;
+  readonly resealer: Resealer = new Resealer(this);
+  readonly #secretConflicts: ConflictWatch;
   readonly history = new UsageHistory();
   readonly leaderReport = new LeaderReport();
   /** Receives the revision of the file triggers from each keepalive reply. */
@@ -108,6 +112,7 @@ export class NodeRuntime {
 
   constructor(init: NodeRuntimeInit) {
     this.context = new NodeContext(init);
+    this.#secretConflicts = new ConflictWatch(this.context.troubles);
     this.feed = new EventFeed({
       later: (callback) => void this.context.after(0, callback),
       stepsPerTurn: stepsPerTurn(this.context),
@@ -567,6 +572,8 @@ export class NodeRuntime {
     this.host.tick();
     this.notifications.tick();
     this.mergeSource.tick();
+    this.resealer.check();
+    this.#secretConflicts.check(this.host.leader && this.replica?.state);
   }
 
   #suspended(sleptMs: number): void {

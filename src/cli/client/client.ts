@@ -115,6 +115,10 @@ export class Client {
     return this.#patiently<T>('POST', path, call);
   }
 
+  put<T>(path: string, call: Call = {}): Promise<T> {
+    return this.#patiently<T>('PUT', path, call);
+  }
+
   /**
    * Uploads a stream that can be read only once to the first node that accepts the connection.
    * @throws SkeinError API_UNREACHABLE if the connection breaks

@@ -70,6 +70,10 @@ export async function recover(
       return exitCodes.ok;
     }
     line(io.stdout, await perform(plan.step, checked, place, nodeId, io.now()));
+    line(
+      io.stderr,
+      'If entries were lost, revoked tokens and removed secrets may return. Check `skein token list` and `skein secret list`.',
+    );
     return exitCodes.ok;
   } finally {
     lock.release();

@@ -23,6 +23,7 @@ import { succeed } from '../../core/cell/successor.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { restoreImage } from '../../runtime/member/snapshot-image.ts';
+import { keyIdsInUse } from '../../runtime/secrets/sealed-rows.ts';
 import { DirectoryBlobStore } from '../blobs/directory-store.ts';
 import { syncDirectory } from '../blobs/file-operations.ts';
 import { importFile } from '../blobs/import-file.ts';
@@ -43,6 +44,8 @@ export interface Restored {
   readonly paused: readonly string[];
   /** The number of files that were already damaged when they were backed up. */
   readonly damagedFiles: number;
+  /** The fingerprints of the cluster keys that its secrets are encrypted with. */
+  readonly keyIds: readonly string[];
 }
 
 /**
@@ -133,7 +136,7 @@ async function unpack(
   const meta = { index: state.appliedIndex, term: 1, config };
   mkdirSync(logDirectory(directory), { mode: 0o700 });
   await writeLog(logDirectory(directory), meta, state, { nodeId, storageId, cellId });
-  return { summary, paused, damagedFiles };
+  return { summary, paused, damagedFiles, keyIds: keyIdsInUse(state) };
 }
 
 /**

@@ -4,6 +4,7 @@ import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import {
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
+  SECRETS_TOOL,
   SOURCE_TOOL,
   STEPS_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
@@ -25,6 +26,7 @@ export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
       : {}),
     ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
+    ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
   };
   if (Object.keys(own).length === 0) return module;
   const withOwn = (all: Requires): Requires => ({ ...all, tools: { ...own, ...all.tools } });

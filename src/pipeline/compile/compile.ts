@@ -45,6 +45,7 @@ import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
 import { resolveTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
+import { checkSecretUses, secretsLister } from './secrets.ts';
 
 export interface CompileOptions extends FileOptions, GitContextOptions {
   /**
@@ -138,6 +139,7 @@ async function compileWith(
   );
   const { trigger = beside?.trigger } = files;
   const expanded = trigger === 'deferred' ? withGit : resolveTrigger(withGit, trigger);
+  checkSecretUses(expanded);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
   const bundled = beside === undefined ? (early ?? (await bundleFiles(expanded))) : undefined;
@@ -184,7 +186,9 @@ async function compileWith(
           return withOnlyItems(compiled, module, items.get(module.name), standIns);
         }),
         paths,
-      ).map((module) => withoutExecution(withBuiltinTools(module))),
+      )
+        .map(secretsLister(expanded.env))
+        .map((module) => withoutExecution(withBuiltinTools(module))),
     ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),

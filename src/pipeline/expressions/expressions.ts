@@ -14,6 +14,7 @@ import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts
 import { meteredFunctions, type Functions } from './functions.ts';
 import { CHARACTERS_PER_STEP, Meter } from './meter.ts';
 import {
+  functionsOf,
   HASH_FILES,
   hasExpression,
   parseCacheKey,
@@ -55,6 +56,8 @@ export interface ExpressionContext {
   >;
   /** Fallback values for `env.X` if the variables being evaluated do not include X. */
   readonly env?: Readonly<Record<string, string>>;
+  /** The values of the module's secrets, by name. Only the node that runs the module has them. */
+  readonly secrets?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
   readonly trigger?: TriggerFacts | undefined;
   /** The current item of a `foreach`: a value, or a file with its path. */
@@ -129,10 +132,13 @@ class MeteredEvaluator extends Evaluator {
 export class Scope {
   readonly #meter: Meter;
   readonly #names = new NameTable();
+  readonly #hasSecrets: boolean;
   readonly #functions: ReturnType<typeof meteredFunctions>;
 
   constructor(meter: Meter, context: Partial<ExpressionContext>, functions: Functions = {}) {
-    const { params, needs = {}, run = { id: '', name: '' }, item } = context;
+    const { params, needs = {}, run = { id: '', name: '' }, item, secrets } = context;
+    this.#hasSecrets = secrets !== undefined;
+    if (secrets !== undefined) this.set('secrets', dataOf(meter, secrets));
     this.#meter = meter;
     this.#functions = meteredFunctions(meter, functions);
     this.set('params', dataOf(meter, params));
@@ -147,8 +153,20 @@ export class Scope {
   }
 
   evaluate(expression: Expr): Value {
-    return new MeteredEvaluator(this.#meter, expression, this.#names, this.#functions).evaluate();
+    try {
+      return new MeteredEvaluator(this.#meter, expression, this.#names, this.#functions).evaluate();
+    } catch (error) {
+      if (!this.#hasSecrets || !functionsOf(expression).some(quotesArgument)) throw error;
+    }
+    throw new Error(
+      '`fromJSON` or `format` failed; the details are withheld, because they may quote a secret',
+    );
   }
+}
+
+/** Whether the errors of a function quote a part of its argument, which masking would not find. */
+function quotesArgument(name: string): boolean {
+  return name === 'fromjson' || name === 'format';
 }
 
 class NameTable extends data.Dictionary {
@@ -159,6 +177,8 @@ class NameTable extends data.Dictionary {
     if (name === 'git') throw new Error('`git` is not available here');
     if (name === 'trigger' && !this.byName.has(name))
       throw new Error('`trigger` is not available here');
+    if (name === 'secrets' && !this.byName.has(name))
+      throw new Error('`secrets` is not available here');
     return this.byName.get(name);
   }
 }
@@ -176,7 +196,9 @@ class EnvEvaluation {
     this.#outer = context.env ?? {};
     // The meter's limits grow with the size of the parameters and dependency outputs, so that a
     // module can always copy all of them into its variables.
-    const meter = new Meter(() => JSON.stringify([context.params, context.needs], null, 2).length);
+    const meter = new Meter(
+      () => JSON.stringify([context.params, context.needs, context.secrets], null, 2).length,
+    );
     this.#meter = meter;
     this.#scope = new Scope(meter, context, hashFilesFunction(meter, context));
     // `env` lists no keys, so variables can be read only by name. Reading all of `env` would

@@ -43,7 +43,7 @@ export class StepEvaluation {
   constructor(context: StepContext, env: Texts = {}) {
     const { params, needs, steps, status, env: inherited = {} } = context;
     const meter = new Meter(
-      () => JSON.stringify([params, needs, inherited, [...steps]], null, 2).length,
+      () => JSON.stringify([params, needs, inherited, [...steps], context.secrets], null, 2).length,
     );
     this.#meter = meter;
     this.#status = status;

@@ -35,9 +35,10 @@ export const contextNames = [
   'matrix',
   'git',
   'trigger',
+  'secrets',
 ] as const;
 /** Names that are reserved for a later version. */
-const laterNames: readonly string[] = ['inputs', 'secrets'];
+const laterNames: readonly string[] = ['inputs'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
 const statusCalls = statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 }));

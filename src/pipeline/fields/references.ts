@@ -21,6 +21,7 @@ import type { ParamType } from '../params/spec.ts';
 import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 import { itemFileProperties } from '../../core/lib/paths/item-file.ts';
+import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../records/automation/secret.ts';
 
 /**
  * The parameters, modules and variables that expressions at one location in the pipeline file may
@@ -51,6 +52,8 @@ export interface Scope {
   readonly files: ReadonlySet<string>;
   /** Whether the text is a cache key, where `hashFiles()` is available. */
   readonly isCacheKey?: true;
+  /** Whether `secrets` is available, because the value is neither stored nor shown. */
+  readonly allowsSecrets?: true;
   /** Whether the module has source files for `hashFiles()` to read. */
   readonly hasSource?: boolean;
   /** The output names of each module that includes a reusable pipeline. */
@@ -251,7 +254,36 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
         : known('matrix key', path[0], scope.matrix.names, offset);
     case 'needs':
       return checkNeeds(path, offset, scope);
+    case 'secrets':
+      return checkSecret(path, offset, scope);
   }
+}
+
+export const SECRETS_HINT = 'secrets can be used in `run`, `env`, `services` and `with`';
+
+function checkSecret(
+  [name, ...below]: readonly (string | undefined)[],
+  offset: number,
+  { allowsSecrets }: Scope,
+): void {
+  if (allowsSecrets !== true)
+    throw new ExpressionProblem(
+      '`secrets` is not available here, because the value would be stored or shown',
+      offset,
+      SECRETS_HINT,
+    );
+  if (name === undefined || below.length > 0)
+    throw new ExpressionProblem(
+      '`secrets` must be followed by one fixed name, because a module gets only the secrets that it names',
+      offset,
+      'for example, write ${{ secrets.NAME }}',
+    );
+  if (!SECRET_NAME.test(name) || name.length > SECRET_NAME_LENGTH_MAX)
+    throw new ExpressionProblem(
+      `${quote(name)} is not a valid name for a secret`,
+      offset,
+      `use at most ${SECRET_NAME_LENGTH_MAX} letters, digits and underscores`,
+    );
 }
 
 const stepProperties: ReadonlySet<string> = new Set(['outputs', 'outcome', 'conclusion']);

@@ -20,6 +20,7 @@ export const reservedModuleKeys: readonly string[] = [
  * here.
  */
 export const foreignPipelineKeys: Readonly<Record<string, string>> = {
+  secrets: 'secrets need no declaration; read one with ${{ secrets.NAME }}',
   shell: 'write `defaults: { run: { shell: NAME } }`',
   'working-directory': 'write `defaults: { run: { working-directory: PATH } }`',
   strategy: 'to limit how many modules of a run execute at once, use `max-parallel: N`',
@@ -36,6 +37,8 @@ export const foreignPipelineKeys: Readonly<Record<string, string>> = {
   workflow_dispatch: 'use `params`',
 };
 export const foreignModuleKeys: Readonly<Record<string, string>> = {
+  secrets:
+    'write `env: { NAME: ${{ secrets.NAME }} }`; a reusable pipeline can read secrets itself',
   concurrency:
     'set it on the pipeline to limit whole runs, or use `mutex: NAME` to run one module at a time across all runs',
   barrier: 'set it on the pipeline',

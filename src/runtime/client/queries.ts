@@ -46,6 +46,8 @@ import { acceptedWrites } from './write-ids.ts';
 import { findTriggers, listTriggers } from '../triggers/views.ts';
 import { fileAdmission, listSeenFiles, watchedTriggers } from '../triggers/watch-queries.ts';
 import { recordedAnswer } from '../waits/views.ts';
+import { listSecrets } from '../secrets/list-secrets.ts';
+import { sealedWith } from '../secrets/sealed-rows.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -214,6 +216,12 @@ function answerAtOnce(
       const items = (query === 'tokens' ? listTokens : listAudit)(state, argument);
       return items instanceof SkeinError ? items : plain(items);
     }
+    case 'secrets': {
+      const secrets = listSecrets(state, argument);
+      return secrets instanceof SkeinError ? secrets : plain(secrets);
+    }
+    case 'sealedWith':
+      return plain(sealedWith(state, argument));
     case 'secret':
       return plain(sealedSecret(state, typeof argument === 'string' ? argument : ''));
     case 'triggers':

@@ -38,6 +38,7 @@ import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';
+import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -111,6 +112,10 @@ export class Assigner {
     const lost = lostSources(state, module);
     const inputs = inputsOf(module, lost);
     const idempotencyKey = idempotencyKeyOf(state, module);
+    const secrets = spec.secrets && {
+      version: secretsVersion(state, spec.secrets),
+      list: spec.secrets.map((name) => sealedSecret(state, name)),
+    };
     const item: AssignItem = {
       run: run.number,
       module: module.index,
@@ -131,13 +136,16 @@ export class Assigner {
         : {}),
       ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
       ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
+      ...(secrets && { secrets }),
     };
     const inputBytes =
-      needs.reduce((sum, values) => sum + bytesOf(values), 0) + inputs.flat().length * REF_BYTES;
+      needs.reduce((sum, values) => sum + bytesOf(values), 0) +
+      inputs.flat().length * REF_BYTES +
+      (secrets === undefined ? 0 : JSON.stringify(secrets).length);
     if (inputBytes > INPUT_BYTES_MAX) {
       this.#init.refused(
         item,
-        `the output values and file references of its dependencies total ${inputBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}`,
+        `the output values and file references of its dependencies${secrets === undefined ? '' : ' and its secrets'} total ${inputBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}`,
       );
       return;
     }

@@ -20,6 +20,7 @@ import { CarriedExecutions } from './carried-executions.ts';
 import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';
 import { SpecCache } from './spec-cache.ts';
+import { ClaimSecretOpener } from '../secrets/claim-secrets.ts';
 
 /**
  * The minimum time for which a node condition, such as exhausted resources, is shown. It applies
@@ -78,6 +79,7 @@ export class Executions {
   readonly #init: ExecutionsInit;
   readonly #specs: SpecCache;
   readonly #log: ModuleLog;
+  readonly #secrets: ClaimSecretOpener;
   readonly #running = new Map<Fence, Running>();
   /**
    * Executions that were started in this node's previous cell. They are kept separately, because
@@ -104,6 +106,7 @@ export class Executions {
   constructor(init: ExecutionsInit) {
     this.#init = init;
     this.#log = new ModuleLog(init.context);
+    this.#secrets = new ClaimSecretOpener(init.context);
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
   }
 
@@ -310,6 +313,8 @@ export class Executions {
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (!mayBegin()) return this.#decline([claimOf(item)], false);
+    const opened = module.secrets && this.#secrets.open(module.secrets, item.secrets?.list);
+    if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
     const running: Running = {
       item,
       cpu,
@@ -328,7 +333,12 @@ export class Executions {
     );
     const execution = executionOf(item, runId, spec);
     const logEnd = this.#log.started(execution);
-    this.#init.hooks.inputs.start(execution, filesOfClaim(item, spec), {
+    if (opened?.type === 'failed') {
+      logEnd(opened.outcome);
+      return this.#finished(running, opened.outcome);
+    }
+    const secrets = opened && { secrets: opened.secrets };
+    this.#init.hooks.inputs.start({ ...execution, ...secrets }, filesOfClaim(item, spec), {
       mayBegin,
       done: (outcome) => {
         logEnd(outcome);
@@ -451,8 +461,9 @@ export class Executions {
 }
 
 function resultOf(item: AssignItem, outcome: Outcome): ResultItem {
-  const { run, module, generation, fence, inputsHash } = item;
-  return { run, module, generation, fence, inputsHash, outcome };
+  const { run, module, generation, fence, inputsHash, secrets } = item;
+  const whole = secrets === undefined ? outcome : { ...outcome, secretsVersion: secrets.version };
+  return { run, module, generation, fence, inputsHash, outcome: whole };
 }
 
 function stopsLong({ stoppedAt }: Running, now: number): boolean {

@@ -8,6 +8,7 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import type { HttpInit } from '../../../src/io/http/server/server.ts';
 import { ClusterAccess } from '../../../src/runtime/client/cluster-access.ts';
 import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { ClusterSecrets } from '../../../src/runtime/secrets/cluster-secrets.ts';
 import { testServer, type TestServer } from './support.ts';
 
 export const OWNER = 'the-token-of-the-owner';
@@ -23,6 +24,7 @@ export function nodeServer(node: SimNode, init: Partial<HttpInit> = {}): TestSer
   return testServer({
     api: new RuntimeNodeApi(node.runtime!),
     clusterAccess: new ClusterAccess(node.runtime!),
+    secrets: new ClusterSecrets(node.runtime!),
     token: OWNER,
     ...init,
   });

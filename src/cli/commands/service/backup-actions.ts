@@ -88,7 +88,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   }
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');
-  const { summary, paused, damagedFiles } = await restoreBackup(
+  const { summary, paused, damagedFiles, keyIds } = await restoreBackup(
     read(file),
     dataDir,
     io.env,
@@ -109,6 +109,11 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
     ...(flags.dataDir === undefined ? [] : [` --data-dir ${shellQuoteFile(dataDir)}`]),
     ...(summary.clusterName === 'skein' ? [] : [` --cluster-name ${summary.clusterName}`]),
   ];
+  if (keyIds.length > 0)
+    line(
+      io.stdout,
+      `Its secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Give it to the node in SKEIN_KEY or --key-file.`,
+    );
   line(io.stdout, `Start the node with: skein${options.join('')}`);
   line(io.stdout, 'Then forget the original nodes that will not return: skein node remove NODE');
   return exitCodes.ok;

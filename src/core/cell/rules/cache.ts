@@ -11,7 +11,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ALL_UNREAD, cacheScope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/scope.ts';
 import type { Requirement } from '../spec/matching.ts';
-import type { Capabilities, ClaimItem, ModuleSpec } from '../spec/types.ts';
+import type { Capabilities, ClaimItem, ModuleSpec, Outcome } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
 import { itemParts, sharedParts, type CachePart } from '../cache/parts.ts';
 import { countingNeeds } from '../state/conditions.ts';
@@ -21,6 +21,7 @@ import { legacyKeyOn } from '../cache/legacy-key.ts';
 import { editModule } from '../state/mutate.ts';
 import { sessionFits } from '../state/node-capacity.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
+import { secretsVersion } from '../secrets/lookup.ts';
 
 /** Whether a module has result caching enabled. */
 export function isCached({ cache }: ModuleSpec): boolean {
@@ -100,10 +101,15 @@ function hashParts(state: CellState, hasher: Hasher, parts: readonly CachePart[]
 /**
  * Returns a module's cache keys on a platform, indexed by `Outcome.unread`. There are none while a
  * dependency is unfinished.
+ * @param got The `secretsVersion` of an execution. The default is that of the current secrets.
  */
-function keysOn(state: CellState, module: ModuleRecord, platform: string): string[] {
+function keysOn(state: CellState, module: ModuleRecord, platform: string, got?: string): string[] {
   if (inputsHashOfModule(state, module) === '') return [];
-  const own = hashParts(state, new Hasher().text(platform), itemParts(module)).hex();
+  const hasher = hashParts(state, new Hasher().text(platform), itemParts(module));
+  const { secrets } = specOf(module);
+  if (secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))
+    hasher.text(got ?? secretsVersion(state, secrets));
+  const own = hasher.hex();
   return sharedOf(state, module).digests.map(
     (shared, unread) => `${unread}${new Hasher().text(shared).text(own).hex()}`,
   );
@@ -155,9 +161,9 @@ export function cacheHits(
  * Adds a succeeded module's result to the cache. Does nothing if the node has left, because its
  * platform is then unknown. Also does nothing while an input is being rebuilt, because the new
  * input may differ from the one that the module used.
- * @param unread The files that the execution never read (`Outcome.unread`).
  */
-export function rememberResult(state: CellState, module: ModuleRecord, unread = 0): void {
+export function rememberResult(state: CellState, module: ModuleRecord, outcome: Outcome): void {
+  const { unread = 0, secretsVersion: got = '' } = outcome;
   const own = specOf(module);
   const session = module.nodeId === '' ? undefined : sessionOf(state, module.nodeId);
   if (!isCached(own) || session === undefined) return;
@@ -165,7 +171,7 @@ export function rememberResult(state: CellState, module: ModuleRecord, unread = 
   const key =
     state.level < ITEM_KEYS_LEVEL
       ? legacyKeyOn(state, module, platform)
-      : (keysOn(state, module, platform)[unread & ALL_UNREAD] ?? '');
+      : (keysOn(state, module, platform, got)[unread & ALL_UNREAD] ?? '');
   if (key !== '') giveKey(state, module, key);
 }
 

@@ -271,7 +271,7 @@ function succeed(
   editModule(state, module).acceptedFence = item.fence;
   const { spec } = module.run;
   learnDuration(state, spec.name, specOf(module).name, kept.outcome.durationMs);
-  rememberResult(state, module, item.outcome.unread);
+  rememberResult(state, module, item.outcome);
   const remark = clip(item.outcome.remark ?? '', ERROR_MESSAGE_LENGTH_MAX);
   endModule(state, module, 'succeeded', remark, events);
   maybeEndRun(state, module.run, events);

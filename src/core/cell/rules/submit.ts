@@ -30,6 +30,7 @@ import type { CellEvent, Command, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../notifications/causes.ts';
+import { secretsProblem } from '../secrets/lookup.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -158,6 +159,8 @@ export function submit(
         `concurrency group ${concurrency.group} has reached its limit of ${GROUP_WAITING_MAX} waiting runs`,
       ),
     );
+  const unusable = secretsProblem(state, run);
+  if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
   state.runs.set(run.number, run);
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);

@@ -10,6 +10,7 @@ import {
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { forgetRemovedReceivers } from '../notifications/outbox.ts';
+import { resealRow } from '../secrets/reseal.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
@@ -34,6 +35,10 @@ export function put(state: CellState, command: Put): Applied {
       `a key in ${name} must be ${tables[name].key}, and ${JSON.stringify(key)} is not`,
     );
   if (decodeValue(name, value) === undefined) return invalid(`the value is not valid in ${name}`);
+  if (command.reseals !== undefined && !mutant(state.hooks, 'reseal-counts-as-write')) {
+    const isChanged = resealRow(state.tables[name], key, command.reseals, value);
+    return { reply: ok, events: isChanged ? changed(state, name, [key]) : [] };
+  }
   const write = writeOf(state, command);
   const reply = putRow(state.tables[name], tables[name], { ...command, write }, state.now);
   return { reply, events: reply === ok ? changed(state, name, [key]) : [] };
@@ -45,7 +50,7 @@ export function put(state: CellState, command: Put): Applied {
 export function putRow(
   table: Table,
   { kind, keysMax, isWriteOnce }: TableDefinition,
-  { key, row: id, value, write }: Required<Omit<Put, 'table'>>,
+  { key, row: id, value, write }: Required<Omit<Put, 'table' | 'reseals'>>,
   now: number,
 ): Reply {
   const rows = table.rows.get(key) ?? [];

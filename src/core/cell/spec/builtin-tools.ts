@@ -21,6 +21,9 @@ export const LEVEL_3_TOOL = 'skein:level-3';
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
+/** The tool that a node advertises if it can decrypt and mask secrets. */
+export const SECRETS_TOOL = 'skein:secrets';
+
 /**
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.
@@ -30,6 +33,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [ITEM_PATHS_TOOL]: '',
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
+  [SECRETS_TOOL]: '',
 };
 
 /** Whether a tool name is built in. No real program has such a name. */

@@ -328,6 +328,8 @@ export function commandShape(parts: CommandParts) {
       row: name,
       value: text(ROW_VALUE_LENGTH_MAX),
       write,
+      /** If set, `value` only reseals the value with this digest (`secrets/reseal.ts`). */
+      reseals: added(5, name),
     }),
     /** Deletes the rows of a key in a replicated table, or only `row` if that is not ''. */
     delete: struct({ now: time, table: name, key: name, row: name, write }),

@@ -33,6 +33,7 @@
  *    - Services have their own logs, and fail a module with MODULE_SERVICE.
  *    - Runs may resume an earlier run. Outputs may contain expressions, and list exact paths.
  *    - Results have a log index and name the failed step, and runs have `keepFailed`.
+ *    - Secrets are a replicated table. Modules name them, and `put` can reseal a value.
  */
 export const LEVEL = 5;
 

@@ -35,6 +35,21 @@ export const cellMutants = [
     breaks: 'An approval still counts after its inputs were rebuilt.',
   },
   {
+    name: 'missing-secret-accepted',
+    rule: 'secrets',
+    breaks: 'A run is accepted although a secret that it names does not exist.',
+  },
+  {
+    name: 'cache-ignores-secrets',
+    rule: 'secrets',
+    breaks: 'A cached result is reused after a secret of its module has changed.',
+  },
+  {
+    name: 'reseal-counts-as-write',
+    rule: 'secrets',
+    breaks: 'Resealing counts as a write, so an old value can replace a newer one.',
+  },
+  {
     name: 'tombstones-dropped',
     rule: 'merges: tables',
     breaks:

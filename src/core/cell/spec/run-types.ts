@@ -219,6 +219,8 @@ export interface Outcome {
    * @default it may have read all of them
    */
   readonly unread?: number;
+  /** Identifies the versions of the secrets that the execution got, for its cache key. */
+  readonly secretsVersion?: string;
 }
 
 /** The peak and the reserved memory of an execution, in bytes. Either both are set or neither. */

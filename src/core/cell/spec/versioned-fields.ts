@@ -113,6 +113,7 @@ const features: readonly VersionedFeature[] = [
     usage: ofModules(({ action }) => (action.type === 'steps' ? true : undefined)),
   },
   { since: 5, name: '`wait`', usage: ofModules(({ wait }) => wait) },
+  { since: 5, name: '`secrets`', usage: ofModules(({ secrets }) => secrets) },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -211,6 +211,11 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     return verdict('first', `not cached: run ${run.shortId} had not finished the same work`, run);
   if (module.phase === 'ready' && earlier.cacheKey !== '')
     return verdict('unknown', `nothing has changed since run ${run.shortId}`, run);
+  const { secrets } = specOf(module);
+  if (secrets !== undefined) {
+    const text = `not cached: only its secrets (${secrets.join(', ')}) can have changed since run ${run.shortId}; otherwise that result was evicted`;
+    return verdict('unknown', text, run);
+  }
   const text = `not cached, although nothing has changed since run ${run.shortId}: that result or its artifacts were evicted, or its node has since left or got other tool versions`;
   return verdict('evicted', text, run);
 }

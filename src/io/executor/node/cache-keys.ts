@@ -11,6 +11,7 @@ import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
 import { filePatternMatcher } from '../shared/file-patterns.ts';
 import { needsOf, portableItem } from './execution-message.ts';
+import { withoutSecretVariables } from '../../../pipeline/expressions/secret-references.ts';
 
 export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
   return (execution) => {
@@ -23,7 +24,7 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
       keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
     );
     const texts = evaluate(
-      { ...env, ...spec.env, ...Object.fromEntries(named) },
+      { ...withoutSecretVariables({ ...env, ...spec.env }), ...Object.fromEntries(named) },
       {
         params,
         needs: needsOf(execution),

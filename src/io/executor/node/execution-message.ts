@@ -36,9 +36,12 @@ export function expressionContextOf(
   execution: Execution,
   folderOf: () => string,
 ): ModuleExpressionContext {
-  const { spec, params, runId, runName, item } = execution;
+  const { spec, params, runId, runName, item, secrets = [] } = execution;
+  // The first entry of a name is the current value.
+  const current = secrets.toReversed().map(({ name, value }) => [name, value] as const);
   return {
     params,
+    ...(current.length > 0 && { secrets: Object.fromEntries(current) }),
     needs: needsOf(execution),
     run: { id: runId, name: runName },
     ...(execution.trigger && { trigger: execution.trigger }),

@@ -75,6 +75,7 @@ export type EvaluateEnv = (
     readonly run: { readonly id: string; readonly name: string };
     readonly trigger?: TriggerFacts;
     readonly item?: EvaluatedItem;
+    readonly secrets?: Readonly<Record<string, string>>;
     /** Implements `hashFiles`, which is available only in cache keys. */
     readonly hashFiles?: (patterns: readonly string[]) => string;
   },

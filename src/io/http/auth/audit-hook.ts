@@ -37,7 +37,8 @@ function changeOf(request: FastifyRequest, declared: DeclaredOperation, payload:
   const action = operation.action ?? actionOf(declared);
   const target = label(targetOf(request, declared, payload));
   const key = operation.headers?.['Idempotency-Key'] && request.headers['idempotency-key'];
-  const body = operation.readsBody === true || operation.body === 'bytes' ? null : request.body;
+  const isLeftOut = operation.readsBody === true || operation.isBodySecret === true;
+  const body = isLeftOut || operation.body === 'bytes' ? null : request.body;
   const identity = [key ?? randomUUID(), by.name, action, target, request.query, body];
   const id = digestOf(JSON.stringify(identity)).slice(0, 24);
   return { id, by, action, target, isAdmin: operation.role === 'admin' };

@@ -14,7 +14,8 @@ import { PAGE_LIMIT_DEFAULT } from '../limits.ts';
 import { checked } from '../server/problem.ts';
 import { route } from '../server/route.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
-import { count, time, timeText, warningShape, type WarningJson } from '../views/common.ts';
+import { count, time, timeText, warningShape } from '../views/common.ts';
+import { unreachableWarning } from '../views/unreachable-warning.ts';
 
 const nameSchema = z
   .string()
@@ -183,7 +184,7 @@ function tokenRoutes(app: FastifyInstance, api: NodeApi, access: () => ClusterAc
     async ({ params, query: { id = '' }, headers }): Promise<TokenRevokedJson> => {
       const name = checked(nameSchema, params.token, 'The token name');
       await access().revokeToken(name, id, keyOf(headers).requestKey ?? randomUUID());
-      return { name, ...unreachableWarning(api) };
+      return { name, ...unreachableWarning(api, describeUnrevoked) };
     },
   );
 }
@@ -192,13 +193,6 @@ function presentToken({ name, id, role, createdAt, by }: Token): TokenListJson['
   return { name, id, role, createdAt: timeText(createdAt), createdBy: by };
 }
 
-/** Unlike the partition warning, this also names nodes without a log, because they serve HTTP. */
-function unreachableWarning(api: NodeApi): WarningJson {
-  const silent = api.nodes().filter(({ state }) => state === 'suspect' || state === 'dead');
-  const all = [...(api.partitionWarning?.()?.nodes ?? []), ...silent];
-  const nodes = [...new Map(all.map(({ nodeId, name }) => [nodeId, { nodeId, name }])).values()];
-  if (nodes.length === 0) return {};
-  const names = nodes.map(({ name }) => name).join(', ');
-  const message = `The revocation has not reached ${names}. An unreachable node may accept the token until it rejoins the cluster.`;
-  return { warning: { nodes, message } };
+function describeUnrevoked(nodes: string): string {
+  return `The revocation has not reached ${nodes}. An unreachable node may accept the token until it rejoins the cluster.`;
 }

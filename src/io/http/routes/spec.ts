@@ -5,6 +5,7 @@ import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import { evaluateEnv } from '../../../pipeline/expressions/expressions.ts';
+import { withoutSecretVariables } from '../../../pipeline/expressions/secret-references.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
@@ -87,7 +88,7 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
 
 /**
  * Evaluates a module's environment variables in the same way as the node that runs it. Variables
- * that depend on a `foreach` item are omitted. The result is empty if evaluation is not possible
+ * that depend on a secret or a `foreach` item are omitted. The result is empty if evaluation is not possible
  * yet.
  */
 async function valuesOf(
@@ -97,7 +98,7 @@ async function valuesOf(
   view: ModuleView,
 ): Promise<Readonly<Record<string, string>>> {
   const { env, needs } = spec.modules.find(({ name }) => name === (view.item?.of ?? view.name))!;
-  const own = { ...spec.env, ...env };
+  const own = withoutSecretVariables({ ...spec.env, ...env });
   const wanted = Object.values(own).some((text) => /\bneeds\b/.test(text)) ? needs : [];
   const outputs: Record<string, { readonly outputs: Readonly<Record<string, Json>> }> = {};
   try {

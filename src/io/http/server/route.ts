@@ -20,6 +20,8 @@ export interface Operation {
    * @default true, unless the method is GET or the role is `viewer`
    */
   readonly isAudited?: boolean;
+  /** Set if not even a digest of the body may reach the audit log. */
+  readonly isBodySecret?: true;
   /**
    * The name of the action in the audit log.
    * @default derived from the path

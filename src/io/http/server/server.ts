@@ -48,6 +48,8 @@ import { tableRoutes } from '../routes/tables.ts';
 import { rerunSubmission } from '../routes/run-origin.ts';
 import { submitRoutes, type CheckPipeline } from '../routes/submit.ts';
 import { answerRoutes } from '../automation/answers.ts';
+import type { ClusterSecrets } from '../../../runtime/secrets/cluster-secrets.ts';
+import { secretRoutes } from '../automation/secrets.ts';
 
 export interface HttpInit extends NodeControls {
   readonly api: NodeApi;
@@ -77,6 +79,11 @@ export interface HttpInit extends NodeControls {
    * @default none
    */
   readonly clusterAccess?: ClusterAccess;
+  /**
+   * The cluster's secrets.
+   * @default their routes answer 404
+   */
+  readonly secrets?: ClusterSecrets;
   /** Called with the connection of each TCP request that passes authentication. */
   readonly onAuthenticated?: (socket: Socket) => void;
   /**
@@ -201,6 +208,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   accessRoutes(app, init.api, init.clusterAccess);
+  secretRoutes(app, init.api, init.secrets);
   webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);
   return app;

@@ -104,7 +104,13 @@ export function checkEnvValues(
   { scope, text, problems }: CheckContext,
 ): void {
   for (const [name, { value, span }] of env)
-    checkTemplate(value, span, text, { ...scope, label: `${label}: ${quote(name)}` }, problems);
+    checkTemplate(
+      value,
+      span,
+      text,
+      { ...scope, allowsSecrets: true, label: `${label}: ${quote(name)}` },
+      problems,
+    );
 }
 
 /**

@@ -92,7 +92,7 @@ type Start = Omit<LaunchRequest, 'output'>;
 /**
  * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
  */
-function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
+function startOf({ command, folder, env, mark, log, tools }: CommandInit): Start {
   const { shell } = tools;
   if (shell === undefined) throw new Error(NO_SHELL);
   const { openFiles, env: nodeEnv } = tools.init;
@@ -102,7 +102,9 @@ function startOf({ command, folder, env, mark, tools }: CommandInit): Start {
     shellPaths(folder.env),
     { [MARKER_VARIABLE]: mark },
   ]);
-  const short = spillLongValues(command, whole, Object.keys(env), folder.path, shell.name);
+  // A value that contains a secret stays in the environment, because it must not reach the disk.
+  const movable = Object.keys(env).filter((name) => log.mask?.nameIn(env[name]!) === undefined);
+  const short = spillLongValues(command, whole, movable, folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
   const argv = [
     shell.path,

@@ -69,12 +69,12 @@ export const actionField = defineField({
     const { scope, text, problems } = context;
     const command = shellActionOf(action);
     if (command === undefined) return;
-    const check = (template: string, key: string): void =>
+    const check = (template: string, key: string, allowsSecrets = true): void =>
       checkTemplate(
         template,
         actionSpan,
         text,
-        { ...scope, label: `${scope.label}: ${key}` },
+        { ...scope, ...(allowsSecrets && { allowsSecrets }), label: `${scope.label}: ${key}` },
         problems,
       );
     if (command.type === 'run') {
@@ -88,7 +88,7 @@ export const actionField = defineField({
         check(each, key);
         checkExpansion({ command: each }, actionSpan, text, `${scope.label}: ${key}`, problems);
       }
-    if (command.folder !== undefined) check(command.folder, '`working-directory`');
+    if (command.folder !== undefined) check(command.folder, '`working-directory`', false);
   },
   rewrite({ action }, rename) {
     const command = shellActionOf(action);

@@ -35,6 +35,7 @@ function checkStep(
   { scope, text, problems }: CheckContext,
 ): void {
   const spanOf = (key: string): Span => fields.get(key)?.span ?? moduleSpan;
+  const withSecrets: Scope = { ...scope, allowsSecrets: true };
   const templates = {
     name: step.name,
     run: step.command,
@@ -43,12 +44,14 @@ function checkStep(
     'timeout-minutes': step.timeoutMinutes,
   };
   for (const [key, template] of Object.entries(templates))
-    if (typeof template === 'string')
-      checkTemplate(template, spanOf(key), text, { ...scope, label: fields.label(key) }, problems);
+    if (typeof template === 'string') {
+      const own = { ...(key === 'run' ? withSecrets : scope), label: fields.label(key) };
+      checkTemplate(template, spanOf(key), text, own, problems);
+    }
   checkCommand({ type: 'run', ...step }, spanOf('run'), text, fields.label('run'), problems);
   for (const [name, { value, span }] of env) {
     const label = `${fields.label('env')}: ${quote(name)}`;
-    checkTemplate(value, span, text, { ...scope, label }, problems);
+    checkTemplate(value, span, text, { ...withSecrets, label }, problems);
   }
   if (condition !== undefined)
     checkCondition(condition, text, { ...scope, label: fields.label('if') }, problems);

@@ -187,7 +187,7 @@ function checkGiven(part: ReusableDraft, scope: Scope, text: string, problems: P
           files: new Set(),
           params: new Map(Array.from(scope.params.keys(), (each) => [each, 'string'])),
         }
-      : {};
+      : { allowsSecrets: true };
     checkTemplate(value, span, text, { ...scope, env: new Set(), ...passed, label }, problems);
   }
 }
