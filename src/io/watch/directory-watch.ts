@@ -3,20 +3,24 @@
  * files are new, and starts their runs, oldest first. The cluster's state alone decides what is
  * new, so a watch can be stopped and started again at any time.
  */
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSkeinError } from '../../errors.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
+import { isFileName } from '../../pipeline/params/given-files.ts';
 import {
   FILE_BATCH_MAX,
   SEEN_FILES_KEPT,
   SEEN_FILES_MAX,
   type FilesTrigger,
 } from '../../records/automation/files.ts';
+import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { FileAdmission } from '../../runtime/triggers/watch-queries.ts';
 import {
   FORGET_AFTER_MS,
+  REST_PER_SCAN,
   RETRY_FILE_MS,
+  RETRY_FILE_MS_MAX,
   START_BATCH,
   UNRESPONSIVE_MS,
   WAIT_FOR_TRIGGER_MS,
@@ -45,6 +49,14 @@ export interface WatchPorts {
 /** Errors that concern the cluster, so that trying other files is pointless. */
 const outages = ['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED', 'NODE_STOPPING'];
 
+interface Failure {
+  readonly file: SettledFile;
+  readonly problem: string;
+  readonly delayMs: number;
+  /** Infinity while the file is waiting again. */
+  retryAt: number;
+}
+
 class FileChanged extends Error {}
 
 export class DirectoryWatch {
@@ -58,7 +70,7 @@ export class DirectoryWatch {
   readonly #unchecked = new Map<string, SettledFile>();
   /** New files that are waiting for a run, by path. */
   readonly #waiting = new Map<string, SettledFile>();
-  readonly #failed = new Map<string, { file: SettledFile; problem: string; retryAt: number }>();
+  readonly #failed = new Map<string, Failure>();
   #seenCount = 0;
   /** The seen files that were missing at the last check, and the time of the next check. */
   #missing = { digests: new Set<string>(), checkAt: 0 };
@@ -110,8 +122,8 @@ export class DirectoryWatch {
     const { settled, withdrawn, ...scan } = await this.#request({ type: 'scan' });
     const now = this.#ports.now();
     this.#scan = scan;
-    // Spend at most half of the time on scans, however large the directory is.
-    this.#scanAt = now + Math.max(this.#settings.pollMs, Math.min(now - startedAt, RETRY_FILE_MS));
+    const restMs = Math.min(REST_PER_SCAN * (now - startedAt), RETRY_FILE_MS);
+    this.#scanAt = now + Math.max(this.#settings.pollMs, restMs);
     for (const path of withdrawn)
       for (const files of [this.#unchecked, this.#waiting, this.#failed]) files.delete(path);
     for (const file of settled) this.#unchecked.set(file.path, file);
@@ -155,6 +167,8 @@ export class DirectoryWatch {
 
   async #start(file: SettledFile): Promise<'done' | 'blocked' | 'failed'> {
     try {
+      if (!isFileName(posix.basename(file.path)))
+        throw new Error(`its name has a backslash or more than ${NAME_LENGTH_MAX} characters`);
       const blob = await this.#ports.upload(this.#content(file));
       this.#stopped.signal.throwIfAborted();
       return (await this.#ports.fire(file, blob)) ? 'done' : 'blocked';
@@ -164,7 +178,9 @@ export class DirectoryWatch {
       if (isOutage(error) || this.#directory?.isOpen !== true) throw error;
       const problem = `cannot start a run for ${join(this.#settings.path, file.path)}: ${textOf(error)}`;
       this.#waiting.delete(file.path);
-      this.#failed.set(file.path, { file, problem, retryAt: this.#ports.now() + RETRY_FILE_MS });
+      const lastMs = this.#failed.get(file.path)?.delayMs ?? RETRY_FILE_MS / 2;
+      const delayMs = Math.min(2 * lastMs, RETRY_FILE_MS_MAX);
+      this.#failed.set(file.path, { file, problem, delayMs, retryAt: this.#ports.now() + delayMs });
       return 'failed';
     }
   }

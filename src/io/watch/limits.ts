@@ -8,8 +8,11 @@ export const READ_BYTES = 1024 * 1024;
 export const UNRESPONSIVE_MS = 30_000;
 /** The pause before a watcher tries again, while a trigger is paused or has too many live runs. */
 export const WAIT_FOR_TRIGGER_MS = 500;
-/** The pause before a file is tried again after an error. */
+/** A slow scan is followed by a pause of this many times its duration, if `poll` is shorter. */
+export const REST_PER_SCAN = 5;
+/** The pause before a file is tried again after an error. It doubles up to the maximum. */
 export const RETRY_FILE_MS = 30_000;
+export const RETRY_FILE_MS_MAX = 10 * 60_000;
 /** A file is forgotten only if two scans this far apart have both missed it. */
 export const FORGET_AFTER_MS = 60_000;
 /** The number of runs that a watcher starts before it asks the cluster again. */

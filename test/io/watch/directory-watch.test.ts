@@ -135,7 +135,7 @@ test('a file that changes while it is read is read again when it has settled', a
   assert.deepEqual(summary, [['a=newo', READ_BYTES + 3]]);
 });
 
-test('symlinks are not followed, and an undecodable name is reported', { skip }, async (t) => {
+test('symlinks are not followed, and unusable names are reported', { skip }, async (t) => {
   const bench = new WatchBench(t, { glob: ['**'] });
   const outside = temporaryDirectory(t);
   fs.writeFileSync(`${outside}/private`, 'x');
@@ -146,6 +146,10 @@ test('symlinks are not followed, and an undecodable name is reported', { skip },
   await bench.settle();
   assert.deepEqual(bench.runs, ['good=x']);
   assert.match(bench.problem, /caf.: its name is not valid UTF-8$/);
+  fs.rmSync(bench.settings.path, { recursive: true });
+  bench.write('a\\b');
+  await bench.settle();
+  assert.match(bench.problem, /its name has a backslash/);
 });
 
 test('files wait while the trigger can start no runs, and are not read', async (t) => {
@@ -178,7 +182,10 @@ test('an outage loses no file, and a refused file delays no other', async (t) =>
   await bench.after(1000);
   assert.deepEqual(bench.runs, ['b=x']);
   assert.equal(bench.problem, `cannot start a run for ${bench.at('a')}: no good`);
+  await bench.after(RETRY_FILE_MS);
   bench.beforeFire = () => undefined;
+  await bench.after(RETRY_FILE_MS);
+  assert.deepEqual(bench.runs, ['b=x']);
   await bench.after(RETRY_FILE_MS);
   assert.deepEqual([bench.runs, bench.problem], [['b=x', 'a=x'], '']);
 });
