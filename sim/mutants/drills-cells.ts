@@ -24,6 +24,7 @@ import { notifiedApart } from '../scenarios/notified-apart.ts';
 import { secretsApart } from '../scenarios/secrets-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
+import { filesApart } from '../scenarios/files-apart.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
 import { cancelResent } from '../scenarios/cancel-resent.ts';
 import { publishedApart } from '../scenarios/published-apart.ts';
@@ -84,6 +85,7 @@ export const cellDrills = {
   resumeApart,
   secretsApart,
   rowsWithoutRuns,
+  filesApart,
   schedulesApart,
   offlineListed,
   notifiedAgain,

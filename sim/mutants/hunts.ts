@@ -213,6 +213,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'equal-triggers-both-fire', invariants: ['S60'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'triggered-run-not-shared', invariants: ['S61'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'trigger-origin-local', invariants: ['S60'], drill: 'schedulesApart', seed: '1' },
+  { mutant: 'seen-files-not-merged', invariants: ['S80'], drill: 'filesApart', seed: '1' },
+  { mutant: 'seen-file-not-recorded', invariants: ['S80'], drill: 'filesApart', seed: '1' },
   { mutant: 'rows-do-not-establish', invariants: ['S47'], drill: 'rowsWithoutRuns', seed: '1' },
   { mutant: 'resent-write-applied', invariants: ['S40', 'S46'], drill: 'cancelResent', seed: '1' },
   { mutant: 'foreign-success-dropped', invariants: ['S48'], drill: 'publishedApart', seed: '1' },

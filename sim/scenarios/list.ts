@@ -33,6 +33,7 @@ import { notifiedApart } from './notified-apart.ts';
 import { secretsApart } from './secrets-apart.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
+import { filesApart } from './files-apart.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
 import { cancelResent } from './cancel-resent.ts';
 import { publishedApart } from './published-apart.ts';
@@ -125,6 +126,7 @@ export const scenarios: readonly Scenario[] = [
   secretsApart,
   resumeAfterFailure,
   rowsWithoutRuns,
+  filesApart,
   schedulesApart,
   offlineListed,
   notifiedAgain,

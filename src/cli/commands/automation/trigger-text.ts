@@ -24,9 +24,13 @@ function causesOf({ name, on }: TriggerSummaryJson): string[] {
   return causes.length === 0 ? ['manual'] : causes.map(oneLine);
 }
 
-function stateOf({ paused, conflicts, sameName, liveRuns }: TriggerSummaryJson): string {
+function stateOf({ paused, conflicts, sameName, liveRuns, watch }: TriggerSummaryJson): string {
   const state = paused === null ? (liveRuns.length > 0 ? 'running' : 'active') : 'paused';
-  return conflicts.length + sameName.length > 0 ? `${state}, conflict` : state;
+  return [
+    state,
+    ...(conflicts.length + sameName.length > 0 ? ['conflict'] : []),
+    ...(watch !== undefined && watch.problems.length > 0 ? ['problem'] : []),
+  ].join(', ');
 }
 
 function shortId(runId: string): string {
@@ -71,7 +75,7 @@ export function nextSentence(trigger: TriggerJson): string {
 
 /** @param runs The recent runs of the trigger's pipeline. */
 export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs']): string {
-  const { name, id, on, paused, params, history } = trigger;
+  const { name, id, on, paused, params, history, watch } = trigger;
   const isScheduled = on.schedule.length > 0;
   const overlap = on.overlap === 'default' ? (isScheduled ? 'skip' : 'allow') : on.overlap;
   const state =
@@ -88,6 +92,9 @@ export function describeTrigger(trigger: TriggerJson, runs: RunListJson['runs'])
       Object.keys(params).map((key) => `${key}: ${shortLine(paramText(params, key), VALUE_WIDTH)}`),
     ],
     ['On', causesOf(trigger)],
+    ['Watchers', watch?.watchers ?? []],
+    ['Seen files', watch === undefined ? [] : [String(watch.seen)]],
+    ['Problem', watch?.problems ?? []],
     ['Overlap', [overlap]],
     ['Catch-up', isScheduled ? [formatDuration(on.catchUpMs)] : []],
     ['Next', trigger.next.map(minuteText)],
@@ -112,6 +119,11 @@ function conflictLines({ conflicts, sameName }: TriggerJson): string[] {
   ];
 }
 
+/** Removes the digest that follows the path in the occasion of a file. */
+function withoutDigest(occasion: string): string {
+  return occasion.replace(/#[0-9a-f]{16}$/, '');
+}
+
 function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
   const phases = new Map(runs.map(({ runId, phase }) => [runId, phase]));
   return [
@@ -123,7 +135,9 @@ function historyColumns(runs: RunListJson['runs']): Column<OccasionJson>[] {
     {
       head: 'CAUSE',
       cell: ({ kind, id }) =>
-        kind === 'schedule' || kind === 'manual' ? kind : shortLine(`${kind} ${id}`, 60),
+        kind === 'schedule' || kind === 'manual'
+          ? kind
+          : shortLine(`${kind} ${withoutDigest(id)}`, 60),
     },
     { head: 'RUN', cell: ({ runId = '' }) => shortId(runId) },
     {

@@ -48,6 +48,14 @@ const summaryShape = {
     .array(z.strictObject({ version: z.string(), by: z.string() }))
     .meta({ description: 'Updates that lost a merge. The next update clears them' }),
   sameName: z.array(z.string()).meta({ description: 'The IDs of other triggers with this name' }),
+  watch: z
+    .strictObject({
+      watchers: z.array(z.string()).meta({ description: 'The names of the watching nodes' }),
+      seen: count.meta({ description: 'The number of files that the trigger remembers' }),
+      problems: z.array(z.string()).meta({ description: 'What keeps files from starting runs' }),
+    })
+    .exactOptional()
+    .meta({ description: 'The state of `on.files`' }),
 };
 
 export const triggerListSchema = z
@@ -70,7 +78,7 @@ export const triggerSchema = z
 export type TriggerJson = z.infer<typeof triggerSchema>;
 
 export function presentTriggerSummary(
-  { name, id, version, createdAt, by, on, paused, last, ...more }: TriggerSummary,
+  { name, id, version, createdAt, by, on, paused, last, watch, ...more }: TriggerSummary,
   now: number,
   nextCount = 1,
 ): TriggerSummaryJson {
@@ -88,6 +96,9 @@ export function presentTriggerSummary(
     liveRuns: [...more.liveRuns],
     conflicts: [...more.conflicts],
     sameName: [...more.sameName],
+    ...(watch && {
+      watch: { ...watch, watchers: [...watch.watchers], problems: [...watch.problems] },
+    }),
   };
 }
 
