@@ -222,7 +222,7 @@ jobs:
   );
   const told = notes.map((note) => note.replace(/^(\d+) ([^:]*).*/, '$1 $2'));
   assert.deepEqual(told, [
-    '1 triggers are not supported (push)',
+    '1 triggers are not converted (push)',
     '2 `permissions` is not supported',
     '6 the image `node',
     "8 the condition `hashFiles('x') != ''` cannot be converted",

@@ -33,7 +33,7 @@ function specOf(root: InputNode): InputNode | undefined {
 }
 
 const KUBERNETES = 'Skein does not run on Kubernetes';
-const CRON = 'schedule `skein run` with cron';
+const CRON = 'write `on: { schedule: … }`, and register the pipeline with `skein trigger add`';
 
 const hints: Hints = {
   'metadata.namespace': noNote,

@@ -154,8 +154,8 @@ class Workflow {
     return [
       this.#notes.add(
         on,
-        `triggers are not supported (${triggers.join(', ')})`,
-        `call \`skein run\` from cron${times.length === 0 ? '' : ` (${times.join('; ')})`} or a Git hook`,
+        `triggers are not converted (${triggers.join(', ')})`,
+        `write \`on.schedule\`${times.length === 0 ? '' : ` (${times.join('; ')})`} or \`on.webhook\`, and use \`skein trigger add\``,
       ),
     ];
   }
