@@ -1,6 +1,6 @@
 /** Decides whether a verified delivery starts a run, and extracts what the run receives. */
 import { SkeinError } from '../../errors.ts';
-import { isObjectId, isRefName, splitRef } from '../../pipeline/git/ref-names.ts';
+import { isObjectId, isRefName, splitRef } from '../../pipeline/text/ref-names.ts';
 import type { WebhookProvider, WebhookSettings } from '../../records/automation/webhook.ts';
 import type { Json } from '../../records/json.ts';
 import { isSelected } from './ref-patterns.ts';

@@ -3,7 +3,7 @@ import { mkdtemp, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { GitFacts } from '../../records/run.ts';
-import { isObjectId, isRefName, splitRef } from './ref-names.ts';
+import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
 
 export interface CheckoutRequest {

@@ -9,7 +9,7 @@ import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
 import { compileRun, type CompileOptions } from '../../../src/pipeline/compile/compile.ts';
-import { isRefName } from '../../../src/pipeline/git/ref-names.ts';
+import { isRefName } from '../../../src/pipeline/text/ref-names.ts';
 import { withCheckout } from '../../../src/pipeline/git/remote-checkout.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { checkout, commit, git, home, skip, write } from './checkout.ts';

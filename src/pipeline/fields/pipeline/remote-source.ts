@@ -1,7 +1,7 @@
 /** Reads the keys of `source` that name a remote git repository. */
 import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../../records/automation/secret.ts';
 import { PATTERN_LENGTH_MAX } from '../../../records/limits.ts';
-import { isRefName } from '../../git/ref-names.ts';
+import { isRefName } from '../../text/ref-names.ts';
 import type { Fields } from '../../text/map-reader.ts';
 import type { Problems } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
