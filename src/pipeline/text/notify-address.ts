@@ -5,6 +5,9 @@
 import type { NotifyFormat } from '../../records/automation/notifications.ts';
 import { ADDRESS_LENGTH_MAX } from '../../records/limits.ts';
 
+export { eventNames, notifyFormats } from '../../records/automation/notifications.ts';
+export type { NotifyFormat };
+
 const MAIL_RECIPIENTS_MAX = 20;
 
 export const ADDRESS_FORMS =
@@ -70,6 +73,7 @@ export function hasKnownScheme(text: string): boolean {
 
 /** @param wanted The format to use if the address does not imply one. */
 export function parseAddress(text: string, wanted: NotifyFormat = 'json'): Address | AddressFault {
+  if (text === '') return { fault: 'is empty' };
   if (text.length > ADDRESS_LENGTH_MAX)
     return { fault: `is longer than ${ADDRESS_LENGTH_MAX} characters` };
   if (/[\s\p{Cc}]/u.test(text)) return { fault: 'contains a space or a control character' };

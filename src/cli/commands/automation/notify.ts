@@ -12,13 +12,13 @@ import {
   eventNames,
   notifyFormats,
   type NotifyFormat,
-} from '../../../records/automation/notifications.ts';
-import { ADDRESS_LENGTH_MAX } from '../../../records/limits.ts';
+} from '../../../pipeline/text/notify-address.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { outputOption, printList, printOne, type Format } from '../../output/output.ts';
+import { readSecretValue } from './read-secret.ts';
 
 const RECEIVERS = '/api/v1/receivers';
 const NAME = 'The name of a receiver, as shown by `skein notify list`';
@@ -125,11 +125,12 @@ async function add(
   if (name.includes('://'))
     throw new SkeinError('OPTION_INVALID', 'The name comes first: `skein notify add NAME ADDRESS`');
   const { on, format, pipeline } = flags;
-  const url = address === undefined || address === '-' ? await readAddress(io) : address;
+  const url = address === undefined || address === '-' ? await readSecretValue(io, name) : address;
+  if (url === undefined) return exitCodes.interrupted;
   const added = await clientFor(io, flags).post<ReceiverAddedJson>(RECEIVERS, {
     body: {
       name,
-      url,
+      url: url.trim(),
       ...(on && { on }),
       ...(format && { format }),
       ...(pipeline !== undefined && { pipeline }),
@@ -140,22 +141,6 @@ async function add(
   printOne(io, flags.output, added, name, () => text);
   if (added.warning !== undefined) line(io.stderr, added.warning.message);
   return exitCodes.ok;
-}
-
-/** Reads the first line, so that Enter ends the input on a terminal. */
-async function readAddress(io: CliIo): Promise<string> {
-  if (io.stderr.isTTY) line(io.stderr, 'Reading the address from standard input');
-  let read = Buffer.alloc(0);
-  for await (const chunk of io.stdin) {
-    read = Buffer.concat([read, Buffer.from(chunk)]);
-    if (read.includes('\n') || read.length > 4 * ADDRESS_LENGTH_MAX) break;
-  }
-  const address = read.toString().trim();
-  if (address !== '') return address;
-  throw new SkeinError(
-    'OPTION_INVALID',
-    'No address was given as an argument or on standard input',
-  );
 }
 
 async function list(io: CliIo, flags: NotifyFlags): Promise<ExitCode> {

@@ -102,6 +102,7 @@ export function receiverRoutes(app: FastifyInstance, api: NodeApi): void {
       action: 'receivers.add',
       headers: keyHeader,
       body: addBodySchema,
+      isBodySecret: true,
       answer: addedSchema,
     },
     async ({ body, headers, request }): Promise<ReceiverAddedJson> => {
