@@ -62,7 +62,7 @@ export class SecretChecker implements Checker {
       if (event.type !== 'module' || event.phase !== 'succeeded') continue;
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined || module.cacheKey === '') continue;
-      if (type === 'reuse') this.#reused(state, module);
+      if (type === 'reuse' || type === 'claimBatch') this.#reused(state, module);
       const given = this.#given.get(`${module.nodeId} ${module.acceptedFence}`);
       if (type === 'results' && given !== undefined) this.#computedWith.set(module.cacheKey, given);
     }

@@ -85,6 +85,7 @@ function leaksIn(key: string, values: readonly unknown[], variables: ReadonlySet
 export function secretsLister(env: ModuleSpec['env']): (module: ModuleSpec) => ModuleSpec {
   const shared = Object.entries(env).filter(([, text]) => secretNamesIn([text]).length > 0);
   return (module) => {
+    if (module.wait !== undefined) return module;
     const steps = module.action.type === 'steps' ? module.action.steps : [];
     const secrets = secretNamesIn([
       ...shared.filter(([name]) => !Object.hasOwn(module.env, name)).map(([, text]) => text),
