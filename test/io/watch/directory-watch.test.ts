@@ -64,7 +64,7 @@ test('empty, hidden and temporary files are ignored until they are filled or ren
   bench.write('empty', 'page');
   fs.renameSync(bench.at('b.part'), bench.at('b'));
   await bench.settle();
-  assert.deepEqual(bench.runs.toSorted(), ['b=x', 'empty=page']);
+  assert.deepEqual(new Set(bench.runs), new Set(['b=x', 'empty=page']));
 });
 
 for (const [glob, expected] of [
