@@ -36,6 +36,8 @@ import { decodeStoredRun } from './stored-run.ts';
 
 const isSeenFile = fitOf(seenFile);
 
+const USES_TRIGGER = /SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME|\$\{\{[^}]{0,200}\btrigger\./;
+
 export type Fire = Extract<Command, { type: 'fire' }>;
 
 export function fire(state: CellState, command: Fire): Applied {
@@ -175,6 +177,11 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   if (staying >= runsMax) return skip(state, command, 'full', { detail: String(runsMax) });
   if (withheld !== undefined) return skip(state, command, withheld.reason, withheld);
 
+  // An older node would run the module without the trigger's name and time.
+  if (legacyKeys === true && USES_TRIGGER.test(command.spec || stored))
+    return skip(state, command, 'refused', {
+      detail: 'it uses its trigger, and a node runs an older version',
+    });
   const given = decodeStoredRun(command.spec || stored);
   if (given === undefined)
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
