@@ -1,5 +1,5 @@
 /** Sends notifications to receivers outside the cluster. */
-import type { NotifyFormat, Occurrence } from '../records/automation/notifications.ts';
+import type { NotifyFormat, Occurrence } from '../core/cell/spec/types.ts';
 
 export interface NotifyTarget {
   /** The complete address. It is a secret, and must not appear in any error or log line. */

@@ -18,6 +18,9 @@ const detail = text(NOTIFICATION_TEXT_LENGTH_MAX);
 const count = whole(0, Number.MAX_SAFE_INTEGER);
 const format = choice(...notifyFormats);
 
+/** Matches `${{ secrets.NAME }}` in the address of a receiver that a pipeline lists. */
+export const SECRET_REFERENCE = /\$\{\{\s*secrets\.(\w+)\s*\}\}/g;
+
 /** A receiver that a pipeline lists under `notify`. */
 export const runReceiver = struct({
   /** The address. The leader replaces each `${{ secrets.NAME }}` in it just before sending. */

@@ -5,15 +5,13 @@ import type { ValueOf } from '../../core/cell/tables/values.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Notification, NotifyTarget, SendResult } from '../../ports/notifier.ts';
 import type { Sealer } from '../../ports/sealer.ts';
-import type { RunReceiver } from '../../records/automation/notifications.ts';
+import { SECRET_REFERENCE, type RunReceiver } from '../../records/automation/notifications.ts';
 import type { NodeContext } from '../context.ts';
 import { openSecret } from '../secrets/open-secret.ts';
 import { openText } from '../secrets/sealed-text.ts';
 import { ATTEMPT_MS_MAX, BACKOFF_FIRST_MS, BACKOFF_MS_MAX, OWED_MS_MAX } from './limits.ts';
 
 export type Failure = Exclude<SendResult, { type: 'delivered' }>;
-
-const SECRET_REFERENCE = /\$\{\{\s*secrets\.(\w+)\s*\}\}/g;
 
 /** Decrypts the address of a receiver of the cluster. */
 export function clusterTarget(

@@ -184,6 +184,11 @@ test('the problem of a listed receiver lasts until the pipeline drops the receiv
   assert.deepEqual(deliveryProblems(cell.state), []);
 });
 
+test('a run is refused if the address of its receiver names a missing secret', () => {
+  const notify = [{ url: '${{ secrets.HOOK }}', format: 'slack', on: ['failure'] }] as const;
+  assert.throws(() => start(newCell(), { notify }), /notify: the secret HOOK does not exist/);
+});
+
 test('the display form of an address has no credentials', () => {
   const cases = {
     'https://hooks.slack.com/services/T0/B0/secret': 'https://hooks.slack.com',
