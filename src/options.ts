@@ -17,6 +17,7 @@ import {
 import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
 import { usableCores } from './options/cgroup.ts';
 import { parseReserve, type Reserve } from './options/reserve.ts';
+import { parseStallTarget } from './options/stall-target.ts';
 import { suggest } from './pipeline/text/suggest.ts';
 import { timingProfiles, type ProfileName } from './options/timing.ts';
 import { takeovers, type Takeover } from './runtime/init.ts';
@@ -164,6 +165,12 @@ export interface NodeOptions {
    */
   readonly fence: string;
   /**
+   * The address that this node notifies when the cluster is stalled, besides the cluster's
+   * receivers.
+   * @default ''
+   */
+  readonly notifyStalled?: string;
+  /**
    * Only nodes with the same cluster name join each other.
    * @default 'skein'
    */
@@ -261,6 +268,7 @@ export function defaultOptions(): NodeOptions {
     vote: true,
     takeover: 'two',
     fence: '',
+    notifyStalled: '',
     clusterName: 'skein',
     key: '',
     keyFile: '',
@@ -346,6 +354,7 @@ export function resolveOptions(
     vote: !one('no-vote', parseSwitch, !fallback.vote),
     takeover: one('takeover', (text, origin) => oneOf(text, origin, takeovers), fallback.takeover),
     fence: one('fence', (text) => text, fallback.fence),
+    notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
     clusterName: one('cluster-name', parseName, fallback.clusterName),
     key: env['SKEIN_KEY']?.trim() ?? '',
     keyFile: one('key-file', parsePath, fallback.keyFile),

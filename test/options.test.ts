@@ -88,6 +88,14 @@ test('secrets come from the environment only', () => {
   assert.deepEqual([key, httpToken], ['abc', '0123456789abcdef']);
 });
 
+test('the address for a stalled cluster is checked, and never quoted', () => {
+  const of = (url: string) => resolveOptions({}, { SKEIN_NOTIFY_STALLED: url }).notifyStalled;
+  assert.equal(of('ntfy+https://example.com/ops'), 'ntfy+https://example.com/ops');
+  assert.throws(() => of('ftp://me:hunter2@example.com'), {
+    message: 'SKEIN_NOTIFY_STALLED: the address does not start with a known scheme and a host',
+  });
+});
+
 test('a bad value is quoted with where it came from and what is allowed', () => {
   const cases: [FlagValues, Record<string, string>, RegExp][] = [
     [{ slots: '-1' }, {}, /^--slots is "-1", but must be a whole number from 0 to 65536$/],

@@ -60,6 +60,7 @@ import { SubmissionThreads } from './submissions/threads.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
 import { Watches } from './watch/watches.ts';
+import { parseStallTarget } from '../options/stall-target.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -416,6 +417,7 @@ function createRuntime(
     capabilities,
     vote: options.vote,
     takeover: options.takeover,
+    ...(options.notifyStalled && { stallTarget: parseStallTarget(options.notifyStalled) }),
     timing: options.timing,
     troubles,
     blobBytesPerSecond: options.blobBytesPerSecond,

@@ -246,6 +246,15 @@ const optionDefinitions = [
       'Run this command to ensure that an unreachable node is off. It must exit with 0 once the node is off, and receives $SKEIN_FENCED_NODE, $SKEIN_FENCED_ID and $SKEIN_FENCED_ADDRESSES.',
   },
   {
+    flag: 'notify-stalled',
+    env: 'SKEIN_NOTIFY_STALLED',
+    value: 'ADDRESS',
+    group: 'Cluster',
+    fallback: 'only the receivers from `skein notify add`',
+    meaning:
+      'Notify this address when the cluster has had no leader or no majority for 30 s. If the address is a secret, use the environment variable or the configuration file.',
+  },
+  {
     flag: 'profile',
     env: 'SKEIN_PROFILE',
     value: 'NAME',

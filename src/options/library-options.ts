@@ -62,6 +62,7 @@ const kinds = {
   vote: flag,
   takeover: word('two', 'always', 'never'),
   fence: text,
+  notifyStalled: text,
   clusterName: text,
   key: text,
   keyFile: text,
@@ -83,7 +84,7 @@ const kinds = {
   http: flag,
 } satisfies Readonly<Record<string, Kind>>;
 
-const secrets: ReadonlySet<string> = new Set(['key', 'httpToken']);
+const secrets: ReadonlySet<string> = new Set(['key', 'httpToken', 'notifyStalled']);
 
 /**
  * Validates the options and returns them without the undefined ones.

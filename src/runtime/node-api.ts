@@ -857,10 +857,9 @@ export class RuntimeNodeApi implements NodeApi {
     const troubles = nodes.flatMap(({ nodeId, name, state, troubles: own = [] }) =>
       state === 'dead' ? [] : own.map((trouble): NodeTrouble => ({ nodeId, name, ...trouble })),
     );
-    const undelivered = [
-      ...(replica === undefined ? told.undelivered(cell) : deliveryProblems(replica.state)),
-      ...this.#runtime.notifications.stalls.problems(),
-    ];
+    const undelivered = this.#runtime.notifications.stalls.withOwnProblems(
+      replica === undefined ? told.undelivered(cell) : deliveryProblems(replica.state),
+    );
     const status: ClusterStatus = {
       clusterName: context.init.clusterName,
       node: { nodeId: context.self, name: context.init.name, phase, version: context.init.version },

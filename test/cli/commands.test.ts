@@ -291,6 +291,19 @@ test('what troubles a node is shown by node list, node view and status', async (
   );
 });
 
+test('status shows a notification that was not delivered', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const where = { receiver: '', pipeline: 'backup', address: 'https://ntfy.sh' };
+  const counts = { since: 0, failed: 1, dropped: 2 };
+  const problem = { ...where, ...counts, state: 'retrying', error: 'HTTP\n503' } as const;
+  api.cluster = { ...api.cluster, undelivered: [problem] };
+  assert.match(
+    (await bed.run(['status'])).stdout,
+    /^Notify: +pipeline backup \(https:\/\/ntfy.sh\), failing for \w+, retrying, 1 given up, 2 dropped because the outbox was full: HTTP.*503$/m,
+  );
+});
+
 test('status shows a merge, and why it is blocked', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

@@ -74,11 +74,13 @@ function optionsOf(env: Environment, cwd: string): Record<string, string> {
           hint: `Write the value to a file that only you can read, and set ${name}_FILE to that file instead.`,
         },
       );
-    if (flag === 'fence')
+    if (flag === 'fence' || flag === 'notify-stalled')
       throw new SkeinError(
         'OPTION_INVALID',
         `${name} is set, but it may contain a password, and other users can read a service's settings`,
-        { hint: `Save it with \`skein config set fence COMMAND\`, and unset ${name}.` },
+        {
+          hint: `Save it with \`skein config set ${flag} ${definition.value}\`, and unset ${name}.`,
+        },
       );
     options[name] = isPathOption(definition) ? resolve(cwd, text) : text;
   }

@@ -1,4 +1,5 @@
 /** Finds secrets in a cell's state, where their values are encrypted. */
+import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { specOf } from '../state/accessors.ts';
@@ -63,9 +64,18 @@ export function secretsProblem(state: CellState, run: RunRecord): string | undef
     }
   }
   const [first, ...others] = unusable;
-  if (first === undefined) return undefined;
+  if (first === undefined) return receiversProblem(state, run);
   const [name, { module, count }] = first;
   const more = others.slice(0, NAMED_MAX).map(([other]) => other);
   const also = more.length === 0 ? '' : `. Also unavailable: ${more.join(', ')}`;
   return `module "${module}": ${describeUnusable({ name, count })}${also}`;
+}
+
+function receiversProblem(state: CellState, { spec }: RunRecord): string | undefined {
+  for (const { url } of spec.notify ?? [])
+    for (const [, name = ''] of url.matchAll(SECRET_REFERENCE)) {
+      const secret = sealedSecret(state, name);
+      if (secret.count !== 1) return `notify: ${describeUnusable(secret)}`;
+    }
+  return undefined;
 }

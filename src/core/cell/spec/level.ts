@@ -34,6 +34,7 @@
  *    - Runs may resume an earlier run. Outputs may contain expressions, and list exact paths.
  *    - Results have a log index and name the failed step, and runs have `keepFailed`.
  *    - Secrets are a replicated table. Modules name them, and `put` can reseal a value.
+ *    - Runs have `notify`, and the log may contain `notified` and `alert`.
  */
 export const LEVEL = 5;
 

@@ -33,3 +33,4 @@ export type {
 export type { Reply, ResultVerdict } from './reply.ts';
 export type * from './events.ts';
 export type * from './run-types.ts';
+export type { NotifyFormat, Occurrence } from '../../../records/automation/notifications.ts';
