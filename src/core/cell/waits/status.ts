@@ -24,6 +24,7 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { isHeld } from '../state/waves.ts';
+import { queuedBehind } from '../state/trigger-runs.ts';
 
 const positionsBySpec = new WeakMap<RunSpec, readonly number[]>();
 
@@ -84,6 +85,7 @@ export function mayOpen(state: CellState, module: ModuleRecord): boolean {
     !queueIsPaused(state) &&
     run.paused === null &&
     aheadOf(state, run) === undefined &&
+    queuedBehind(state, run) === undefined &&
     !waitsWithGroup(state, run) &&
     yieldProblem(state, run) === ''
   );
@@ -121,7 +123,8 @@ export function areAllRunsParked(state: CellState): boolean {
   for (const run of state.runs.values()) {
     if (isRunFinal(run.phase)) continue;
     const waits = waitsOf(run).filter(({ phase, startedAt }) => !isFinal(phase) && startedAt !== 0);
-    const isQueued = run.startedAt === 0 && aheadOf(state, run) !== undefined;
+    const isQueued =
+      run.startedAt === 0 && (aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined;
     const isParked =
       countOf(run, 'ready') === 0 &&
       waits.length > 0 &&
