@@ -3,8 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WebhookSettings } from '../../records/automation/webhook.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
+import type { Delivery } from './delivery.ts';
 import { DELIVERY_AGE_MS_MAX } from './limits.ts';
-import { verify, type Delivery } from './signatures.ts';
+import { verify } from './signatures.ts';
 
 export interface AuthenticateInit {
   readonly triggers: TriggerApi;

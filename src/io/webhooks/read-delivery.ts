@@ -3,8 +3,8 @@ import { SkeinError } from '../../errors.ts';
 import { isObjectId, isRefName, splitRef } from '../../pipeline/text/ref-names.ts';
 import type { WebhookProvider, WebhookSettings } from '../../records/automation/webhook.ts';
 import type { Json } from '../../records/json.ts';
+import { giteaHeaderOf, headerOf, payloadOf, type Delivery } from './delivery.ts';
 import { isSelected } from './ref-patterns.ts';
-import { giteaHeaderOf, headerOf, type Delivery } from './signatures.ts';
 
 export interface Push {
   /** The full name of the branch or tag. */
@@ -41,23 +41,10 @@ export function readDelivery(
   return (push && whyIgnored(push, settings)) ?? { payload, push, params: mapped(settings, json) };
 }
 
-/** GitHub and Gitea can send the JSON as the form field `payload`. */
-function payloadOf(delivery: Delivery): Uint8Array {
-  const { body } = delivery;
-  const isForm =
-    headerOf(delivery, 'content-type').startsWith('application/x-www-form-urlencoded') &&
-    textOf(body.subarray(0, 'payload='.length)) === 'payload=';
-  return isForm ? Buffer.from(new URLSearchParams(textOf(body)).get('payload')!) : body;
-}
-
-function textOf(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
-}
-
 /** Returns undefined if the payload is not JSON, which matters only if a field is needed. */
 function parse(payload: Uint8Array): Json | undefined {
   try {
-    return JSON.parse(textOf(payload)) as Json;
+    return JSON.parse(new TextDecoder().decode(payload)) as Json;
   } catch {
     return undefined;
   }

@@ -10,9 +10,9 @@ import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
 import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { authenticate, notAuthenticated, type Authenticated } from './authenticate.ts';
+import type { Delivery } from './delivery.ts';
 import { DELIVERIES_PENDING_MAX, DELIVERY_ANSWER_MS, DELIVERY_RETRY_MS_MAX } from './limits.ts';
 import { readDelivery, type WantedDelivery } from './read-delivery.ts';
-import type { Delivery } from './signatures.ts';
 
 export interface ReceiverInit {
   readonly triggers: TriggerApi;

@@ -1,15 +1,8 @@
 /** Verifies the raw bytes of a webhook delivery. All comparisons take constant time. */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
 import type { WebhookProvider } from '../../records/automation/webhook.ts';
+import { giteaHeaderOf, headerOf, payloadOf, type Delivery } from './delivery.ts';
 import { DELIVERY_AGE_MS_MAX } from './limits.ts';
-
-export interface Delivery {
-  readonly headers: IncomingHttpHeaders;
-  readonly body: Uint8Array;
-  /** The sender's address. It is absent for the Unix socket. */
-  readonly address?: string | undefined;
-}
 
 export type Verdict =
   /** `id` is the same for all redeliveries, and cannot be changed without the secret. */
@@ -29,10 +22,16 @@ export function verify(
   if (secret === '') return invalid;
   switch (provider) {
     case 'github':
-      return verifyBody(secret, delivery, headerOf(delivery, 'x-hub-signature-256'), 'sha256=');
+      return verifyBody(
+        secret,
+        delivery.body,
+        headerOf(delivery, 'x-hub-signature-256'),
+        'sha256=',
+      );
     case 'gitea':
     case 'forgejo':
-      return verifyBody(secret, delivery, giteaHeaderOf(delivery, 'signature'), '');
+      // These sign the payload before they encode it as a form.
+      return verifyBody(secret, payloadOf(delivery), giteaHeaderOf(delivery, 'signature'), '');
     case 'gitlab':
       return secret.startsWith('whsec_') && headerOf(delivery, 'webhook-signature') !== ''
         ? verifyStandard(secret, delivery, nowMs)
@@ -42,16 +41,8 @@ export function verify(
   }
 }
 
-export function headerOf({ headers }: Delivery, name: string): string {
-  return String(headers[name] ?? '');
-}
-
-export function giteaHeaderOf(delivery: Delivery, name: string): string {
-  return headerOf(delivery, `x-forgejo-${name}`) || headerOf(delivery, `x-gitea-${name}`);
-}
-
 /** These senders do not sign their delivery ID, so the body identifies the delivery. */
-function verifyBody(secret: string, { body }: Delivery, given: string, prefix: string): Verdict {
+function verifyBody(secret: string, body: Uint8Array, given: string, prefix: string): Verdict {
   const expected = prefix + createHmac('sha256', secret).update(body).digest('hex');
   return isSame(given, expected) ? valid(body) : invalid;
 }

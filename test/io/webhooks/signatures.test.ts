@@ -97,6 +97,17 @@ test('an unsigned delivery ID does not make a delivery new', () => {
   assert.notDeepEqual(gitlab('1'), gitlab('2'));
 });
 
+test('Gitea signs the payload of a form, and GitHub signs the form', () => {
+  const form = { ...github, body: 'payload=Hello%2C+World%21' };
+  const headers = {
+    'content-type': 'application/x-www-form-urlencoded',
+    'x-gitea-signature': github.hex,
+    'x-hub-signature-256': `sha256=${github.hex}`,
+  };
+  assert.equal(verdict('gitea', form, headers).type, 'valid');
+  assert.equal(verdict('github', form, headers).type, 'invalid');
+});
+
 const skip = spawnSync('openssl', ['version']).status !== 0 && 'openssl is not installed';
 
 test('bytes that are not UTF-8 are verified as openssl signs them [full]', { skip }, () => {
