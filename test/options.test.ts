@@ -192,6 +192,7 @@ test('a short token is refused without showing it', () => {
 test('combinations that cannot be meant', () => {
   const cases: [FlagValues, Record<string, string>, RegExp][] = [
     [{ 'key-file': 'k' }, { SKEIN_KEY: 'abc' }, /--key-file and SKEIN_KEY/],
+    [{ 'hook-host': '::' }, {}, /--hook-host needs --hook-port/],
     [{ 'p2p-port': '9000', 'http-port': '9000' }, {}, /both 9000/],
     [{ 'no-vote': true, slots: '0' }, {}, /nothing to do/],
     [

@@ -7,7 +7,7 @@ import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import { triggerValueOf } from '../../src/core/cell/triggers/rows.ts';
 import { encodeStoredRun } from '../../src/core/cell/triggers/stored-run.ts';
 import type { ClientRequest } from '../../src/protocol/messages.ts';
-import type { TriggerSettings } from '../../src/records/automation/trigger.ts';
+import type { TriggerSettings, Withheld } from '../../src/records/automation/trigger.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { every } from '../ports/schedule.ts';
@@ -48,11 +48,26 @@ export class TriggerClient {
     if (row !== undefined) this.#write(node, action, name, row.id, value);
   }
 
-  fire(node: SimNode, name: string, kind: 'webhook' | 'manual', occasion: string): void {
+  fire(
+    node: SimNode,
+    name: string,
+    kind: 'webhook' | 'manual',
+    occasion: string,
+    withheld?: Withheld,
+  ): void {
     const row = node.replica?.state.tables.triggers.rows.get(name)?.[0];
     if (row === undefined) return;
     const version = row.versions[0].id;
-    send(node, { type: 'fire', name, row: row.id, version, kind, occasion, spec: '' });
+    send(node, {
+      type: 'fire',
+      name,
+      row: row.id,
+      version,
+      kind,
+      occasion,
+      spec: '',
+      ...(withheld && { withheld }),
+    });
   }
 
   /** Edits every trigger that the node knows to have no schedule. */
@@ -139,9 +154,18 @@ export class Triggering {
     else if (action === 'twins')
       for (const one of nodes)
         this.#client.put(one, 'twins', { schedule: [every(9000)] }, scheduledRun(10));
-    else if (action === 'hook')
-      for (const one of [node, random.pick(nodes)]) this.#client.fire(one, name, 'webhook', serial);
-    else if (action === 'manual') this.#client.fire(node, name, 'manual', serial);
+    else if (action === 'hook') {
+      this.#client.fire(node, name, 'webhook', serial);
+      // The second node that gets the delivery may still be fetching its source, or have failed to.
+      const reason = ([undefined, undefined, 'fetching', 'failed'] as const)[this.#serial % 4];
+      this.#client.fire(
+        random.pick(nodes),
+        name,
+        'webhook',
+        serial,
+        reason && { reason, detail: '' },
+      );
+    } else if (action === 'manual') this.#client.fire(node, name, 'manual', serial);
     else this.#client.change(node, action, name, random.int(-1, 0));
   }
 

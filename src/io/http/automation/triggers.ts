@@ -32,7 +32,7 @@ import {
 export interface TriggerRoutesInit {
   readonly api: NodeApi;
   readonly blobs: NodeBlobs;
-  /** Reads the secret with the credentials of a remote `source`. */
+  /** Reads the secret of a webhook, or the one with the credentials of a remote `source`. */
   readonly secretOf?: (name: string) => Promise<string>;
 }
 
@@ -109,6 +109,8 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
       headers,
       request,
     }) => {
+      // A sender is never told that the secret is missing, so refuse it now.
+      if (on.webhook !== undefined) await init.secretOf?.(on.webhook.secret);
       const definition = { spec, on, placeholders, by: callerOf(request).name };
       const options = { ...keyOf(headers), ...(id !== undefined && { id }) };
       return written(api, await triggersOf(api).put(name, definition, options));
