@@ -3,7 +3,6 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import { encodeValue } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
-import { checkSecretName, checkSecretValue } from '../../records/automation/secret.ts';
 import { writeId } from '../client/write-ids.ts';
 import type { SecretsHost } from './host.ts';
 import { secretsUnavailable, type SecretView } from './list-secrets.ts';
@@ -34,8 +33,6 @@ export class ClusterSecrets {
    * @param requestKey Repeating a request with the same key succeeds and changes nothing.
    */
   async set(name: string, value: string, by: string, requestKey: string): Promise<void> {
-    checkSecretName(name);
-    checkSecretValue(value);
     const { sealer, clock } = this.#host.context.ports;
     const write = writeId(requestKey, ['setSecret', name]);
     const [first, ...others] = await this.#read<SecretView>('secrets', name, true);
@@ -64,7 +61,6 @@ export class ClusterSecrets {
    * @param requestKey Repeating a request with the same key succeeds and changes nothing.
    */
   async remove(name: string, id: string, requestKey: string): Promise<void> {
-    checkSecretName(name);
     const write = writeId(requestKey, ['removeSecret', name, id]);
     const found = await this.#read<SecretView>('secrets', name, true);
     if (found.some((secret) => id === '' || secret.id === id))

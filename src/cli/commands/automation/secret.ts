@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import type { SecretChangedJson, SecretListJson } from '../../../io/http/automation/secrets.ts';
-import { checkSecretName, checkSecretValue } from '../../../records/automation/secret.ts';
+import { checkSecretName, checkSecretValue } from '../../../io/key/secret-checks.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
@@ -40,13 +40,10 @@ export const addSecret: AddCommand = (program, context) => {
     secret.command('set <name>').document({
       summary: 'Create a secret or replace its value',
       details: [
-        'The value is read from standard input, without its final newline. On a terminal, the command prompts for it and does not show it.',
+        'The value is read from standard input, as in `skein secret set NAME < FILE`, without its final newline. On a terminal, the command prompts for it and does not show it.',
       ],
       arguments: { name: 'Letters, digits and underscores' },
-      examples: [
-        ['Type the value at a prompt', 'skein secret set DEPLOY_TOKEN'],
-        ['Read the value from a file', 'skein secret set SSH_KEY < id_ed25519'],
-      ],
+      examples: [['Type the value at a prompt', 'skein secret set DEPLOY_TOKEN']],
     }),
   ).action(action(context, (name: string, flags: SecretFlags) => set(context.io, name, flags)));
   verb(

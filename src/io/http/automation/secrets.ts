@@ -7,6 +7,7 @@ import { SECRET_BYTES_MAX } from '../../../records/automation/secret.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { ClusterSecrets } from '../../../runtime/secrets/cluster-secrets.ts';
 import type { SecretVersion } from '../../../runtime/secrets/list-secrets.ts';
+import { checkSecretName, checkSecretValue } from '../../key/secret-checks.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
@@ -89,6 +90,8 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
       answer: changedSchema,
     },
     async ({ params: { secret: name }, body, headers, request }): Promise<SecretChangedJson> => {
+      checkSecretName(name);
+      checkSecretValue(body.value);
       const { requestKey = randomUUID() } = keyOf(headers);
       await secrets().set(name, body.value, callerOf(request).name, requestKey);
       return changed(name);
@@ -108,6 +111,7 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
       answer: changedSchema,
     },
     async ({ params: { secret: name }, query, headers }): Promise<SecretChangedJson> => {
+      checkSecretName(name);
       await secrets().remove(name, query.id ?? '', keyOf(headers).requestKey ?? randomUUID());
       return changed(name);
     },
