@@ -14,6 +14,7 @@ const layers = {
     'tables',
     'state',
     'cache',
+    'secrets',
     'notifications',
     'waits',
     'rules',

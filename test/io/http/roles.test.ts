@@ -29,7 +29,7 @@ const granted = {
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
     DELETE ~/triggers/{trigger}
-    GET ~/uploads/{upload}`,
+    GET ~/uploads/{upload} ~/secrets`,
 };
 
 function routesOf(...lists: readonly string[]): string[] {
