@@ -174,7 +174,7 @@ test('a waiting run holds its group, and the runs behind it name it', () => {
   );
   assert.match(answer(cell, third!.number, 'approve'), /^WAIT_NOT_OPEN/);
   const command = new RegExp(`skein runs approve ${holder!.shortId} gate$`);
-  const rows = queueView(cell.state, cell.now).waitingRuns!;
+  const rows = queueView(cell.state, cell.now).waitingRuns;
   assert.equal(rows.filter(({ waits }) => command.test(waits)).length, 2);
   assert.equal(answer(cell, holder!.number, 'approve'), '');
   assert.equal(answer(cell, third!.number, 'approve'), '');

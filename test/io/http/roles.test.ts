@@ -25,6 +25,8 @@ const granted = {
     GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   runner: `
+    POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject
+    POST ~/runs/{run}/events/{event}:signal
     POST ~/runs ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run

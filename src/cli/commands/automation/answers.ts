@@ -15,6 +15,7 @@ interface AnswerFlags extends WriteFlags {
   readonly comment?: string;
 }
 
+const MODULE_ARGUMENT = { module: 'The full name of a module with `wait`' };
 const FIRST_COUNTS =
   'The first answer counts. Repeating it changes nothing, and a different answer is refused.';
 
@@ -22,6 +23,7 @@ export function addAnswers(runs: DocumentedCommand, context: CommandContext): vo
   addDecision(
     runs.command('approve <run> <module>').document({
       summary: 'Approve a module that waits for approval',
+      arguments: MODULE_ARGUMENT,
       details: [FIRST_COUNTS],
       examples: [['Approve a release', 'skein runs approve 7f01 release --comment "looks good"']],
     }),
@@ -31,6 +33,7 @@ export function addAnswers(runs: DocumentedCommand, context: CommandContext): vo
   addDecision(
     runs.command('reject <run> <module>').document({
       summary: 'Reject a module that waits for approval',
+      arguments: MODULE_ARGUMENT,
       details: ['The module fails.', FIRST_COUNTS],
       examples: [['Reject a release', 'skein runs reject 7f01 release --comment "not today"']],
     }),
@@ -42,6 +45,10 @@ export function addAnswers(runs: DocumentedCommand, context: CommandContext): vo
       .command('signal <run> <event> [name=value...]')
       .document({
         summary: 'Send an event to a run',
+        arguments: {
+          event: 'The name in `wait: { event: NAME }`',
+          'name=value': 'A value of the event',
+        },
         details: [
           'The values become outputs of the modules that wait for the event. An event that arrives before its wait is kept.',
           FIRST_COUNTS,

@@ -38,7 +38,7 @@ const hints: Hints = {
   'container.options': 'pass them to `docker run` in the command',
   'container.ports': 'pass them to `docker run` in the command',
   'container.volumes': 'pass them to `docker run` in the command',
-  environment: 'if a deployment needs approval, start its run manually',
+  environment: 'if a deployment needs approval, add a module with `wait: approval` before it',
   permissions:
     'commands have the permissions of the user that runs the node, and there is no GitHub token',
   secrets: 'set them as environment variables on the nodes that may use them',
