@@ -58,7 +58,8 @@ export class SecretChecker implements Checker {
     if (type === 'put' || type === 'delete' || type === 'adopt' || !this.#versions.has(cell))
       this.#tableChanged(cell, state, command);
     for (const event of events) {
-      if (event.type === 'runSubmitted') this.#submitted(state, event.run);
+      // An imported run was checked in the cell that accepted it, against that cell's secrets.
+      if (event.type === 'runSubmitted' && type !== 'adopt') this.#submitted(state, event.run);
       if (event.type !== 'module' || event.phase !== 'succeeded') continue;
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined || module.cacheKey === '') continue;
