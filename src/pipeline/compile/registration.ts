@@ -17,6 +17,8 @@ export interface Registration {
   readonly on?: PipelineOn;
   /** The parameters that have no real value in `spec`, because each occasion supplies one. */
   readonly placeholders: readonly string[];
+  /** The name of the secret with which nodes fetch a remote `source`. */
+  readonly sourceSecret?: string;
 }
 
 /** A remote `source` is fetched for each run, so the registered run only has stand-ins for it. */
@@ -55,7 +57,8 @@ export async function compileRegistration(
   const spec = await withOrigin(compiled, pipeline, given, options.place);
   if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
   const placeholders = [...standIns.map(([name]) => name), ...(isRemote ? [sourceParam('')] : [])];
-  return { spec, ...(on && { on }), placeholders };
+  const sourceSecret = pipeline.remote?.secret;
+  return { spec, ...(on && { on }), placeholders, ...(sourceSecret && { sourceSecret }) };
 }
 
 /** Returns a placeholder for a file parameter. It is a real blob, because nodes fetch it. */

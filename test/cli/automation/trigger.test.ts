@@ -102,6 +102,19 @@ test('skein trigger [full]', async (t) => {
     await skein('trigger rm inbox');
   });
 
+  await t.test('a missing secret is refused when the trigger is added', async () => {
+    const module = 'modules: { a: { run: "true" } }';
+    for (const text of [
+      'modules: { a: { run: "true", env: { A: "${{ secrets.ABSENT }}" } } }',
+      `on: { webhook: { provider: github, secret: ABSENT } }\n${module}`,
+      `source: { git: "http://127.0.0.1/none.git", secret: ABSENT }\n${module}`,
+    ]) {
+      write('secret.yaml', text);
+      assert.match(await skein('trigger add secret.yaml', 2), /secret.* ABSENT/);
+    }
+    assert.equal(await skein('trigger list -o name'), 'report\n');
+  });
+
   await t.test('a skipped run is refused with its reason, and writes can be repeated', async () => {
     const slow = 'name: Slow job\non: { overlap: skip }\nmodules: { a: { run: sleep 600 } }';
     write('slow.yaml', slow);

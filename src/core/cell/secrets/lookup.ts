@@ -2,6 +2,7 @@
 import { SECRET_REFERENCE } from '../../../records/automation/notifications.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
 import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { decodeValue } from '../tables/values.ts';
@@ -53,25 +54,34 @@ export function describeUnusable({ name, count }: Pick<SealedSecret, 'name' | 'c
  * run do not count: those whose result is reused, and those whose `if` is already false.
  */
 export function secretsProblem(state: CellState, run: RunRecord): string | undefined {
+  const open = run.modules.filter(({ phase }) => !isFinal(phase));
+  return specSecretsProblem(state, run.spec, open.map(specOf));
+}
+
+/** Returns why a spec's receivers or these of its modules cannot get their secrets, if any. */
+export function specSecretsProblem(
+  state: CellState,
+  spec: RunSpec,
+  modules: readonly ModuleSpec[] = spec.modules,
+): string | undefined {
   if (mutant(state.hooks, 'missing-secret-accepted')) return undefined;
   const unusable = new Map<string, { readonly module: string; readonly count: number }>();
-  for (const record of run.modules) {
-    const { name: module, secrets, condition } = specOf(record);
-    if (secrets === undefined || isFinal(record.phase) || condition?.under === 0) continue;
+  for (const { name: module, secrets, condition } of modules) {
+    if (secrets === undefined || condition?.under === 0) continue;
     for (const name of secrets) {
       const count = state.tables.secrets.rows.get(name)?.length ?? 0;
       if (count !== 1 && !unusable.has(name)) unusable.set(name, { module, count });
     }
   }
   const [first, ...others] = unusable;
-  if (first === undefined) return receiversProblem(state, run);
+  if (first === undefined) return receiversProblem(state, spec);
   const [name, { module, count }] = first;
   const more = others.slice(0, NAMED_MAX).map(([other]) => other);
   const also = more.length === 0 ? '' : `. Also unavailable: ${more.join(', ')}`;
   return `module "${module}": ${describeUnusable({ name, count })}${also}`;
 }
 
-function receiversProblem(state: CellState, { spec }: RunRecord): string | undefined {
+function receiversProblem(state: CellState, spec: RunSpec): string | undefined {
   for (const { url } of spec.notify ?? [])
     for (const [, name = ''] of url.matchAll(SECRET_REFERENCE)) {
       const secret = sealedSecret(state, name);

@@ -5,6 +5,7 @@ import type { TriggerValue } from '../../../records/automation/trigger.ts';
 import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { putRow, writeOf } from '../rules/table-rows.ts';
+import { specSecretsProblem } from '../secrets/lookup.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { Command } from '../spec/types.ts';
@@ -62,6 +63,8 @@ function put(state: CellState, command: Write): Reply {
     return refuse('REQUEST_INVALID', 'the trigger is not valid');
   const problem = specProblem(spec);
   if (problem !== undefined) return refuse(problem.code, problem.message);
+  const unusable = specSecretsProblem(state, spec);
+  if (unusable !== undefined) return refuse('SECRET_UNAVAILABLE', unusable);
   const table = state.tables.triggers;
   const named = () => (table.rows.get(name) ?? []).filter((row) => id === '' || row.id === id);
   const [before, another] = named();

@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { SkeinError } from '../../../errors.ts';
 import { PARAMS_MAX } from '../../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../../pipeline/compile/trigger-name.ts';
+import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../../records/automation/secret.ts';
 import { triggerSettings, type TriggerSettings } from '../../../records/automation/trigger.ts';
 import { schemaOf } from '../../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
@@ -56,6 +57,12 @@ const addBodySchema = z
       .max(PARAMS_MAX + 1)
       .exactOptional()
       .meta({ description: 'The parameters in `spec` whose real values each occasion supplies' }),
+    sourceSecret: z
+      .string()
+      .regex(SECRET_NAME)
+      .max(SECRET_NAME_LENGTH_MAX)
+      .exactOptional()
+      .meta({ description: 'The secret of a remote `source`, which must exist' }),
   })
   .refine(({ on = ONLY_BY_HAND, placeholders = [] }) => !(on.schedule[0] && placeholders[0]), {
     message: 'a trigger with a schedule needs a value for every parameter',
@@ -104,13 +111,11 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
       body: addBodySchema,
       answer: triggerSchema,
     },
-    async ({
-      body: { name, id, spec, on = ONLY_BY_HAND, placeholders = [] },
-      headers,
-      request,
-    }) => {
-      // A sender is never told that the secret is missing, so refuse it now.
-      if (on.webhook !== undefined) await init.secretOf?.(on.webhook.secret);
+    async ({ body, headers, request }) => {
+      const { name, id, spec, on = ONLY_BY_HAND, placeholders = [], sourceSecret } = body;
+      // The reducer checks the secrets of the modules.
+      for (const secret of [on.webhook?.secret, sourceSecret])
+        if (secret !== undefined) await init.secretOf?.(secret);
       const definition = { spec, on, placeholders, by: callerOf(request).name };
       const options = { ...keyOf(headers), ...(id !== undefined && { id }) };
       return written(api, await triggersOf(api).put(name, definition, options));

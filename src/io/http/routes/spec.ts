@@ -110,6 +110,7 @@ async function valuesOf(
       params: spec.params,
       needs: outputs,
       run: { id: runId, name: spec.name },
+      ...(spec.trigger && { trigger: spec.trigger }),
     });
     // Only the node that ran the module knows the value of `item`.
     const known = Object.entries(values).filter(([name]) => !/\$\{\{.*\bitem\b/.test(own[name]!));
