@@ -94,7 +94,7 @@ test('a cell that yields to another accepts a delivery', async () => {
   const bench = new Bench();
   const other = { cell: cellName, after: 0, since: 0, absent: [], vouched: new Map() };
   const diverged = { ...other, exclusive: true, yields: true, over: false };
-  bench.cell.state.lineage.divergedCells.set(cellName, diverged as never);
+  bench.cell.state.lineage.divergedCells.set(cellName, diverged);
   assert.equal(await bench.deliver(), 'started');
 });
 
