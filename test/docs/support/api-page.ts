@@ -52,6 +52,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|activity|cluster))/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Triggers', /^\/api\/v1\/triggers/],
+  ['Secrets', /^\/api\/v1\/secrets/],
   ['Notifications', /^\/api\/v1\/receivers/],
   ['Webhooks', /^\/hooks/],
   ['Replicated tables', /^\/api\/v1\/tables/],
