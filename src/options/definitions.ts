@@ -160,7 +160,7 @@ const optionDefinitions = [
     group: 'HTTP',
     fallback: 'none',
     meaning:
-      'Also accept webhooks on this TCP port, which serves nothing else. 0 picks any free port.',
+      'Accept webhooks on this additional TCP port, which serves nothing else. 0 picks any free port.',
   },
   {
     flag: 'hook-host',

@@ -35,6 +35,9 @@
  *    - Results have a log index and name the failed step, and runs have `keepFailed`.
  *    - Secrets are a replicated table. Modules name them, and `put` can reseal a value.
  *    - Runs have `notify`, and the log may contain `notified` and `alert`.
+ *    - Triggers are a replicated table, with the commands `trigger`, `fire`, `watcher` and
+ *      `forgetFiles`.
+ *    - Modules have `wait`, and the log may contain `waits` and `answer`.
  */
 export const LEVEL = 5;
 
