@@ -75,3 +75,12 @@ test('what is meant is left in peace', async () => {
   ])
     assert.equal(await doubted(words), '');
 });
+
+test('an approval in `after` gets a warning, because a rejection does not stop the module', async () => {
+  const warningsFor = async (key: string): Promise<string[]> => {
+    const text = `modules: { ask: { wait: approval }, deploy: { ${key}: ask, run: x } }`;
+    return runWarnings(await compileRun(await load(text)));
+  };
+  assert.match((await warningsFor('after')).join(), /even if `ask` is rejected/);
+  assert.deepEqual(await warningsFor('needs'), []);
+});

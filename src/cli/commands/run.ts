@@ -293,11 +293,13 @@ async function compileSource(
   const given = (await resumption?.params(pipeline, typed)) ?? typed;
   const told: string[] = [];
   const onDoubt = (doubt: string): void => void told.push(doubt);
+  const ref = resumption?.pushedRef;
   const spec = await compileRun(pipeline, given, {
     ...options,
     directory: io.cwd,
     onDoubt,
     trigger: resumption?.trigger,
+    ...(ref !== undefined && { fetch: { ref } }),
   });
   for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);
   if (options.isOnlySeen === true) return spec;

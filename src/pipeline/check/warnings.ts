@@ -23,14 +23,17 @@ export function runWarnings(
   const doubts = [...new Set(told)];
   for (const module of modules) {
     if (doubts.length >= DOUBTS_MAX) break;
-    for (const doubt of doubtsOfModule(module))
+    for (const doubt of doubtsOfModule(module, modules))
       doubts.push(`module ${quote(module.name)}: ${doubt}`);
   }
   return doubts.slice(0, DOUBTS_MAX);
 }
 
-function* doubtsOfModule(module: ModuleSpec): Generator<string> {
+function* doubtsOfModule(module: ModuleSpec, modules: RunSpec['modules']): Generator<string> {
   const text = conditionText(module);
+  for (const { name, wait } of (module.after ?? []).map((position) => modules[position]!))
+    if (wait?.kind === 'approval' && text === '')
+      yield `\`after\` lets it run even if ${quote(name)} is rejected; to require the approval, use \`needs\``;
   for (const { 0: found, 1: word = '', index } of text.matchAll(comparedEnd)) {
     // The pattern also matches `f(needs.x.result, 'text')`. That is a comparison only if `f` is
     // `contains`.

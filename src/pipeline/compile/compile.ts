@@ -7,7 +7,6 @@ import { fileNames } from '../../core/cell/spec/file-names.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import type { TriggerFacts } from '../../ports/conditions.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
@@ -43,7 +42,7 @@ import { cacheHintsOf } from './cache-hints.ts';
 import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
-import { resolveTrigger } from './trigger-context.ts';
+import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
 
@@ -59,10 +58,10 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    */
   readonly beside?: AttachedFiles;
   /**
-   * The values of `trigger.*`, or `deferred` for a run that is registered as a trigger.
-   * @default those of `beside`, or else empty
+   * The trigger of the run that is repeated, or `deferred` for a run that is registered as one.
+   * @default that of `beside`, or else none
    */
-  readonly trigger?: TriggerFacts | 'deferred' | undefined;
+  readonly trigger?: RunSpec['trigger'] | 'deferred';
   /**
    * Fetches a remote `source` even if `beside` has source files.
    * @default fetch the pipeline's `ref`, unless the run is a preview or has `beside`
@@ -138,7 +137,7 @@ async function compileWith(
     { recordsGit: source !== undefined && !isOnlySeen, ...files, earlier: beside, warn: onDoubt },
   );
   const { trigger = beside?.trigger } = files;
-  const expanded = trigger === 'deferred' ? withGit : resolveTrigger(withGit, trigger);
+  const expanded = trigger === undefined ? withEmptyTrigger(withGit) : withGit;
   checkSecretUses(expanded);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
@@ -194,6 +193,7 @@ async function compileWith(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
     ),
     ...(git && { git }),
+    ...(typeof trigger === 'object' && { trigger: { ...trigger, queued: false } }),
   };
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   return spec;

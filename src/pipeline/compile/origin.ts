@@ -8,7 +8,6 @@ import { createHash } from 'node:crypto';
 import path from 'node:path';
 import type { FilesRef, Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
-import type { TriggerFacts } from '../../ports/conditions.ts';
 import type { CacheHints } from '../../records/module.ts';
 import { BUNDLES_MAX, BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
@@ -26,7 +25,7 @@ export interface AttachedFiles {
   /** The checkout that the files came from. */
   readonly git?: RunSpec['git'];
   /** The trigger that started the run. */
-  readonly trigger?: TriggerFacts;
+  readonly trigger?: RunSpec['trigger'];
   /** What was found out about these files for cached modules, by module name. */
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
 }

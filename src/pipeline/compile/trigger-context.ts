@@ -1,17 +1,16 @@
 /**
- * Provides `trigger.*` to expressions. A registered run keeps its references, which nodes evaluate
- * for each occasion. In any other run they are replaced at submission, so that nodes of any version
- * can run it.
+ * Provides `trigger.*` to expressions. The run of a trigger and its repetitions keep their
+ * references, which nodes evaluate. In any other run they are replaced at submission, so that nodes
+ * of any version can run it.
  */
-import type { TriggerFacts } from '../../ports/conditions.ts';
 import { literal, type Rename } from '../expressions/renaming.ts';
 import { triggerValues } from '../expressions/trigger-values.ts';
 import type { Pipeline } from '../model.ts';
 import { rewritten } from './git-context.ts';
 
-/** Returns the pipeline without references to `trigger`. Without facts, all values are empty. */
-export function resolveTrigger(pipeline: Pipeline, facts: TriggerFacts | undefined): Pipeline {
-  const values = triggerValues(facts);
+/** Returns the pipeline with empty values in place of its references to `trigger`. */
+export function withEmptyTrigger(pipeline: Pipeline): Pipeline {
+  const values = triggerValues(undefined);
   let isRead = false;
   const rename: Rename = (context, [name]) => {
     if (context !== 'trigger') return undefined;

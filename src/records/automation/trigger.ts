@@ -124,7 +124,7 @@ export const triggerProgress = struct({
 });
 export type TriggerProgress = Infer<typeof triggerProgress>;
 
-/** The trigger that started a run. Only the reducer sets it. */
+/** The trigger that started a run. A rerun and a resumed run inherit it. */
 export const runTrigger = struct({
   name,
   kind: triggerKind,

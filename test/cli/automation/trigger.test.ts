@@ -7,6 +7,7 @@ import type { TriggerJson } from '../../../src/io/http/automation/trigger-views.
 import type { AuditJson } from '../../../src/io/http/routes/access.ts';
 import type { AcceptedJson, RunJson } from '../../../src/io/http/views/runs.ts';
 import { startNode } from '../../docs/support/cluster-of-one.ts';
+import { checkout, commit, git, skip } from '../../pipeline/git/checkout.ts';
 import { TestBed } from '../harness.ts';
 
 const REPORT = `
@@ -31,7 +32,7 @@ modules:
 
 test('skein trigger [full]', async (t) => {
   const bed = new TestBed(t);
-  await startNode(t, bed.env);
+  const { httpPort } = await startNode(t, bed.env);
   const write = (name: string, text: string): void => writeFileSync(join(bed.home, name), text);
   const skein = async (command: string, expected = 0): Promise<string> => {
     const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
@@ -92,6 +93,45 @@ test('skein trigger [full]', async (t) => {
       assert.ok(time.includes(trigger!.time!.slice(0, 19)), `${again}: ${time}`);
     }
   });
+
+  await t.test('a repeated run can be repeated again, and keeps its variables', async () => {
+    const modules = 'modules: { a: { run: \'echo "[$SKEIN_TRIGGER ${{ trigger.name }}]"\' } }';
+    write('again.yaml', `params: { n: { default: x } }\n${modules}`);
+    await skein('trigger add again.yaml');
+    await skein('trigger run again');
+    const resume = 'run again.yaml --rerun a --resume';
+    for (const again of [resume, resume, 'runs rerun -p n=y', 'runs rerun -p n=z'])
+      assert.match(await skein(`${again} ${await lastRun()} --logs`), /\[again again\]/, again);
+    await skein('trigger rm again');
+  });
+
+  await t.test(
+    'resuming the run of a push fetches its branch',
+    { skip, timeout: 60_000 },
+    async () => {
+      const url = checkout(bed.home, 'remote', { side: 'on-main' });
+      git(url, 'checkout', '-qb', 'topic');
+      commit(url, { side: 'on-topic' });
+      git(url, 'checkout', '-q', 'main');
+      const on = { webhook: { provider: 'gitlab', secret: 'HOOK' } };
+      const modules = { a: { run: 'cat side' } };
+      write('push.yaml', JSON.stringify({ on, source: { git: url }, modules }));
+      await bed.run(['secret', 'set', 'HOOK'], { stdin: 'hook-token' });
+      await skein('trigger add push.yaml');
+      const after = git(url, 'rev-parse', 'topic');
+      const reply = await fetch(`http://127.0.0.1:${httpPort}/hooks/push`, {
+        method: 'POST',
+        headers: { 'x-gitlab-token': 'hook-token' },
+        body: JSON.stringify({ object_kind: 'push', ref: 'refs/heads/topic', after }),
+      });
+      assert.equal(reply.status, 202, await reply.text());
+      let run: RunJson;
+      do run = await json<RunJson>(`runs view ${await lastRun()}`);
+      while (run.name !== 'push' || run.finishedAt === null);
+      assert.match(await skein(`run push.yaml --resume ${run.runId} --rerun a --logs`), /on-topic/);
+      await skein('trigger rm push');
+    },
+  );
 
   await t.test('a parameter that each file supplies has no registered value', async () => {
     const files = `on: { files: { path: ${JSON.stringify(join(bed.home, 'inbox'))}, param: data } }\nsource:`;

@@ -31,9 +31,9 @@ function add(cell: TestCell, key: string, on: readonly EventName[], pipeline = '
   });
 }
 
-function start(cell: TestCell, more: Partial<RunSpec> = {}): number {
+function start(cell: TestCell, more: Partial<RunSpec> = {}, key = 'key '): number {
   const run = { ...spec([module('build')]), ...more };
-  const reply = cell.apply({ type: 'submit', requestKey: `key ${cell.index}`, spec: run });
+  const reply = cell.apply({ type: 'submit', requestKey: `${key}${cell.index}`, spec: run });
   assert.ok(reply.type === 'run', JSON.stringify(reply));
   return reply.run;
 }
@@ -88,18 +88,23 @@ test('a trigger that keeps failing reports the first failure, a reminder and the
   const cell = newCell();
   add(cell, 'ops', ['failure', 'recovery']);
   add(cell, 'plain', ['success']);
-  const fire = (outcome: Outcome, kind: 'schedule' | 'manual' = 'schedule'): string[] => {
+  const fire = (
+    outcome: Outcome,
+    kind: 'schedule' | 'manual' = 'schedule',
+    key = 'trigger/id/',
+  ): string[] => {
     cell.now += 60_000;
     const trigger = { name: 'minutely', kind, time: cell.now, queued: false };
-    end(cell, outcome, start(cell, { trigger }));
+    end(cell, outcome, start(cell, { trigger }, key));
     return deliver(cell);
   };
   assert.deepEqual(fire(failed()), ['ops failure 1']);
   assert.deepEqual([fire(failed()), fire(failed())], [[], []]);
   assert.deepEqual(fire(failed(), 'manual'), ['ops failure 4']);
+  assert.deepEqual(fire(failed(), 'schedule', 'resumed '), ['ops failure 5']);
   cell.now += 12 * 3_600_000;
-  assert.deepEqual([fire(failed()), fire(failed())], [['ops failure 5'], []]);
-  assert.deepEqual(fire(succeeded()), ['ops recovery 6', 'plain success 0']);
+  assert.deepEqual([fire(failed()), fire(failed())], [['ops failure 6'], []]);
+  assert.deepEqual(fire(succeeded()), ['ops recovery 7', 'plain success 0']);
   assert.deepEqual(fire(succeeded()), ['plain success 0']);
   assert.deepEqual(fire(failed()), ['ops failure 1']);
 });

@@ -64,6 +64,14 @@ export class Resumption {
     return this.#spec.trigger;
   }
 
+  /** The ref that a webhook's run fetched. It replaces the `ref` of a remote `source`. */
+  get pushedRef(): string | undefined {
+    const { trigger, git } = this.#spec;
+    if (trigger?.kind !== 'webhook' || git === undefined) return undefined;
+    if (git.branch !== '') return `refs/heads/${git.branch}`;
+    return git.tag === '' ? undefined : `refs/tags/${git.tag}`;
+  }
+
   /**
    * Returns the earlier run's values for the parameters that are not given. A file parameter gets
    * its original paths, so that the files are read again.

@@ -9,6 +9,7 @@ import type { Command } from '../spec/types.ts';
 import { moduleName } from '../state/accessors.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { triggerIdOf } from '../state/trigger-runs.ts';
 import { describe, failureDetails } from './occurrences.ts';
 import { owe } from './outbox.ts';
 import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.ts';
@@ -70,8 +71,8 @@ function extendStreak(state: CellState, run: RunRecord, receiver: Receiver): Ver
 }
 
 /** Whether a trigger started the run by itself. A person who starts a run wants its result. */
-function isAutomatic({ spec: { trigger }, rerunOf }: RunRecord): boolean {
-  return trigger !== undefined && trigger.kind !== 'manual' && rerunOf === 0;
+function isAutomatic(run: RunRecord): boolean {
+  return triggerIdOf(run) !== '' && run.spec.trigger!.kind !== 'manual';
 }
 
 function endStreak(state: CellState, run: RunRecord, receiver: Receiver): Verdict {
