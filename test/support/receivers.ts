@@ -78,7 +78,14 @@ export interface Ntfy {
 
 export async function startNtfy(t: TestContext, env: Record<string, string> = {}): Promise<Ntfy> {
   const host = `127.0.0.1:${await freePort()}`;
-  await startProgram(t, ['ntfy', 'serve', '--listen-http', host], env, `http://${host}/v1/health`);
+  // Tests poll faster than the default rate limit allows.
+  const settings = { NTFY_VISITOR_REQUEST_LIMIT_BURST: '1000000', ...env };
+  await startProgram(
+    t,
+    ['ntfy', 'serve', '--listen-http', host],
+    settings,
+    `http://${host}/v1/health`,
+  );
   return {
     host,
     async read(topic) {
