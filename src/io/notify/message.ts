@@ -3,6 +3,7 @@ import { unreachable } from '../../core/lib/assert.ts';
 import { secondsText } from '../../core/lib/seconds-text.ts';
 import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
+import { bytesOf } from '../../pipeline/text/map-reader.ts';
 import type { Notification } from '../../ports/notifier.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 import { TITLE_BYTES_MAX } from './limits.ts';
@@ -114,7 +115,7 @@ function oneLine(text: string): string {
 export function bodyOf(
   { details, commands }: Message,
   sizeMax = Infinity,
-  sizeOf: (text: string) => number = Buffer.byteLength,
+  sizeOf: (text: string) => number = bytesOf,
 ): string {
   const fitting = commands.filter((command) => sizeOf(command) <= sizeMax / 4);
   const end = fitting.length === 0 ? '' : `\n\nNext:\n${fitting.join('\n')}`;
@@ -122,11 +123,7 @@ export function bodyOf(
 }
 
 /** Cuts a text between two characters, and marks the cut. */
-function cut(
-  text: string,
-  sizeMax: number,
-  sizeOf: (text: string) => number = Buffer.byteLength,
-): string {
+function cut(text: string, sizeMax: number, sizeOf: (text: string) => number = bytesOf): string {
   if (sizeOf(text) <= sizeMax) return text;
   let size = sizeOf('…');
   let kept = '';
