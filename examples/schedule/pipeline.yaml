@@ -1,7 +1,7 @@
 # Reports the free disk space every night. Register it with: skein trigger add examples/schedule
 name: disk-report
 on:
-  schedule: [{ cron: "0 3 * * *", timezone: Europe/Berlin }]
+  schedule: [{ cron: '0 3 * * *', timezone: Europe/Berlin }]
 params:
   path: { default: / }
 modules:

@@ -133,7 +133,6 @@ export const runTrigger = struct({
   /** Whether the run waits for earlier runs of its trigger (`overlap: queue`). */
   queued: flag,
 });
-export type RunTrigger = Infer<typeof runTrigger>;
 
 /** The fields that the request and the log command `trigger` share. */
 export const triggerWriteFields = {

@@ -142,6 +142,8 @@ function compare(
     case 'waits':
     case 'answer':
     case 'audit':
+    case 'alert':
+    case 'notified':
     case 'trigger':
     case 'fire':
     case 'forgetFiles':
