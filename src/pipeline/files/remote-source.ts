@@ -33,6 +33,7 @@ export async function withRemoteSource<T>(
     throw new SkeinError(
       'SOURCE_FETCH_FAILED',
       `cannot fetch ${request.commit?.slice(0, 12) ?? request.ref} from ${url}: ${error.message}`,
+      { hint: 'Check the URL, the ref and the credential. Then run or deliver it again.' },
     );
   }
 }

@@ -70,7 +70,14 @@ function addDecision(command: Command, context: CommandContext, verb: 'approve' 
     .action(
       action(context, (run: string, module: string, flags: AnswerFlags) => {
         const path = `modules/${encodeURIComponent(module)}:${verb}`;
-        return send(context.io, run, path, module, { comment: flags.comment ?? '' }, flags);
+        return send(
+          context.io,
+          run,
+          path,
+          `module ${module}`,
+          { comment: flags.comment ?? '' },
+          flags,
+        );
       }),
     );
 }

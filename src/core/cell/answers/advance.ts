@@ -73,7 +73,7 @@ function endUnanswered(state: CellState, module: ModuleRecord, events: CellEvent
   if (module.outcome !== null) return endWithEvent(state, module, module.outcome, events);
   if (elapsesAt(module) <= timesOutAt(module))
     return endWait(state, module, success({}), '', events);
-  const message = sentence('timedOut', { timeoutMs: specOf(module).timeoutMs });
+  const message = sentence('unanswered', { timeoutMs: specOf(module).timeoutMs });
   const values = { answer: 'timeout', by: '', at: isoTime(state.now), comment: '' };
   endWait(state, module, { ...ownFailure('MODULE_TIMEOUT', message), values }, message, events);
 }

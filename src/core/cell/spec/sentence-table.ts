@@ -285,5 +285,6 @@ export const errors = {
     stored:
       'its result from run {run} cannot be reused, and it is effectful; name it in `--rerun` to repeat it',
   },
+  unanswered: { stored: 'nobody answered within the timeout of {timeoutMs} ms' },
   rejectedFor: { stored: 'rejected by {by}: {comment}' },
 } as const;
