@@ -1,6 +1,6 @@
 /**
  * Compares what the receivers got with what the logs say happened.
- * - S70: no receiver is told of an outcome that a run never had.
+ * - S70: no receiver is told of an outcome that a run, or a trigger's occasion, never had.
  * - S71: one outcome has one ID for each receiver, whichever leader or cell sends it.
  * - S72: a delivery is recorded only after the receiver has accepted it.
  * - S73: a notification that is given up leaves a delivery problem.
@@ -27,8 +27,13 @@ const phases: Partial<Record<Occurrence['event'], RunPhase>> = {
   recovery: 'succeeded',
 };
 
-/** Returns `RUN PHASE`, or undefined for an event that is not the end of a run. */
-function outcomeOf({ event, run }: Occurrence): string | undefined {
+/**
+ * Returns `RUN PHASE` for the end of a run, `TRIGGER OCCASION unstarted` for a run that could not
+ * start, and undefined for any other event.
+ */
+function outcomeOf({ event, run, unstarted }: Occurrence): string | undefined {
+  if (event === 'failure' && run === undefined && unstarted !== undefined)
+    return `${unstarted.triggerId} ${unstarted.occasion} unstarted`;
   return phases[event] && `${run?.id} ${phases[event]}`;
 }
 
@@ -51,7 +56,7 @@ export class NotificationChecker implements Checker {
     this.#report = report;
   }
 
-  applied({ node, entry, command, events, first, inherited }: Applied): void {
+  applied({ node, entry, command, reply, events, first, inherited }: Applied): void {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     for (const run of inherited ?? []) this.#know(state, run);
@@ -65,6 +70,9 @@ export class NotificationChecker implements Checker {
       const run = state.runs.get(event.run);
       if (run !== undefined) this.#ended(state, run);
     }
+    const skipped = reply?.type === 'skipped' ? reply.reason : undefined;
+    if (command?.type === 'fire' && (skipped === 'refused' || skipped === 'failed'))
+      this.#outcomes.add(`${command.row} ${command.kind} ${command.occasion} unstarted`);
     if (command?.type === 'notified') this.#recorded(state, command, entry.index);
   }
 
@@ -122,7 +130,7 @@ export class NotificationChecker implements Checker {
       this.#report('S70', `${url} was sent "${outcome}", which never happened`);
     const ids = (this.#ids.get(message) ?? new Set<string>()).add(id);
     this.#ids.set(message, ids);
-    if (ids.size > (this.#requests.get(run!.id)?.size ?? 1))
+    if (ids.size > (this.#requests.get(run?.id ?? '')?.size ?? 1))
       this.#report('S71', `${message} was sent with the IDs ${[...ids].join(' and ')}`);
     if (isAccepted(arrival) || reaction.type === 'refused') this.#settled.add(message);
   }

@@ -28,12 +28,17 @@ export function messageOf(notification: Notification): Message {
 
 /** Returns the title, followed by the commands. */
 function headline(notification: Notification): [string, ...string[]] {
-  const { event, run, node, failures, holder, cluster } = notification;
+  const { event, run, node, failures, holder, cluster, unstarted } = notification;
   const { pipeline = '', id = '' } = run ?? {};
   const module = shellQuote(notification.module);
   const view = `skein runs view ${id}`;
   switch (event) {
     case 'failure': {
+      if (unstarted !== undefined)
+        return [
+          `Trigger ${unstarted.trigger} could not start its run`,
+          `skein trigger view ${shellQuote(unstarted.trigger)}`,
+        ];
       const title = `${pipeline} failed${failures > 1 ? ` ${failures} times in a row` : ''}`;
       const logs = notification.module === '' ? [] : [`skein logs ${id} ${module}`];
       return [title, view, ...logs];
@@ -83,6 +88,7 @@ function detailsOf(notification: Notification): string {
     Node: node,
     Run: run && `${run.shortId}, ${secondsText(run.durationMs)} after it was submitted`,
     'Waiting behind': holder,
+    Pipeline: notification.unstarted?.pipeline,
     Trigger: run?.trigger,
     'Started by': run?.startedBy,
     Parameters: run?.params,

@@ -82,6 +82,16 @@ export const occurrence = struct({
   failures: count,
   /** For `replaced`, the ID of the run that holds the concurrency group. */
   holder: name,
+  /** Takes the place of `run` in the `failure` of a trigger that could not start its run. */
+  unstarted: optional(
+    struct({
+      trigger: name,
+      triggerId: name,
+      pipeline: name,
+      /** The kind and ID of the occasion, such as `webhook 42`. */
+      occasion: detail,
+    }),
+  ),
 });
 export type Occurrence = Infer<typeof occurrence>;
 

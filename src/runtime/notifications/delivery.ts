@@ -125,7 +125,8 @@ export class Delivery {
       lane.notBefore = this.#context.now() + retryDelayMs(lane.failures, afterMs);
     }
     if (result === 'failed') {
-      const to = name || `a receiver of the pipeline ${occurrence.run?.pipeline}`;
+      const to =
+        name || `a receiver of the pipeline ${(occurrence.run ?? occurrence.unstarted)?.pipeline}`;
       this.#warn(`could not notify ${to} of the event ${occurrence.event}: ${error}`);
     }
     this.#replica.propose({ type: 'notified', now, key: lane.key, result, error }, (answer) => {

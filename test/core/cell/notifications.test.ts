@@ -10,7 +10,9 @@ import { isEmpty } from '../../../src/core/cell/tables/table.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import type { EventName } from '../../../src/records/automation/notifications.ts';
 import { OWED_MAX, OWED_PER_RECEIVER_MAX } from '../../../src/records/limits.ts';
+import { messageOf } from '../../../src/io/notify/message.ts';
 import { deliveryProblems } from '../../../src/runtime/notifications/views.ts';
+import { Schedules } from '../../runtime/triggers/schedules.ts';
 import { failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole } from './halves.ts';
 
@@ -107,6 +109,46 @@ test('a trigger that keeps failing reports the first failure, a reminder and the
   assert.deepEqual(fire(succeeded()), ['ops recovery 7', 'plain success 0']);
   assert.deepEqual(fire(succeeded()), ['plain success 0']);
   assert.deepEqual(fire(failed()), ['ops failure 1']);
+});
+
+test('a trigger that cannot start its run reports that like a failed run', () => {
+  const clock = new Schedules('2026-05-01T00:00');
+  const { cell } = clock;
+  add(cell, 'ops', ['failure', 'recovery']);
+  add(cell, 'other', ['failure'], 'another pipeline');
+  const notify = [{ url: 'https://own.test/', format: 'json', on: ['failure'] }] as const;
+  const row = { table: 'secrets', key: 'KEY', row: '' } as const;
+  const value = encodeValue('secrets', { sealed: 'x', by: '', at: 0 });
+  cell.apply({ type: 'put', ...row, value });
+  clock.put({}, { ...spec([{ ...module('a'), secrets: ['KEY'] }]), notify });
+  cell.apply({ type: 'delete', ...row });
+  const twin = copyOf(cell);
+  goOn(twin, ['a'], { agreed: cell.index });
+
+  clock.fire('1');
+  const message = messageOf({ ...owed(cell)[0]!.occurrence, id: '', cluster: '' });
+  assert.equal(message.title, 'Trigger t could not start its run');
+  assert.match(message.details, /the secret KEY does not exist/);
+  assert.deepEqual(message.commands, ['skein trigger view t']);
+  new Schedules('2026-05-01T00:01', twin).fire('1');
+  assert.deepEqual(keysOf(twin), keysOf(cell));
+  isWhole(cell);
+  assert.deepEqual(deliver(cell), ['ops failure 1', ' failure 1']);
+
+  for (const occasion of ['1', '2']) clock.fire(occasion);
+  assert.deepEqual(deliver(cell), []);
+  cell.now += 12 * 3_600_000;
+  clock.fire('3', { withheld: { reason: 'fetching', detail: '' } });
+  assert.deepEqual(deliver(cell), []);
+  clock.fire('3', { withheld: { reason: 'failed', detail: 'git fetch failed' } });
+  assert.equal(owed(cell)[0]!.occurrence.reason, 'git fetch failed');
+  assert.deepEqual(deliver(cell), ['ops failure 3', ' failure 3']);
+
+  clock.put({});
+  const reply = clock.fire('4');
+  assert.ok(reply.type === 'run');
+  end(cell, succeeded(), reply.run);
+  assert.deepEqual(deliver(cell), ['ops recovery 3']);
 });
 
 test('a merge brings only what is still owed, under the same ID', () => {

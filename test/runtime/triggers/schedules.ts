@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Reply, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { nextTime } from '../../../src/core/schedule/cron.ts';
-import type { TriggerSettings } from '../../../src/records/automation/trigger.ts';
+import type { TriggerSettings, Withheld } from '../../../src/records/automation/trigger.ts';
 import type { TriggerView } from '../../../src/runtime/api.ts';
 import { Scheduler, type SchedulerInit } from '../../../src/runtime/triggers/scheduler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
@@ -105,7 +105,13 @@ export class Schedules {
 
   fire(
     occasion: string,
-    more: { name?: string; kind?: 'manual'; version?: string; legacyKeys?: true } = {},
+    more: {
+      name?: string;
+      kind?: 'manual';
+      version?: string;
+      legacyKeys?: true;
+      withheld?: Withheld;
+    } = {},
   ): Reply {
     const { name, id: row, version } = this.view(more.name);
     const command = { wall: this.wall, name, row, version, occasion, spec: '' };

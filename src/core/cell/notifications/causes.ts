@@ -12,7 +12,7 @@ import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '.
 import { triggerIdOf } from '../state/trigger-runs.ts';
 import { describe, failureDetails } from './occurrences.ts';
 import { owe } from './outbox.ts';
-import { hasReceivers, listedId, receiversOf, type Receiver } from './receivers.ts';
+import { hasReceivers, listedId, receiversOf, type Receiver, type Subject } from './receivers.ts';
 import { erase, read, write } from './rows.ts';
 
 /**
@@ -39,7 +39,7 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
     const [event, failures] =
       run.phase === 'succeeded'
         ? endStreak(state, run, receiver)
-        : extendStreak(state, run, receiver);
+        : extendStreak(state, streakKey(streakOf(run), receiver), isAutomatic(run));
     if (event === undefined || !receiver.on.includes(event)) continue;
     // The occasion is the phase, because one cell's success may be another cell's recovery.
     const occurrence = describe(event, state.now, { ...details, failures }, run);
@@ -47,22 +47,52 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
   }
 }
 
+/**
+ * Records that a trigger could not start its run, which counts as a failure of the trigger.
+ * @param subject The run that is stored with the trigger.
+ */
+export function notifyUnstarted(
+  state: CellState,
+  { name: trigger, row: triggerId, kind, occasion: id }: Extract<Command, { type: 'fire' }>,
+  subject: Subject,
+  reason: string,
+): void {
+  const pipeline = subject.spec.name;
+  const unstarted = { trigger, triggerId, pipeline, occasion: `${kind} ${id}` };
+  const occasion = JSON.stringify([triggerId, unstarted.occasion, 'unstarted']);
+  for (const receiver of receiversOf(state, subject)) {
+    const key = streakKey({ pipeline, trigger, branch: '' }, receiver);
+    const [event, failures] = extendStreak(state, key, kind !== 'manual');
+    if (event === undefined || !receiver.on.includes(event)) continue;
+    owe(state, receiver, occasion, describe(event, state.now, { reason, failures, unstarted }));
+  }
+}
+
 /** The event to report, if any, and the number of consecutive failures. */
 type Verdict = readonly [event: EventName | undefined, failures: number];
 
-/** Failures are counted for each receiver, so that a new one hears of a trigger that is failing. */
-function streakKey({ spec }: RunRecord, { receiver }: Receiver): string {
-  const subject = [spec.name, spec.trigger?.name ?? '', spec.git?.branch ?? '', receiver];
-  return new Hasher().text(JSON.stringify(subject)).hex();
+/** What consecutive failures have in common. A text that does not apply is ''. */
+interface Streak {
+  readonly pipeline: string;
+  readonly trigger: string;
+  readonly branch: string;
 }
 
-function extendStreak(state: CellState, run: RunRecord, receiver: Receiver): Verdict {
-  const key = streakKey(run, receiver);
+function streakOf({ spec }: RunRecord): Streak {
+  return { pipeline: spec.name, trigger: spec.trigger?.name ?? '', branch: spec.git?.branch ?? '' };
+}
+
+/** Failures are counted for each receiver, so that a new one hears of a trigger that is failing. */
+function streakKey({ pipeline, trigger, branch }: Streak, { receiver }: Receiver): string {
+  return new Hasher().text(JSON.stringify([pipeline, trigger, branch, receiver])).hex();
+}
+
+function extendStreak(state: CellState, key: string, mayBeQuiet: boolean): Verdict {
   const before = read(state, 'streaks', key);
   const failures = (before?.failures ?? 0) + 1;
   const isQuiet =
     before !== undefined &&
-    isAutomatic(run) &&
+    mayBeQuiet &&
     Math.abs(state.now - before.reportedAt) < REPEATED_FAILURE_QUIET_MS;
   write(state, 'streaks', key, { failures, reportedAt: isQuiet ? before.reportedAt : state.now });
   const { rows } = state.tables.streaks;
@@ -76,9 +106,15 @@ function isAutomatic(run: RunRecord): boolean {
 }
 
 function endStreak(state: CellState, run: RunRecord, receiver: Receiver): Verdict {
-  const key = streakKey(run, receiver);
-  const failures = read(state, 'streaks', key)?.failures ?? 0;
-  erase(state, 'streaks', key);
+  const streak = streakOf(run);
+  // A run that could not start has no branch, so a success on any branch ends those failures.
+  const branches = streak.trigger === '' ? [streak.branch] : [streak.branch, ''];
+  let failures = 0;
+  for (const branch of branches) {
+    const key = streakKey({ ...streak, branch }, receiver);
+    failures += read(state, 'streaks', key)?.failures ?? 0;
+    erase(state, 'streaks', key);
+  }
   return failures > 0 && receiver.on.includes('recovery') ? ['recovery', failures] : ['success', 0];
 }
 

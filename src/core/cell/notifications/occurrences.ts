@@ -18,7 +18,7 @@ export type Details = Partial<Omit<Occurrence, 'event' | 'at' | 'run'>>;
 export function describe(
   event: Occurrence['event'],
   at: number,
-  { module, step, node, reason, error, lastLines, failures = 0, holder }: Details,
+  { module, step, node, reason, error, lastLines, failures = 0, holder, unstarted }: Details,
   run?: RunRecord,
 ): Occurrence {
   return {
@@ -43,6 +43,13 @@ export function describe(
     lastLines: detail(lastLines),
     failures,
     holder: name(holder),
+    ...(unstarted && {
+      unstarted: {
+        ...unstarted,
+        pipeline: name(unstarted.pipeline),
+        occasion: detail(unstarted.occasion),
+      },
+    }),
   };
 }
 

@@ -104,7 +104,8 @@ function recordProblem(
       dropped: 0,
     }),
     name,
-    pipeline: listed === undefined ? '' : (occurrence.run?.pipeline ?? ''),
+    pipeline:
+      listed === undefined ? '' : ((occurrence.run ?? occurrence.unstarted)?.pipeline ?? ''),
     display: row ? valueOf('receivers', row).display : displayAddress(listed?.url ?? ''),
   };
   write(state, 'undelivered', receiver, { ...before, ...change(before) });

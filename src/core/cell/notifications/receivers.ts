@@ -3,7 +3,8 @@ import type { EventName, Owed, RunReceiver } from '../../../records/automation/n
 import { Hasher } from '../../lib/hash.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { clip } from '../state/mutate.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
+import type { RunSpec } from '../spec/types.ts';
+import type { CellState } from '../state/state.ts';
 import type { Row } from '../tables/table.ts';
 import { valueOf } from './rows.ts';
 
@@ -11,13 +12,18 @@ export interface Receiver extends Omit<Owed, 'occurrence'> {
   readonly on: readonly EventName[];
 }
 
+/** A run, or one that a trigger could not start. */
+export interface Subject {
+  readonly spec: Pick<RunSpec, 'name' | 'notify'>;
+}
+
 /** Whether any receiver might want to hear of this run. It takes constant time. */
-export function hasReceivers({ tables }: CellState, { spec }: RunRecord): boolean {
+export function hasReceivers({ tables }: CellState, { spec }: Subject): boolean {
   return tables.receivers.rows.size > 0 || spec.notify !== undefined;
 }
 
 /** Returns the receivers for the events of `run`, or for those of the cluster if it is undefined. */
-export function receiversOf(state: CellState, run: RunRecord | undefined): Receiver[] {
+export function receiversOf(state: CellState, run: Subject | undefined): Receiver[] {
   const found = new Map<string, Receiver>();
   for (const [name, rows] of state.tables.receivers.rows)
     for (const row of rows) {

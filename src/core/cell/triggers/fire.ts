@@ -13,6 +13,7 @@ import type { Occasion, SkipReason } from '../../../records/automation/trigger.t
 import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { notifyUnstarted } from '../notifications/causes.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { submit } from '../rules/submit.ts';
 import { fitOf } from '../spec/record-check.ts';
@@ -159,8 +160,25 @@ function skip(
   { run = '', detail = '' }: { readonly run?: string; readonly detail?: string } = {},
 ): Applied {
   const entry = { outcome: reason, run, detail: clip(detail, OCCASION_LENGTH_MAX) };
+  if (isFailure(reason)) reportFailure(state, command, detail);
   record(state, command.row, { ...entryOf(command), ...entry });
   return only({ type: 'skipped', reason, detail: run || detail });
+}
+
+function isFailure(outcome: Occasion['outcome']): boolean {
+  return outcome === 'refused' || outcome === 'failed';
+}
+
+/** Notifies the receivers, unless the history shows that this occasion has failed before. */
+function reportFailure(state: CellState, command: Fire, detail: string): void {
+  const { name, row, kind, occasion } = command;
+  const isRepeated = progressOf(state, row).history.some(
+    (entry) => isFailure(entry.outcome) && entry.kind === kind && entry.id === occasion,
+  );
+  if (isRepeated) return;
+  const stored = decodeStoredRun(triggerValueOf(triggerRow(state, name, row)!.versions[0]).spec);
+  const isValid = stored !== undefined && specProblem(stored) === undefined;
+  notifyUnstarted(state, command, { spec: isValid ? stored : { name: '' } }, detail);
 }
 
 function start(state: CellState, row: Row, command: Fire): Applied {
