@@ -67,6 +67,8 @@ export const triggerValue = struct({
   by: who,
   /** The parameters that have no real value in `spec`, because each occasion supplies one. */
   placeholders: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
+  /** The name of the secret with which nodes fetch a remote `source`. */
+  sourceSecret: added(5, name),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 

@@ -155,6 +155,23 @@ test('skein trigger [full]', async (t) => {
     assert.equal(await skein('trigger list -o name'), 'report\n');
   });
 
+  await t.test('removing a secret names the triggers that use it', async () => {
+    const module = 'modules: { a: { run: "true" } }';
+    const users = {
+      env: 'modules: { a: { run: "true", env: { A: "${{ secrets.USED }}" } } }',
+      git: `source: { git: "http://127.0.0.1/none.git", secret: USED }\n${module}`,
+      hook: `on: { webhook: { provider: github, secret: USED } }\n${module}`,
+      told: `notify: [{ url: "\${{ secrets.USED }}", format: json }]\n${module}`,
+    };
+    await bed.run(['secret', 'set', 'USED'], { stdin: 'used-token' });
+    for (const [name, text] of Object.entries(users)) {
+      write(`${name}.yaml`, text);
+      await skein(`trigger add ${name}.yaml`);
+    }
+    assert.match(await skein('secret rm USED'), /triggers use USED, .*: env, git, hook, told$/m);
+    for (const name of Object.keys(users)) await skein(`trigger rm ${name}`);
+  });
+
   await t.test('a skipped run is refused with its reason, and writes can be repeated', async () => {
     const slow = 'name: Slow job\non: { overlap: skip }\nmodules: { a: { run: sleep 600 } }';
     write('slow.yaml', slow);

@@ -138,6 +138,11 @@ async function remove(io: CliIo, name: string, flags: RemoveFlags): Promise<Exit
     { headers: { 'idempotency-key': randomUUID() } },
   );
   printOne(io, flags.output, changed, name, () => `Removed the secret ${name}`);
+  if (changed.usedBy !== undefined)
+    line(
+      io.stderr,
+      `These triggers use ${name}, and cannot start runs until you set it again: ${changed.usedBy.join(', ')}`,
+    );
   if (changed.warning !== undefined) line(io.stderr, changed.warning.message);
   return exitCodes.ok;
 }

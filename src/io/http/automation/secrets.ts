@@ -7,6 +7,7 @@ import { SECRET_BYTES_MAX } from '../../../records/automation/secret.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { ClusterSecrets } from '../../../runtime/secrets/cluster-secrets.ts';
 import type { SecretVersion } from '../../../runtime/secrets/list-secrets.ts';
+import { triggersUsing } from '../../automation/secret-users.ts';
 import { checkSecretName, checkSecretValue } from '../../key/secret-checks.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
@@ -51,7 +52,14 @@ const removeQuerySchema = z.strictObject({
 });
 
 const changedSchema = z
-  .strictObject({ name: z.string(), ...warningShape })
+  .strictObject({
+    name: z.string(),
+    usedBy: z
+      .array(z.string())
+      .exactOptional()
+      .meta({ description: 'The triggers that still use a removed secret, if there are any' }),
+    ...warningShape,
+  })
   .meta({ id: 'SecretChanged' });
 export type SecretChangedJson = z.infer<typeof changedSchema>;
 
@@ -112,8 +120,13 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
     },
     async ({ params: { secret: name }, query, headers }): Promise<SecretChangedJson> => {
       checkSecretName(name);
+      // With an ID, another secret of that name usually remains, and the triggers can then use it.
+      const isLast =
+        query.id === undefined ||
+        (await secrets().list()).every((one) => one.name !== name || one.id === query.id);
+      const usedBy = isLast && api.triggers ? await triggersUsing(api.triggers, name) : [];
       await secrets().remove(name, query.id ?? '', keyOf(headers).requestKey ?? randomUUID());
-      return changed(name);
+      return { ...changed(name), ...(usedBy.length > 0 && { usedBy }) };
     },
   );
 }

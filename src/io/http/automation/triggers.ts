@@ -116,7 +116,13 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
       // The reducer checks the secrets of the modules.
       for (const secret of [on.webhook?.secret, sourceSecret])
         if (secret !== undefined) await init.secretOf?.(secret);
-      const definition = { spec, on, placeholders, by: callerOf(request).name };
+      const definition = {
+        spec,
+        on,
+        placeholders,
+        ...(sourceSecret && { sourceSecret }),
+        by: callerOf(request).name,
+      };
       const options = { ...keyOf(headers), ...(id !== undefined && { id }) };
       return written(api, await triggersOf(api).put(name, definition, options));
     },
