@@ -6,6 +6,7 @@
  * - S62: no time fires during a pause or from before its schedule, and `overlap` is honoured.
  * - S63: a removed trigger stays removed.
  * - S64: a merge keeps the history of both sides.
+ * - S82: a webhook delivery that is withheld starts no run.
  * - L20: every scheduled time has fired or has a reason in the history.
  */
 import type { Command } from '../../src/core/cell/spec/types.ts';
@@ -92,6 +93,8 @@ export class TriggerChecker implements Checker {
     const { on, spec } = triggerValueOf(triggerRow(state, name, id)!.versions[0]);
     const what = `${kind} ${occasion} of trigger ${name}`;
     this.#fired.push({ id, kind, occasion, time });
+    if (command.withheld !== undefined)
+      this.#report('S82', `${what} fired although it was withheld (${command.withheld.reason})`);
     if (kind !== 'manual' && state.tables.triggerPauses.rows.has(id))
       this.#report('S62', `${what} fired during a pause`);
     const skips = on.overlap === 'skip' || (on.overlap === 'default' && kind === 'schedule');

@@ -40,6 +40,8 @@ export const schedulesApart: Scenario = {
     scene.run(8000);
     merge(scene);
     client.clearSchedules(scene.leader);
+    for (const reason of ['fetching', 'failed'] as const)
+      client.fire(scene.leader, 'queues', 'webhook', reason, { reason, detail: '' });
     scene.run(3000);
 
     const { state } = scene.replica(scene.leader);

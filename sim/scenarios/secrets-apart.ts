@@ -15,6 +15,7 @@ export const secretsApart: Scenario = {
       'secrets-not-given',
       'missing-secret-accepted',
       'tombstones-dropped',
+      'removed-secret-returns',
       'reseal-counts-as-write',
       'cache-ignores-secrets',
       'only-leader-reseals',

@@ -93,7 +93,8 @@ export function mergeTables(state: CellState, other: Tables): CellEvent[] {
     if (isEmpty(other[name])) return [];
     const table = state.tables[name];
     const keys = new Set([...table.rows.keys(), ...other[name].rows.keys()]);
-    mergeTable(table, other[name]);
+    const ignoresRemovals = name === 'secrets' && mutant(state.hooks, 'removed-secret-returns');
+    mergeTable(table, ignoresRemovals ? { ...other[name], tombstones: new Set() } : other[name]);
     return changed(state, name, keys);
   });
 }

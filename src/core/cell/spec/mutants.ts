@@ -50,6 +50,11 @@ export const cellMutants = [
     breaks: 'Resealing counts as a write, so an old value can replace a newer one.',
   },
   {
+    name: 'removed-secret-returns',
+    rule: 'secrets',
+    breaks: 'A merge ignores that the other side has removed a secret.',
+  },
+  {
     name: 'tombstones-dropped',
     rule: 'merges: tables',
     breaks:
@@ -69,6 +74,11 @@ export const cellMutants = [
     name: 'cancel-notified',
     rule: 'notifications',
     breaks: 'A cancelled run is notified as a failure.',
+  },
+  {
+    name: 'refused-run-not-notified',
+    rule: 'notifications',
+    breaks: 'A trigger whose run is refused owes no failure notification.',
   },
   {
     name: 'offline-nodes-forgotten',
@@ -385,6 +395,11 @@ export const triggerMutants = [
     name: 'overlap-ignored',
     rule: 'triggers',
     breaks: 'A schedule with `overlap: skip` fires while its last run is unfinished.',
+  },
+  {
+    name: 'withheld-delivery-fires',
+    rule: 'triggers',
+    breaks: 'A webhook delivery starts a run although its source has not been fetched.',
   },
   {
     name: 'trigger-queue-ignored',

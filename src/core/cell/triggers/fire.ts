@@ -175,14 +175,15 @@ function reportFailure(state: CellState, command: Fire, detail: string): void {
   const isRepeated = progressOf(state, row).history.some(
     (entry) => isFailure(entry.outcome) && entry.kind === kind && entry.id === occasion,
   );
-  if (isRepeated) return;
+  if (isRepeated || mutant(state.hooks, 'refused-run-not-notified')) return;
   const stored = decodeStoredRun(triggerValueOf(triggerRow(state, name, row)!.versions[0]).spec);
   const isValid = stored !== undefined && specProblem(stored) === undefined;
   notifyUnstarted(state, command, { spec: isValid ? stored : { name: '' } }, detail);
 }
 
 function start(state: CellState, row: Row, command: Fire): Applied {
-  const { name, kind, occasion, legacyKeys, by, withheld } = command;
+  const { name, kind, occasion, legacyKeys, by } = command;
+  const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored } = triggerValueOf(row.versions[0]);
   const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
