@@ -30,12 +30,14 @@ import type {
   RunList,
   RunListOptions,
   RunProgress,
+  RunResults,
   RunSummary,
   RunTable,
   RunView,
   Status,
   SubmitAnswer,
 } from '../../src/runtime/api.ts';
+import type { AnswerRequest, AnswerResult } from '../../src/runtime/waits/api.ts';
 import { listOfViews } from '../../src/runtime/client/views/run-list.ts';
 
 const CELL = '5bd1e7c09a4f4e0c8a8f7d2b6e3c1a90';
@@ -355,6 +357,27 @@ export class FakeNode implements NodeApi {
 
   async progress(run: string): Promise<RunProgress> {
     return { runId: this.#find(run).view.runId, ...this.progressNow };
+  }
+
+  async results(run: string): Promise<RunResults> {
+    const { runId, moduleList } = this.#find(run).view;
+    const rows = moduleList.map(({ name, phase, durationMs, values }) => ({
+      module: name,
+      name,
+      phase,
+      durationMs,
+      item: {},
+      values,
+      valuesDropped: false,
+    }));
+    return { runId, itemKeys: [], rows };
+  }
+
+  async answer(run: string, { verb, by, values = {} }: AnswerRequest): Promise<AnswerResult> {
+    const { runId, shortId } = this.#find(run).view;
+    const answer = ({ approve: 'approved', reject: 'rejected', signal: 'received' } as const)[verb];
+    const at = new Date(FAKE_START).toISOString();
+    return { runId, shortId, answer, by, at, values, isKept: false, changed: true };
   }
 
   async activity(): Promise<Activity> {

@@ -15,7 +15,7 @@ const RETRIES_MAX = 2;
 
 export function triggersOf({ triggers }: NodeApi): TriggerApi {
   if (triggers !== undefined) return triggers;
-  throw new SkeinError('VERSION_MISMATCH', 'This node does not provide triggers');
+  throw new SkeinError('REQUEST_INVALID', 'This node does not provide triggers', { status: 501 });
 }
 
 /**

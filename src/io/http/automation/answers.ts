@@ -55,7 +55,7 @@ export function answerRoutes(app: FastifyInstance, api: NodeApi): void {
     options: WriteOptions,
   ): Promise<AnswerJson> => {
     if (api.answer === undefined)
-      throw new SkeinError('VERSION_MISMATCH', 'This node does not take answers');
+      throw new SkeinError('REQUEST_INVALID', 'This node does not take answers', { status: 501 });
     const by = callerOf(request).actor.name;
     return withWarning(api, await api.answer(run, { ...given, by }, options));
   };

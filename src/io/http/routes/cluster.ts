@@ -181,7 +181,9 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
     },
     async ({ params: { node }, headers }) => {
       if (api.removeNode === undefined)
-        throw new SkeinError('VERSION_MISMATCH', 'this node does not support removing nodes');
+        throw new SkeinError('REQUEST_INVALID', 'this node does not support removing nodes', {
+          status: 501,
+        });
       await api.removeNode(node, keyOf(headers));
       return view.presentStatus(api.status(), httpUrl());
     },

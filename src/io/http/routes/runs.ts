@@ -194,7 +194,9 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     },
     async ({ params: { run }, query: { consistency = 'local' } }, reply) => {
       if (api.results === undefined)
-        throw new SkeinError('VERSION_MISMATCH', 'This node does not provide results');
+        throw new SkeinError('REQUEST_INVALID', 'This node does not provide results', {
+          status: 501,
+        });
       return sendLarge(reply, await api.results(run, { consistency }));
     },
   );
