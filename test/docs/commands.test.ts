@@ -142,9 +142,14 @@ test('commands that use a running node succeed', async (t) => {
       .replaceAll(/\bNODE\b/g, node.name)
       .replaceAll(/\bCID\b/g, cid)
       .replaceAll('127.0.0.1:8080', `127.0.0.1:${node.httpPort}`);
-    const call = callOf(real);
+    const [, piped, command = real] = /^echo '([^']*)' \| (skein .*)$/.exec(real) ?? [];
+    const call = callOf(command);
     if (call !== undefined) {
-      const { code, stdout, stderr } = await bed.run(call.args, { now: Date.now, env: call.env });
+      const { code, stdout, stderr } = await bed.run(call.args, {
+        now: Date.now,
+        env: call.env,
+        ...(piped !== undefined && { stdin: `${piped}\n` }),
+      });
       runId =
         /\/runs\/(\S+)/.exec(stdout)?.[1] ?? /^[0-9a-z]+-[0-9a-f]{32}$/m.exec(stdout)?.[0] ?? runId;
       cid = /^ba\w{57}$/m.exec(stdout)?.[0] ?? cid;

@@ -43,6 +43,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'graceMs',
   'after',
   'together',
+  'wait',
   // These apply only to failures.
   'outputsOnFailure',
   'continueOnError',

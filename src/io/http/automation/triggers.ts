@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
+import { summaryModule } from '../../../core/cell/spec/summary-spec.ts';
 import { SkeinError } from '../../../errors.ts';
 import { PARAMS_MAX } from '../../../pipeline/limits.ts';
 import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../../pipeline/compile/trigger-name.ts';
@@ -66,6 +67,21 @@ const addBodySchema = z
   })
   .refine(({ on = ONLY_BY_HAND, placeholders = [] }) => !(on.schedule[0] && placeholders[0]), {
     message: 'a trigger with a schedule needs a value for every parameter',
+  })
+  .meta({
+    examples: [
+      {
+        name: 'nightly',
+        spec: {
+          name: 'nightly',
+          params: {},
+          env: {},
+          bundles: {},
+          modules: [{ ...summaryModule('report', []), action: { type: 'run', command: 'df -h' } }],
+        },
+        on: { ...ONLY_BY_HAND, schedule: [{ cron: '0 3 * * *', timezone: 'Europe/Berlin' }] },
+      },
+    ],
   });
 
 const runBodySchema = z

@@ -9,15 +9,19 @@ type Schema = Readonly<Record<string, unknown>>;
 /** The description and an example for each path parameter. */
 const pathParameters: Readonly<Record<string, Schema>> = {
   cid: { description: 'Content identifier of a blob', example: CID_EXAMPLE },
+  event: { description: 'Name of an event that a module waits for', example: 'uploaded' },
   key: { description: 'Key of a row', example: 'queue' },
   module: { description: 'Name of a module, or a unique prefix of it', example: 'encode[3]' },
   node: {
     description: 'Name or ID of a node, a unique prefix of either, or a unique suffix of the ID',
     example: 'anser',
   },
+  receiver: { description: 'Name of a receiver of notifications', example: 'phone' },
   run: { description: 'ID of a run, a unique prefix of it, or `latest`', example: 'ab3d' },
+  secret: { description: 'Name of a secret', example: 'DEPLOY_TOKEN' },
   table: { description: 'Name of a replicated table', example: 'pauses' },
   token: { description: 'Name of a token', example: 'ci' },
+  trigger: { description: 'Name or ID of a trigger', example: 'nightly' },
   upload: {
     description: 'Name that the client gave to a resumable upload',
     example: 'film-2026-03-01',
