@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { waitingFor, working } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';
@@ -18,6 +19,8 @@ scenario('two machines, either dies in the middle of a run', { size: 2 }, async 
         'it has the log, too',
         async () => (await stays.status()).node.phase === 'member',
       );
+      // A standby continues the leader's runs only if it has seen that leader on one of its ticks.
+      await sleep(1000);
       const runId = await cluster.submit(stays, {
         ledger,
         name: round,
