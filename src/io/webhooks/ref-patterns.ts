@@ -8,7 +8,7 @@ export function isSelected(patterns: readonly string[], name: string): boolean {
 
 /**
  * `*` matches any text without a slash, and `**` matches any text. A regular expression could take
- * exponential time, and whoever may push chooses the name.
+ * exponential time, and anyone who can push chooses the name.
  */
 function matches(pattern: string, name: string): boolean {
   // `reached[n]` is whether the tokens so far match the first `n` characters.

@@ -47,7 +47,7 @@ function verifyBody(secret: string, body: Uint8Array, given: string, prefix: str
   return isSame(given, expected) ? valid(body) : invalid;
 }
 
-/** GitLab's secret token is the secret itself, so whoever sends it may also choose the ID. */
+/** GitLab's secret token is the secret itself, so its sender may also choose the ID. */
 function verifyToken(secret: string, delivery: Delivery): Verdict {
   // Node.js decodes headers as Latin-1.
   if (!isSame(Buffer.from(headerOf(delivery, 'x-gitlab-token'), 'latin1'), secret)) return invalid;

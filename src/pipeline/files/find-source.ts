@@ -192,7 +192,7 @@ class Search {
       const inner = where === '' ? entry.name : `${where}/${entry.name}`;
       const file = path.join(folder, entry.name);
       const isFolder = entry.isDirectory();
-      // git does not list sockets and pipes, but the user is told that they are skipped.
+      // git does not list sockets and pipes, but they still get a warning.
       const isSpecial = !isFolder && !entry.isFile() && !entry.isSymbolicLink();
       const by =
         this.#filter.excludedBy(inner, isFolder, isSpecial ? { ...open, isListed: false } : open) ??

@@ -105,7 +105,7 @@ export interface TriggerApi {
     options?: WriteOptions & { readonly reason?: string; readonly by?: string },
   ): Promise<TriggerView>;
   resume(trigger: string, options?: WriteOptions): Promise<TriggerView>;
-  /** Removes a trigger for good. Its runs continue. */
+  /** Removes a trigger permanently. Its runs continue. */
   remove(trigger: string, options?: WriteOptions): Promise<void>;
   /** Fires one occasion. Resolves once a quorum has stored the outcome. */
   fire(request: FireRequest): Promise<FireAnswer>;
