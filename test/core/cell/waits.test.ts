@@ -220,6 +220,31 @@ test('a run fails if rebuilt inputs would bypass its approval', () => {
   assert.match(cell.state.runs.get(run)!.reason, /would bypass the approval gate/);
 });
 
+test('a running module bypasses an approval only if a retry would not wait for it', () => {
+  for (const needs of [
+    [0, 2],
+    [0, 1],
+  ]) {
+    const { cell, run } = waiting(
+      [
+        module('build', [], makes([], 'o')),
+        waitModule('gate', [0]),
+        module('stage', [1]),
+        module('deploy', needs, makes([takes(0)])),
+        module('archive', [0], makes([takes(0)])),
+      ],
+      left('o'),
+    );
+    answer(cell, run, 'approve');
+    cell.done(run, 2, 'b', succeeded());
+    assert.notEqual(cell.claim(run, 3, cell.sessions['b']!), 0);
+    cell.gone('a');
+    cell.lose(run, 0);
+    const { reason } = cell.state.runs.get(run)!;
+    assert.equal(reason.includes('would bypass the approval gate'), needs.includes(2), reason);
+  }
+});
+
 test('reruns and resumed runs keep an approval only if no dependency runs again', () => {
   const { cell, run: before } = waiting(release, succeeded({ v: 1 }));
   answer(cell, before, 'approve');

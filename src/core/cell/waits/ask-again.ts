@@ -19,10 +19,12 @@ export function approvalsBehind({ run, template }: ModuleRecord): ModuleRecord[]
  * a module that has already started.
  */
 export function isBypassed(approval: ModuleRecord, rebuilt: ModuleRecord): boolean {
-  const held = descendants(approval, isPending);
+  // A running module gets the rebuilt outputs if it is retried, and waits for its dependencies first.
+  const pending = [...descendants(approval, isPending)];
+  const held = new Set([approval, ...pending.flatMap(({ run, index }) => childrenOf(run, index))]);
   const behind = descendants(approval, () => true);
   return childrenOf(rebuilt.run, rebuilt.template).some(
-    (child) => isPending(child) && behind.has(child) && !held.has(child),
+    (child) => !isFinal(child.phase) && behind.has(child) && !held.has(child),
   );
 }
 

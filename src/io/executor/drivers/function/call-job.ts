@@ -34,6 +34,9 @@ import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
 import type { CallHead } from './messages.ts';
 
+/** Where a function's output arrives: its process's stdout and stderr, or its message channel. */
+export type OutputSource = 'pipe' | 'channel';
+
 /** The operations that a job needs from the pooled process that runs it. */
 export interface JobHost {
   abort(id: number, code: ErrorCode, message: string): void;
@@ -86,7 +89,8 @@ export class CallJob implements Job {
   readonly log: OutputLog;
   /** Only jobs with the same key share a process, since a function can leave a secret in memory. */
   readonly poolKey: string;
-  readonly #masked: MaskedStream | undefined;
+  /** A secret may be split between two chunks of one source, so each source has its own stream. */
+  readonly #masked: Readonly<Record<OutputSource, MaskedStream>> | undefined;
   readonly waitingSince = performance.now();
   readonly #queue: JobQueue;
   readonly #tools: JobTools;
@@ -112,7 +116,8 @@ export class CallJob implements Job {
       logSizes,
       maskOf(head.secrets),
     );
-    this.#masked = this.log.mask?.stream();
+    const { mask } = this.log;
+    this.#masked = mask && { pipe: mask.stream(), channel: mask.stream() };
     this.poolKey = head.bundle + (this.#masked === undefined ? '' : JSON.stringify(head.secrets));
     this.#queue = queue;
     this.#tools = tools;
@@ -215,13 +220,13 @@ export class CallJob implements Job {
   }
 
   /** Adds the function's output to the log. Returns false if the caller should stop reading. */
-  print(bytes: Uint8Array): boolean {
-    return this.log.append(this.#masked?.write(bytes) ?? bytes);
+  print(bytes: Uint8Array, source: OutputSource): boolean {
+    return this.log.append(this.#masked?.[source].write(bytes) ?? bytes);
   }
 
   /** Returns the end of the log, once the function has stopped printing. */
   #finalTail(): string {
-    if (this.#masked !== undefined) this.log.append(this.#masked.end());
+    for (const stream of Object.values(this.#masked ?? {})) this.log.append(stream.end());
     return this.log.tail.text();
   }
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { Socket } from 'node:net';
 import type { ErrorCode } from '../../../../errors.ts';
 import { programPath } from '../../../../programs.ts';
-import type { CallJob, JobHost } from './call-job.ts';
+import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import { treeOf, type JobTools } from '../job.ts';
 import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
 import { LineReader, LineWriter } from '../../shared/lines.ts';
@@ -99,7 +99,7 @@ export class PooledHost implements JobHost {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
-      (bytes) => this.#output(bytes),
+      (bytes) => this.#output(bytes, 'pipe'),
       () => {},
     );
     let child: ChildProcess | undefined;
@@ -184,7 +184,7 @@ export class PooledHost implements JobHost {
       // event loop read it first.
       setImmediate(() => this.#onReturned(job, line));
     } else if (line.kind === 'output') {
-      this.#output(outputOf(line.body));
+      this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {
       this.#tools.onProgress(job.id, progressOfLine(line.head));
     } else if (line.kind === 'fatal') {
@@ -197,9 +197,9 @@ export class PooledHost implements JobHost {
    * Appends to the job's log. If disk writes cannot keep up, reading pauses, so the pipe fills up
    * and the function blocks.
    */
-  #output(bytes: Uint8Array): void {
+  #output(bytes: Uint8Array, source: OutputSource): void {
     const job = this.#job;
-    if (job === undefined || job.print(bytes)) return;
+    if (job === undefined || job.print(bytes, source)) return;
     this.#pipe?.pause();
     this.#channel?.pause();
     job.log.whenDrained(() => {
