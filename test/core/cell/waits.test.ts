@@ -292,6 +292,30 @@ test('the side that may not run effectful modules takes no answer and lets nothi
   assert.equal(other.module(run, 2).phase, 'ready');
 });
 
+test('a merge fails a run whose later modules would get results that nobody approved', () => {
+  for (const ours of [1, 2]) {
+    const cell = newCell();
+    const run = submit(cell, [
+      module('build'),
+      waitModule('gate', [0]),
+      module('stage', [1], { effectful: true }),
+      module('deploy', [0, 2], { effectful: true }),
+    ]);
+    const other = parted(cell);
+    const finish = (side: TestCell, at: number, v: number) =>
+      side.result(run, at, side.claim(run, at, cell.sessions['a']!), succeeded({ v }));
+    finish(cell, 0, 1);
+    finish(other, 0, ours);
+    assert.equal(answer(cell, run, 'approve'), '');
+    finish(cell, 2, 0);
+    handOver(cell.state, other);
+    isWhole(other);
+    const { reason } = other.state.runs.get(run)!;
+    assert.equal(/gate was approved for a result of build/.test(reason), ours === 2, reason);
+    assert.equal(other.module(run, 3).phase === 'ready', ours === 1);
+  }
+});
+
 test('a merge imports a kept event, but no approval of other inputs', () => {
   const cell = newCell();
   const run = submit(cell, [

@@ -25,7 +25,8 @@ import {
 } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import { takeWait } from './waits.ts';
+import { isApproval, waitsOf } from '../waits/status.ts';
+import { failIfBypassed, takeWait } from './waits.ts';
 
 export function takeResults(
   state: CellState,
@@ -45,6 +46,7 @@ export function takeResults(
   const settled = mutant(state.hooks, 'effects-not-taken')
     ? new Set<number>()
     : settledThere(own, other, order);
+  const unanswered = waitsOf(own).filter((module) => isApproval(module) && !isFinal(module.phase));
   for (const template of order) {
     if (isRunFinal(own.phase)) return;
     const isSettled = settled.has(template);
@@ -64,6 +66,7 @@ export function takeResults(
     }
     same.delete(template);
   }
+  for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);
 }
 
 /**

@@ -70,6 +70,35 @@ function guardsMore({ run, index }: ModuleRecord, other: RunRecord): boolean {
   return !theirs.some(wasRunning) && theirs.some(({ acceptedFence }) => acceptedFence === 0);
 }
 
+/**
+ * Fails a run that has just imported an approval of other results, if a module behind the approval
+ * has yet to start and would get this cell's results.
+ */
+export function failIfBypassed(
+  state: CellState,
+  approval: ModuleRecord,
+  other: RunRecord,
+  isSame: WaitMerge['isSame'],
+  events: CellEvent[],
+): void {
+  const { run, phase, index } = approval;
+  if (phase !== 'succeeded' || isRunFinal(run.phase) || (run.flow?.ending ?? null) !== null) return;
+  const isUnstarted = (child: ModuleRecord): boolean =>
+    !isFinal(child.phase) &&
+    producersOf(other, child.index).some((theirs) => !wasRunning(theirs) && !isFinal(theirs.phase));
+  const differing = [...ancestorsOf(approval)].find(
+    (position) =>
+      run.modules[position]!.phase === 'succeeded' &&
+      !isSame(position) &&
+      childrenOf(run, position).some(
+        (child) => isUnstarted(child) && ancestorsOf(child).has(index),
+      ),
+  );
+  if (differing === undefined) return;
+  const values = { module: moduleName(approval), input: moduleName(run.modules[differing]!) };
+  failRun(state, run, sentence('approvedElsewhere', values), events);
+}
+
 /** Whether `own` has rejected an approval that `other` has granted. */
 export function overrules(own: RunRecord, other: RunRecord): boolean {
   return conflictOf(own, other) !== undefined;

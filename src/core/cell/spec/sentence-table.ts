@@ -147,6 +147,9 @@ export const reasons = {
   rejectedElsewhere: {
     stored: 'MODULE_REJECTED: on the other side of a partition, {module} was {note}',
   },
+  approvedElsewhere: {
+    stored: 'OUTPUT_LOST: {module} was approved for a result of {input} that a merge has discarded',
+  },
   lostAfterApproval: {
     stored: 'OUTPUT_LOST: {loss}, and rebuilt outputs would bypass the approval {module}',
   },
