@@ -118,7 +118,7 @@ test('commands that start a node have valid options', async (t) => {
   }
 });
 
-test('commands that use a running node succeed', async (t) => {
+test('commands that use a running node succeed [full]', async (t) => {
   const bed = new TestBed(t);
   const node = await startNode(t, bed.env);
   const lacking = async (text: string): Promise<string | false> => {

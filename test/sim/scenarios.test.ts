@@ -17,12 +17,24 @@ import { scenarioTable, withScenarioTable } from '../../sim/scenarios/table.ts';
 const SEEDS = ['1'];
 /** These seeds are tried in order until one of them exposes the mutants. */
 const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
+/** These scenarios take more than two seconds of CPU time, so they are in the full tier. */
+const SLOW: ReadonlySet<string> = new Set([
+  'added-while-down',
+  'demoted-node',
+  'large-run',
+  'large-snapshot',
+  'queue-at-holder',
+  'removed-returns',
+  'slow-follower',
+  'snapshot-crash',
+  'whole-lan',
+]);
 const FOLDER = new URL('../../sim/scenarios/', import.meta.url);
 
 for (const scenario of scenarios) {
   const { name, proof } = scenario;
   for (const seed of SEEDS) {
-    test(`${name}, seed ${seed}`, () => {
+    test(`${name}, seed ${seed}${SLOW.has(name) ? ' [full]' : ''}`, () => {
       const { violation } = playScenario(scenario, { seed, mutants: new Set() });
       assert.equal(
         violation,
