@@ -116,5 +116,5 @@ export const SERVICE_VARIABLE = 'SERVICE';
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;
   if (action.type === 'steps') return action.steps[0]?.command ?? '';
-  return action.type === 'bundle' ? action.export : action.function;
+  return action.type === 'registered' ? action.function : action.export;
 }

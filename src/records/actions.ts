@@ -1,8 +1,8 @@
 /**
- * The kinds of action that a module can have: a shell command, steps, a bundled function or a
- * registered function. Code outside the executor's drivers reads `actionKinds` instead of testing
- * `action.type`. To add a kind, declare its record in `module.ts`, add it to `actionKinds` and
- * write a driver.
+ * The kinds of action that a module can have: a shell command, steps, a bundled JavaScript or
+ * Python function, or a registered function. Code outside the executor's drivers reads
+ * `actionKinds` instead of testing `action.type`. To add a kind, declare its record in `module.ts`,
+ * add it to `actionKinds` and write a driver.
  */
 import type { ModuleAction } from './module.ts';
 import { describeSteps, stepsIdentity, templatesOfSteps } from './steps.ts';
@@ -82,6 +82,14 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
           ...action.steps.map(({ command }) => command),
           ...templatesOfSteps(action),
         ].join('\n'),
+    },
+    python: {
+      killable: true,
+      hasFiles: true,
+      cacheable: true,
+      identity: (action) => `python ${action.bundle} ${action.export}`,
+      describe: (action) => `${action.sourceName}#${action.export}`,
+      bundle: ({ bundle }) => bundle,
     },
   };
 

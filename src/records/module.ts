@@ -42,21 +42,33 @@ const position = whole(0, limits.MODULES_PER_RUN_MAX);
 const parallelMax = whole(0, limits.PARALLEL_MAX);
 const variable = text(limits.NAME_LENGTH_MAX, 1, /^[A-Za-z_][A-Za-z0-9_]*$/);
 
+/**
+ * A function in a bundle that is submitted with the run. `sourceName` is the function's file path
+ * as written in the pipeline, for use in messages.
+ */
+const bundledFunction = struct({
+  bundle: name,
+  export: name,
+  sourceName: text(limits.SOURCE_NAME_LENGTH_MAX),
+});
+
 const action = union({
   /**
    * A shell command. Its `${{ … }}` references were replaced by environment variables at parse
    * time.
    */
   run: struct({ command: text(limits.COMMAND_LENGTH_MAX) }),
-  /**
-   * A function in a bundle that is submitted with the run. `sourceName` is the function's file path
-   * as written in the pipeline, for use in messages.
-   */
-  bundle: struct({ bundle: name, export: name, sourceName: text(limits.SOURCE_NAME_LENGTH_MAX) }),
+  /** A JavaScript function. Its bundle is the text of one ES module. */
+  bundle: bundledFunction,
   /** A function that an embedding program registered with `createNode({ modules })`. */
   registered: struct({ function: name }),
   /** Shell commands that run one after another. It exists from level 5 on. */
   steps: stepsAction,
+  /**
+   * A Python function. Its bundle is a JSON text with the path of the function's file (`entry`) and
+   * the sources by path (`files`). It exists from level 5 on.
+   */
+  python: bundledFunction,
 });
 
 const requires = struct({

@@ -4,6 +4,7 @@ import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import {
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
+  PYTHON_TOOL,
   SECRETS_TOOL,
   SOURCE_TOOL,
   STEPS_TOOL,
@@ -26,6 +27,7 @@ export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
       : {}),
     ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
+    ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*', python3: '>=3.9' } : {}),
     ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
   };
   if (Object.keys(own).length === 0) return module;

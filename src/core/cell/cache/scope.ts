@@ -3,6 +3,7 @@
  * cover. The reducer never parses an expression, so this file searches the module's text. A false
  * match only costs a cache miss, and any form that is not recognised counts as reading everything.
  */
+import { bundleHashOf } from '../../../records/actions.ts';
 import { atLevel } from '../../../records/level.ts';
 import { moduleTemplate, type ModuleTemplate } from '../../../records/module.ts';
 import { restOf, runRest, type RunRest } from '../../../records/run.ts';
@@ -143,7 +144,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const fields = without(own, unhashedModuleFields);
   // Input names are left out, because an input is not a reference to the parameter of that name.
   const text = textsIn([{ ...fields, files: module.files?.outputs }, spec.env]).join('\n');
-  const isFunction = module.action.type === 'bundle';
+  const isFunction = bundleHashOf(module.action) !== undefined;
   const { cacheHints: hints } = module;
   // Without hints nothing is known about a function's code, so it may read its whole context.
   const reads = (what: 'params' | 'index' | 'name' | 'list'): boolean =>

@@ -24,6 +24,9 @@ export const STEPS_TOOL = 'skein:steps';
 /** The tool that a node advertises if it can decrypt and mask secrets. */
 export const SECRETS_TOOL = 'skein:secrets';
 
+/** The tool that a node advertises if it has the driver for Python functions. */
+export const PYTHON_TOOL = 'skein:python';
+
 /**
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.
@@ -34,6 +37,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
   [SECRETS_TOOL]: '',
+  [PYTHON_TOOL]: '',
 };
 
 /** Whether a tool name is built in. No real program has such a name. */

@@ -114,6 +114,11 @@ const features: readonly VersionedFeature[] = [
   },
   { since: 5, name: '`wait`', usage: ofModules(({ wait }) => wait) },
   { since: 5, name: '`secrets`', usage: ofModules(({ secrets }) => secrets) },
+  {
+    since: 5,
+    name: 'a Python function',
+    usage: ofModules(({ action }) => (action.type === 'python' ? true : undefined)),
+  },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

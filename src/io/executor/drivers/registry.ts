@@ -2,6 +2,7 @@ import type { ModuleAction } from '../../../core/cell/spec/types.ts';
 import { commandDriver } from './command/driver.ts';
 import type { ActionOf, Driver } from './driver.ts';
 import { functionDriver } from './function/driver.ts';
+import { pythonDriver } from './python/driver.ts';
 import { registeredDriver } from './registered/driver.ts';
 import { stepsDriver } from './steps/driver.ts';
 
@@ -11,6 +12,7 @@ export const drivers: { readonly [Type in ModuleAction['type']]: Driver<ActionOf
   bundle: functionDriver,
   registered: registeredDriver,
   steps: stepsDriver,
+  python: pythonDriver,
 };
 
 /** Calls `create` for every driver and returns the results by kind of action. */

@@ -7,13 +7,14 @@ import { constants, copyFileSync, lstatSync, readFileSync, rmSync, utimesSync } 
 import path from 'node:path';
 import { PARAMS_FILE, PIPELINE_FILE } from '../../../core/cell/cache/scope.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
+import { actionKinds } from '../../../records/actions.ts';
 import type { HookFactory } from './hook.ts';
 
 export const unreadHook: HookFactory = ({ watch, driver }, id, { onUnread }) => {
   if (watch === undefined || process.platform === 'win32') return undefined;
   const { pipelineFile } = watch;
   // A function receives its parameters as values, so it has no parameters file.
-  const isFunction = driver === 'bundle';
+  const isFunction = 'bundle' in actionKinds[driver];
   if (isFunction && pipelineFile === '') return undefined;
   const checks = new Map<number, () => boolean>();
   return {

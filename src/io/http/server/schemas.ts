@@ -67,6 +67,17 @@ const json = z
   .meta({ description: 'Any JSON value' });
 const env = record(text(pipeline.VALUE_BYTES_MAX), pipeline.ENV_MAX);
 
+const bundledFunction = {
+  bundle: z
+    .string()
+    .regex(
+      /^([0-9a-f]{64}|b[a-z2-7]{10,99})$/,
+      'must be the SHA-256 of a bundle in hex, or the CID of its blob',
+    ),
+  export: key,
+  sourceName: text(1024),
+};
+
 const action = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.literal('run'),
@@ -75,19 +86,10 @@ const action = z.discriminatedUnion('type', [
       'must not be empty',
     ),
   }),
-  z.strictObject({
-    type: z.literal('bundle'),
-    bundle: z
-      .string()
-      .regex(
-        /^([0-9a-f]{64}|b[a-z2-7]{10,99})$/,
-        'must be the SHA-256 of a bundle in hex, or the CID of its blob',
-      ),
-    export: key,
-    sourceName: text(1024),
-  }),
+  z.strictObject({ type: z.literal('bundle'), ...bundledFunction }),
   z.strictObject({ type: z.literal('registered'), function: key }),
   z.strictObject({ type: z.literal('steps'), ...fieldSchemas(stepsAction, json) }),
+  z.strictObject({ type: z.literal('python'), ...bundledFunction }),
 ]);
 
 const priority = z.int().min(PRIORITY_MIN).max(PRIORITY_MAX);

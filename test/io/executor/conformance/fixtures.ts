@@ -109,6 +109,7 @@ export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>
       stopNotice: (code) => code,
     },
   ],
+  python: [],
   registered: [
     {
       name: 'registered function',
