@@ -1,0 +1,66 @@
+"""The errors that the client raises."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+
+class SkeinError(Exception):
+    """The base class of all errors of this client."""
+
+
+class ConfigurationError(SkeinError, ValueError):
+    """An address, token or fingerprint is invalid."""
+
+
+class UnreachableError(SkeinError, ConnectionError):
+    """No node responded in time.
+
+    `request_key` is set if a write may have been applied all the same. Repeat the write with that
+    key to apply it only once.
+    """
+
+    request_key: str | None = None
+
+
+class UntrustedError(UnreachableError):
+    """The node's certificate was refused, so nothing was sent to it."""
+
+
+class ApiError(SkeinError):
+    """A node refused a request. `code` is one of Skein's error codes, such as RUN_NOT_FOUND."""
+
+    def __init__(self, status: int, problem: Mapping[str, Any]) -> None:
+        super().__init__(status, problem)
+        self.status = status
+        #: The whole problem document (RFC 9457).
+        self.problem = problem
+        self.code = str(problem.get("code", ""))
+        self.detail = str(problem.get("detail", f"The request failed with HTTP status {status}"))
+        self.hint = str(problem.get("hint", ""))
+
+    def __str__(self) -> str:
+        text = f"{self.detail} ({self.code})" if self.code else self.detail
+        return f"{text}\n{self.hint}" if self.hint else text
+
+
+class InvalidPipelineError(ApiError):
+    """The pipeline, its parameters or its function files are invalid."""
+
+
+class NotFoundError(ApiError):
+    """The run, module or file does not exist."""
+
+
+class UnauthorizedError(ApiError):
+    """The token is missing or wrong, or its role is too low."""
+
+
+def error_of_problem(status: int, problem: Mapping[str, Any]) -> ApiError:
+    """Returns the most specific error for a node's response."""
+    if problem.get("code") in ("PIPELINE_INVALID", "PARAM_INVALID", "BUNDLE_FAILED"):
+        return InvalidPipelineError(status, problem)
+    if status in (401, 403):
+        return UnauthorizedError(status, problem)
+    return (NotFoundError if status == 404 else ApiError)(status, problem)
