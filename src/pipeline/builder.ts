@@ -85,6 +85,14 @@ export interface RequiresDefinition {
    * @default none
    */
   readonly memory?: Size | ItemExpression;
+  /**
+   * The GPUs to assign to the module alone: a number, or a number and the memory of each device.
+   * @default none
+   */
+  readonly gpu?:
+    | number
+    | ItemExpression
+    | { readonly count?: number | ItemExpression; readonly memory?: Size | ItemExpression };
   /** The labels that the node must have, each as `key` (any value) or `key=value`. */
   readonly labels?: string | readonly string[];
   /**

@@ -13,6 +13,7 @@ import type {
   ModuleSpec,
   Outcome,
 } from '../core/cell/spec/types.ts';
+import type { GpuDevice } from '../records/gpus.ts';
 
 /**
  * Everything that an executor needs to run a module once. All input files are already on this node.
@@ -37,6 +38,11 @@ export interface Execution {
    * @default none requested
    */
   readonly memory?: number;
+  /**
+   * The devices that only this execution may use. An empty list hides all devices.
+   * @default the execution sees the same devices as the node
+   */
+  readonly gpus?: readonly GpuDevice[];
   readonly params: Readonly<Record<string, Json>>;
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */

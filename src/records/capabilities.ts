@@ -2,8 +2,9 @@
  * The capabilities of a node, which it reports in its beacons and when it opens a session. To add a
  * field, append it with `added(…)` and detect it in `src/io/capabilities`.
  */
+import { gpuDevice, GPUS_MAX } from './gpus.ts';
 import * as limits from './limits.ts';
-import { struct, text, textMap, values, whole, type Infer } from './shape.ts';
+import { added, flag, list, struct, text, textMap, values, whole, type Infer } from './shape.ts';
 
 const name = text(limits.NAME_LENGTH_MAX);
 const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
@@ -22,6 +23,7 @@ export const nodeCapabilities = struct({
   slots: whole(0, limits.CPU_PER_MODULE_MAX),
   /** Memory in bytes. */
   memory: whole(0, limits.MEMORY_BYTES_MAX),
+  /** The names of all graphics devices, including built-in ones. Any of them gives the label `gpu`. */
   gpus: names,
   /** The version of each detected tool, by name. */
   tools: words,
@@ -29,6 +31,10 @@ export const nodeCapabilities = struct({
   labels: words,
   /** Names of the functions that the embedding program registered, sorted. */
   functions: names,
+  /** The devices that `requires.gpu` counts. Absent if there are none. */
+  gpuDevices: added(5, list(gpuDevice, GPUS_MAX)),
+  /** Whether the node hides its devices from modules that request none (`--gpu`). */
+  hidesGpus: added(5, flag),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

@@ -8,6 +8,7 @@ import {
   SECRET_NAME_LENGTH_MAX,
   SECRETS_PER_MODULE_MAX,
 } from './automation/secret.ts';
+import { gpuRequest } from './gpus.ts';
 import * as limits from './limits.ts';
 import {
   added,
@@ -90,6 +91,8 @@ const requires = struct({
   os: names,
   /** Allowed CPU architectures (`x64`, `arm64`). Empty allows any. */
   arch: names,
+  /** The GPUs that are assigned to the module while it runs. */
+  gpu: added(5, gpuRequest),
 });
 
 /** A list of failure kinds for `retry`, each an exit code or an error code. */

@@ -7,7 +7,7 @@ import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { bareParams } from './files.ts';
-import { requiresOfItems } from './foreach-spec.ts';
+import { requiresOf, requiresOfItems } from './foreach-spec.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';
@@ -114,6 +114,14 @@ const features: readonly VersionedFeature[] = [
   },
   { since: 5, name: '`wait`', usage: ofModules(({ wait }) => wait) },
   { since: 5, name: '`secrets`', usage: ofModules(({ secrets }) => secrets) },
+  {
+    since: 5,
+    name: '`requires.gpu`',
+    usage: ofModules((module) => {
+      const requests = requiresOf(module).map(({ gpu }) => gpu ?? null);
+      return requests.some((gpu) => gpu !== null) ? requests : undefined;
+    }),
+  },
   {
     since: 5,
     name: 'a Python function',

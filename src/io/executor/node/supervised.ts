@@ -134,6 +134,7 @@ export class SupervisedExecutions {
           keepAs: keptName(execution.runId, execution.spec.name, execution.module),
         }),
         ...(execution.secrets !== undefined && { secrets: execution.secrets }),
+        ...(execution.gpus !== undefined && { gpus: execution.gpus }),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
       };

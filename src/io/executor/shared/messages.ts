@@ -9,6 +9,7 @@
 import type { FileMarks, ModuleAction } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { SecretValue } from '../../../ports/executor.ts';
+import type { GpuDevice } from '../../../records/gpus.ts';
 import type { KeyedCache } from '../../../records/module.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
 
@@ -57,6 +58,11 @@ export interface JobHead {
   /** The name under which the working directory is kept if the module fails. */
   readonly keepAs?: string;
   readonly secrets?: readonly SecretValue[];
+  /**
+   * See `Execution.gpus`; `gpus.ts` turns it into variables and container options. A process keeps
+   * its devices until it exits, so one that was given any must not outlive the job.
+   */
+  readonly gpus?: readonly GpuDevice[];
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
   /** Set for a cached module: the path of the pipeline file in its working directory, or ''. */

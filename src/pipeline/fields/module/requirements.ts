@@ -9,6 +9,7 @@ import { didYouMean, quote, type Problems } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
 import type { ValueType } from '../value-types.ts';
 import * as types from '../value-types.ts';
+import { checkGpuRequest, gpuRequestType } from './gpu-request.ts';
 
 export const DEFAULT_REQUIRES: Requires = {
   cpu: 1,
@@ -34,7 +35,7 @@ const archNames = [
   's390x',
 ] as const;
 
-const laterRequiresKeys: readonly string[] = ['gpu', 'gpus', 'mount', 'disk'];
+const laterRequiresKeys: readonly string[] = ['mount', 'disk'];
 
 /**
  * The schema type of a `requires` value that contains an expression. Such values are valid only in
@@ -56,6 +57,12 @@ export const requiresType = types.map({
   memory: {
     type: types.anyOf(types.size, perItem),
     description: 'The memory to reserve, such as `2GiB`. Actual memory usage is not limited.',
+    expressions: true,
+  },
+  gpu: {
+    type: gpuRequestType(perItem),
+    description: 'The GPUs to assign to the module alone: a number, or `{ count, memory }`.',
+    default: 'none',
     expressions: true,
   },
   labels: {
@@ -135,6 +142,7 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
       hint: 'to use a parameter in a single module, add `foreach: [1]`',
     });
   if (computed.length > 0) return DEFAULT_REQUIRES;
+  const gpu = checkGpuRequest(requires, problems);
   return {
     cpu: requires.number('cpu', { min: CPU_MIN, max: CPU_MAX }) ?? DEFAULT_REQUIRES.cpu,
     memory: requires.size('memory') ?? DEFAULT_REQUIRES.memory,
@@ -142,6 +150,7 @@ export function checkRequires(fields: Fields, problems: Problems): Requires {
     tools: checkTools(requires, problems),
     os: checkOneOf(requires, 'os', osNames, osAliases, problems),
     arch: checkOneOf(requires, 'arch', archNames, archAliases, problems),
+    ...(gpu && { gpu }),
   };
 }
 

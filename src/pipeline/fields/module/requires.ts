@@ -19,5 +19,11 @@ export const requiresField = defineField({
     requires: foreach?.requires == null ? checkRequires(fields, problems) : DEFAULT_REQUIRES,
   }),
   compile: ({ requires }) => ({ requires }),
-  toJson: ({ requires }) => ({ requires: { ...requires, memory: `${requires.memory}B` } }),
+  toJson: ({ requires: { gpu, ...requires } }) => ({
+    requires: {
+      ...requires,
+      memory: `${requires.memory}B`,
+      ...(gpu && { gpu: { count: gpu.count, memory: `${gpu.memory}B` } }),
+    },
+  }),
 });
