@@ -1,0 +1,138 @@
+/** Finds this node's container engine, Docker or podman, and calls its command-line client. */
+import { execFile } from 'node:child_process';
+import { performance } from 'node:perf_hooks';
+import { findTool } from '../capabilities/tools.ts';
+import { baseEnvironment } from '../executor/shared/environment.ts';
+
+export interface Engine {
+  /** The kind of engine. A `docker` command that is really podman counts as podman. */
+  readonly name: 'docker' | 'podman';
+  /** The absolute path of the client. */
+  readonly path: string;
+  /** Whether root inside a container is the node's own user outside. */
+  readonly isRootless: boolean;
+}
+
+export interface EngineReply {
+  /** Whether the client exited with code 0 in time. */
+  readonly ok: boolean;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** An engine that does not answer within this time counts as down. */
+const ANSWER_MS = 20_000;
+const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+/** The times for which a search that found an engine, or none, is reused. */
+const FOUND_MS = 60_000;
+const NOT_FOUND_MS = 4_000;
+
+let known: Engine | undefined;
+let search: Promise<Engine | undefined> | undefined;
+let validUntil = 0;
+
+/** Returns an engine that has answered recently, or undefined if there is none. Never rejects. */
+export function findEngine(): Promise<Engine | undefined> {
+  if (search !== undefined && performance.now() < validUntil) return search;
+  validUntil = Infinity;
+  search = searchEngines().then((engine) => {
+    validUntil = performance.now() + (engine === undefined ? NOT_FOUND_MS : FOUND_MS);
+    return (known = engine);
+  });
+  return search;
+}
+
+/** Returns the result of the last search, without starting another. */
+export function knownEngine(): Engine | undefined {
+  return known;
+}
+
+/** Makes the next `findEngine` search again. Call it when the engine has failed. */
+export function forgetEngine(): void {
+  if (validUntil !== Infinity) validUntil = 0;
+}
+
+async function searchEngines(): Promise<Engine | undefined> {
+  // A container gets the execution's directory at the same path, which a Windows path cannot be.
+  if (process.platform === 'win32') return undefined;
+  const installed = ['docker', 'podman'].map((name) => findTool(name, process.env['PATH'] ?? ''));
+  // The engine in use comes first, because it has the images.
+  for (const path of new Set([known?.path, ...installed])) {
+    const engine = path === undefined ? undefined : await probeEngine(path);
+    if (engine !== undefined) return engine;
+  }
+  return undefined;
+}
+
+/** The parts of `info` that Docker (capitalised) or podman reports. */
+interface EngineInfo {
+  readonly OSType?: string;
+  readonly SecurityOptions?: readonly string[] | null;
+  readonly host?: { readonly security?: { readonly rootless?: boolean } };
+}
+
+/** Returns the engine behind a client, or undefined if it cannot run Linux containers now. */
+export async function probeEngine(path: string): Promise<Engine | undefined> {
+  const { ok, stdout } = await callEngine({ path }, ['info', '--format', '{{json .}}']);
+  if (!ok) return undefined;
+  try {
+    const { OSType, SecurityOptions, host } = JSON.parse(stdout) as EngineInfo;
+    if (host !== undefined)
+      return { name: 'podman', path, isRootless: host.security?.rootless === true };
+    // Without its daemon, Docker's client still succeeds, but leaves the server's fields empty.
+    if (OSType !== 'linux') return undefined;
+    return {
+      name: 'docker',
+      path,
+      isRootless: SecurityOptions?.includes('name=rootless') === true,
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Returns the environment of the client. It is the node's, never a module's, whose `DOCKER_HOST`
+ * would redirect the client.
+ */
+export function engineEnvironment(): Record<string, string> {
+  return baseEnvironment(process.env);
+}
+
+/** Runs the client to its end. Never rejects. */
+export function callEngine(
+  { path }: Pick<Engine, 'path'>,
+  args: readonly string[],
+  timeoutMs = ANSWER_MS,
+): Promise<EngineReply> {
+  const options = {
+    cwd: '/',
+    env: engineEnvironment(),
+    timeout: timeoutMs,
+    killSignal: 'SIGKILL',
+    maxBuffer: ANSWER_BYTES_MAX,
+  } as const;
+  return new Promise((resolve) => {
+    try {
+      execFile(path, args, options, (error, stdout, stderr) =>
+        resolve({ ok: error === null, stdout, stderr }),
+      ).stdin?.end();
+    } catch (error) {
+      resolve({ ok: false, stdout: '', stderr: String(error) });
+    }
+  });
+}
+
+/**
+ * Expands a short name as Docker does, because podman refuses it: `node` becomes
+ * `docker.io/library/node:latest`. An image ID is returned unchanged.
+ */
+export function expandImageName(name: string): string {
+  if (/^(?:sha256:)?[0-9a-f]{64}$/.test(name)) return name;
+  const [first = '', ...rest] = name.split('/');
+  const hasRegistry = rest.length > 0 && /[.:A-Z]|^localhost$/.test(first);
+  const registry = hasRegistry && first !== 'index.docker.io' ? first : 'docker.io';
+  const path = hasRegistry ? rest.join('/') : name;
+  const library = registry === 'docker.io' && !path.includes('/') ? 'library/' : '';
+  return `${registry}/${library}${path}${/[:@]/.test(path) ? '' : ':latest'}`;
+}
