@@ -320,8 +320,29 @@ export interface CacheDefinition {
   readonly when?: KeyedCache['when'];
 }
 
+/** The name of an image, or an image with further settings. */
+export type ContainerDefinition =
+  | string
+  | {
+      readonly image: string;
+      /** Further options for `docker run` or `podman run`, such as `--user root`. */
+      readonly options?: string | readonly string[];
+      /** Mounts, as `SOURCE:/TARGET` or `SOURCE:/TARGET:ro`. */
+      readonly volumes?: string | readonly string[];
+    };
+
 export interface ServiceDefinition {
-  readonly run: string;
+  /** The shell command. It is required unless the service has a `container`. */
+  readonly run?: string;
+  /** The image in which the service runs. Without `run`, the image's entrypoint is started. */
+  readonly container?: ContainerDefinition;
+  /**
+   * The fixed port on which the service listens inside its container. `port` is forwarded to it.
+   * @default without `run`, the only port that the image exposes
+   */
+  readonly 'container-port'?: number;
+  /** The environment variables of a service with a `container`. */
+  readonly env?: ModuleDefinition['env'];
   /** The name of an environment variable that receives a free port for the service. */
   readonly port?: string;
   /**
@@ -395,6 +416,8 @@ export interface ModuleDefinition extends PassthroughFields {
    * and stop with it.
    */
   readonly services?: Readonly<Record<string, ServiceDefinition>>;
+  /** The image in which `run` or all `steps` run, with Docker or podman. */
+  readonly container?: ContainerDefinition;
   /**
    * A TypeScript function (`./file.ts#function`), a reusable pipeline (`./other.yaml`) or a
    * registered function (`fn:NAME`). Paths are relative to the pipeline file. Without `#function`,

@@ -54,6 +54,12 @@ export interface Execution {
    * twice, the first entry is the current value and the other is a conflicting version.
    */
   readonly secrets?: readonly SecretValue[];
+  /**
+   * The local reference of each image of the module and its services, by the name that results from
+   * evaluating `image`.
+   * @default the names themselves
+   */
+  readonly images?: Readonly<Record<string, string>>;
   /** The output values of each dependency, by module name. */
   readonly needs: Readonly<Record<string, Readonly<Record<string, Json>>>>;
   /**

@@ -29,6 +29,10 @@ export const GRACE_MS = 5_000;
 export const GRACE_MS_MAX = 10 * 60_000;
 /** Services in one module. @limit pipeline */
 export const SERVICES_MAX = 8;
+/** Words in the `options` of a container, and entries in its `volumes`. @limit pipeline */
+export const CONTAINER_WORDS_MAX = 128;
+/** Characters in the image, the `options` or one volume of a container. @limit pipeline */
+export const CONTAINER_WORD_LENGTH_MAX = 4096;
 /** A longer service name is truncated in logs and errors. */
 export const SERVICE_NAME_LENGTH_MAX = 200;
 export const CPU_PER_MODULE_MAX = 10_000;

@@ -9,6 +9,7 @@ import {
   SECRETS_PER_MODULE_MAX,
 } from './automation/secret.ts';
 import { gpuRequest } from './gpus.ts';
+import { container, serviceContainer } from './container.ts';
 import * as limits from './limits.ts';
 import {
   added,
@@ -432,6 +433,10 @@ export const moduleTemplate = struct({
   wait: added(5, wait),
   /** The names of the secrets that the module's expressions read. It gets no others. */
   secrets: added(5, values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX)),
+  /** The container in which the command or the steps run. */
+  container: added(5, container),
+  /** The containers of the services that have one. */
+  serviceContainers: added(5, list(serviceContainer, limits.SERVICES_MAX)),
 });
 
 export type ModuleAction = Infer<typeof action>;

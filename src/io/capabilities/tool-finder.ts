@@ -4,8 +4,10 @@
  * including one that ignores its options.
  */
 import { statSync } from 'node:fs';
+import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
+import { findEngine } from '../containers/engine.ts';
 import { inParallel } from '../in-parallel.ts';
 import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
 
@@ -52,6 +54,8 @@ export class PathToolFinder implements ToolFinder {
 
   /** Returns the version of a tool, or undefined if the tool is not available. */
   async #versionOf({ name, withVersion }: WantedTool): Promise<string | undefined> {
+    // The engine has no version, so that Docker and podman share cached results.
+    if (name === ENGINE_TOOL) return (await findEngine()) === undefined ? undefined : '';
     const path = this.#init.path();
     const file = findTool(name, path);
     const identity = file === undefined ? '' : identityOf(file);

@@ -2,6 +2,7 @@
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import {
+  ENGINE_TOOL,
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
   PYTHON_TOOL,
@@ -12,6 +13,7 @@ import {
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { usesItemPaths } from '../../core/cell/spec/item-files.ts';
+import { containersOf } from '../../records/container.ts';
 
 /**
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
@@ -25,6 +27,7 @@ export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true
       ? { [SOURCE_TOOL]: '*' }
       : {}),
+    ...(containersOf(module).length === 0 ? {} : { [ENGINE_TOOL]: '*' }),
     ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
     ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*', python3: '>=3.9' } : {}),

@@ -5,6 +5,7 @@
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { SECRETS_PER_MODULE_MAX } from '../../records/automation/secret.ts';
+import { templatesOfContainer } from '../../records/container.ts';
 import { namesIn, namesOf, type Name } from '../expressions/renaming.ts';
 import { readsSecret, secretNamesIn, secretVariables } from '../expressions/secret-references.ts';
 import { actionField } from '../fields/module/action/action.ts';
@@ -51,7 +52,13 @@ function leaksOf(module: PipelineModule, variables: ReadonlySet<string>): Leak[]
 }
 
 function leaksOfAction({ action }: PipelineModule, variables: ReadonlySet<string>): Leak[] {
-  const ofModule = leaksIn('`working-directory`', ['folder' in action && action.folder], variables);
+  const containers = ('services' in action ? (action.services ?? []) : []).flatMap(
+    ({ container }) => (container === undefined ? [] : templatesOfContainer(container)),
+  );
+  const ofModule = [
+    ...leaksIn('`working-directory`', ['folder' in action && action.folder], variables),
+    ...leaksIn("a service's `container`", containers, variables),
+  ];
   if (action.type !== 'steps') return ofModule;
   const ofSteps = action.steps.flatMap((step) => {
     const own = secretVariables(step.env, variables);

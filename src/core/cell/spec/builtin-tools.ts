@@ -28,6 +28,12 @@ export const SECRETS_TOOL = 'skein:secrets';
 export const PYTHON_TOOL = 'skein:python';
 
 /**
+ * The tool that a node advertises while its Docker or podman answers. It is not among `ownTools`,
+ * because it comes and goes: a node looks for it like any tool that a run requires.
+ */
+export const ENGINE_TOOL = 'container-engine';
+
+/**
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.
  */

@@ -2,7 +2,7 @@
 import { Hasher } from '../../lib/hash.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { versionFits } from '../../lib/version-range.ts';
-import { isOwnTool } from './builtin-tools.ts';
+import { ENGINE_TOOL, isOwnTool } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf } from '../../../records/actions.ts';
 
@@ -86,6 +86,8 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
   for (const [tool, range] of Object.entries(requires.tools)) {
     const version = Object.hasOwn(capabilities.tools, tool) ? capabilities.tools[tool]! : undefined;
     if (version === undefined && isOwnTool(tool)) isOld = true;
+    else if (version === undefined && tool === ENGINE_TOOL)
+      lacks.push('a running container engine (Docker or podman)');
     else if (version === undefined)
       lacks.push(range === '*' ? `tool ${tool}` : `tool ${tool} ${range}`);
     else if (!versionFits(version, range))

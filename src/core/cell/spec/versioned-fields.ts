@@ -127,6 +127,15 @@ const features: readonly VersionedFeature[] = [
     name: 'a Python function',
     usage: ofModules(({ action }) => (action.type === 'python' ? true : undefined)),
   },
+  {
+    since: 5,
+    name: '`container`',
+    usage: ofModules(({ container, serviceContainers }) =>
+      (container ?? serviceContainers) === undefined
+        ? undefined
+        : [container ?? null, serviceContainers ?? null],
+    ),
+  },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -3,6 +3,7 @@ import type { Vocabulary } from '../../text/map-reader.ts';
 import { foreignModuleKeys, reservedModuleKeys } from '../unsupported-keys.ts';
 import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
+import { containerField } from './action/container.ts';
 import { withField } from './action/with.ts';
 import { cacheField } from './cache.ts';
 import { checkpointField } from './checkpoint.ts';
@@ -29,6 +30,7 @@ export const moduleFields = [
   actionField,
   withField,
   callField,
+  containerField,
   needsField,
   afterField,
   togetherField,

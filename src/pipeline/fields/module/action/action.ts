@@ -16,8 +16,17 @@ import { checkCommand, checkExpansion } from './check-command.ts';
 import { checkSteps } from './check-steps.ts';
 import { compileCommand } from './command.ts';
 import { readCommand } from './read-command.ts';
+import { checkContainer } from './read-container.ts';
 import type { RunAction, StepsAction } from './run-action.ts';
-import { checkServices, servicesKey, servicesToJson, type Service } from './services.ts';
+import {
+  checkServices,
+  compileServiceContainers,
+  servicesKey,
+  servicesToJson,
+  templatesOfService,
+  withServiceTemplates,
+  type Service,
+} from './services.ts';
 import { checkRunSettings, runKeys, runSettingKeys, type RunSettings } from './shell.ts';
 import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
 import { readSteps, stepsKeys, type StepsDraft } from './steps.ts';
@@ -88,17 +97,20 @@ export const actionField = defineField({
         check(each, key);
         checkExpansion({ command: each }, actionSpan, text, `${scope.label}: ${key}`, problems);
       }
+    for (const { name, container } of command.services ?? []) {
+      if (container === undefined) continue;
+      const key = `\`services\`: ${quote(name)}`;
+      checkContainer(container, actionSpan, `${key}: \`container\``, context);
+      for (const value of Object.values(container.env)) check(value, `${key}: \`env\``);
+    }
     if (command.folder !== undefined) check(command.folder, '`working-directory`', false);
   },
   rewrite({ action }, rename) {
     const command = shellActionOf(action);
     if (command === undefined) return {};
     const { services, folder } = command;
-    const renamedService = (service: Service): Service => ({
-      ...service,
-      run: renamedTemplate(service.run, rename),
-      ready: renamedTemplate(service.ready, rename),
-    });
+    const renamedService = (service: Service): Service =>
+      withServiceTemplates(service, (text) => renamedTemplate(text, rename));
     return {
       action: {
         ...(command.type === 'steps'
@@ -115,9 +127,17 @@ export const actionField = defineField({
       action.type === 'steps'
         ? templatesOfSteps(compileSteps(action).spec)
         : [commandOf(action)?.command ?? ''];
-    return [...own, folder, ...services.flatMap(({ run, ready }) => [run, ready])];
+    return [...own, folder, ...services.flatMap(templatesOfService)];
   },
-  compile: ({ action }, context) => compileAction(action, context),
+  compile({ action }, context) {
+    const compiled = compileAction(action, context);
+    const services = (shellActionOf(action)?.services ?? []).map((service) =>
+      withServiceTemplates(service, (text) => templateWithWrittenNumbers(text, context.numbers)),
+    );
+    const { containers, env } = compileServiceContainers(services);
+    if (containers.length === 0) return compiled;
+    return { ...compiled, env: { ...compiled.env, ...env }, serviceContainers: containers };
+  },
   toJson: ({ action }) => actionToJson(action),
 });
 
