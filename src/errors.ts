@@ -9,7 +9,7 @@ export const errorCodes = {
   PARAM_INVALID: 'A parameter is unknown, missing or has the wrong type.',
   OPTION_INVALID: 'An option or environment variable has an invalid value.',
   SOURCE_FETCH_FAILED: 'The git repository that `source` names could not be fetched.',
-  BUNDLE_FAILED: 'A TypeScript module could not be bundled, or its bundle could not be stored.',
+  BUNDLE_FAILED: 'A TypeScript or Python module could not be bundled, or its bundle could not be stored.',
   // Requests
   RUN_NOT_FOUND: 'No run has this ID, or the prefix matches more than one run.',
   NODE_NOT_FOUND: 'No node has this name or peer ID.',

@@ -419,9 +419,9 @@ export interface ModuleDefinition extends PassthroughFields {
   /** The image in which `run` or all `steps` run, with Docker or podman. */
   readonly container?: ContainerDefinition;
   /**
-   * A TypeScript function (`./file.ts#function`), a reusable pipeline (`./other.yaml`) or a
-   * registered function (`fn:NAME`). Paths are relative to the pipeline file. Without `#function`,
-   * the default export is used.
+   * A TypeScript or Python function (`./file.ts#function`, `./file.py#function`), a reusable
+   * pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the
+   * pipeline file. Without `#function`, the default export of a TypeScript file is used.
    */
   readonly uses?: string;
   /** The parameters of the reusable pipeline that `uses` names. */

@@ -54,7 +54,7 @@ export const VALUE_BYTES_MAX = 32 * 1024;
 /** Size of one `run` command. @limit pipeline */
 export const COMMAND_BYTES_MAX = 64 * 1024;
 /**
- * Size of one TypeScript file, bundled with its imports. @limit pipeline This includes the source
+ * Size of one TypeScript or Python file, bundled with its imports. @limit pipeline This includes the source
  * map.
  */
 export const BUNDLE_BYTES_MAX = 64 * 1024 * 1024;
@@ -64,7 +64,9 @@ export const BUNDLE_BYTES_MAX = 64 * 1024 * 1024;
  * faster than fetching it, and 256 of them use only a quarter of the maximum submission size.
  */
 export const BUNDLE_IN_LOG_BYTES_MAX = 32 * 1024;
-/** TypeScript files in one run. @limit pipeline */
+/** Files in the bundle of one Python file: itself and the neighbours that it imports. @limit pipeline */
+export const PYTHON_FILES_MAX = 2_000;
+/** TypeScript and Python files that the modules of one run name in `uses`. @limit pipeline */
 export const BUNDLES_MAX = 256;
 /** The maximum number of problems that are listed. Any others are only counted. */
 export const PROBLEMS_MAX = 100;

@@ -20,6 +20,8 @@ import type { BlobPlace } from '../files/param-files.ts';
 import { isIn } from '../files/source-tree.ts';
 import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
+import { pythonReads } from '../python/context-reads.ts';
+import { isPythonPath } from '../python/python-files.ts';
 import { listParamsOf } from './list-params.ts';
 
 /** Larger source files are taken for data, and are not searched for the names of variables. */
@@ -75,7 +77,12 @@ export async function cacheHintsOf(
       continue;
     const files = module.source === null ? noCode : await ofFolder(module.source);
     const bundle = action && sources.bundles?.get(action.file);
-    const reads = action === undefined ? files.reads : functionReads(bundle?.source, list);
+    const reads =
+      action === undefined
+        ? files.reads
+        : isPythonPath(action.file)
+          ? pythonReads(bundle?.source, list, module.source !== null)
+          : functionReads(bundle?.source, list);
     all.set(module.name, {
       ...(own(sources.earlier, module.name) ?? { ...files, reads }),
       itemDigests: list === undefined ? '' : await ofList(list),

@@ -1,19 +1,16 @@
 /**
  * Compiles a checked pipeline and its parameters into the run specification that a node accepts.
  */
-import { stat } from 'node:fs/promises';
-import path from 'node:path';
 import { fileNames } from '../../core/cell/spec/file-names.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import { SkeinError } from '../../errors.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
 import { withAwaitedStop } from '../fields/module/condition.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
-import { bundleWithin, type Bundle } from '../files/bundle.ts';
+import { bundleFiles } from '../files/function-files.ts';
 import { checkMissingSources } from '../files/missing-sources.ts';
 import { unfetchedSources, withRemoteSource, type FetchOptions } from '../files/remote-source.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
@@ -26,15 +23,12 @@ import {
 } from '../files/submit-files.ts';
 import { foundSource, putSource } from '../files/submit-source.ts';
 import { resolveGit, type GitContextOptions } from './git-context.ts';
-import { BUNDLES_MAX } from '../limits.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { withWrittenNumbers, writtenNumbers } from '../params/number-params.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
-import { suggestFile } from '../reusable/suggest-file.ts';
-import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
-import { suggest } from '../text/suggest.ts';
+import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { WorkLimit } from '../work-limit.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
 import { withItemFiles } from './item-files.ts';
@@ -127,9 +121,10 @@ async function compileWith(
       : undefined;
   for (const warning of source?.warnings ?? []) onDoubt?.(`\`source\` ${warning}`);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
+  const bundling = { warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)) };
   const early =
     pipeline.generate === undefined && beside === undefined
-      ? await bundleFiles(pipeline)
+      ? await bundleFiles(pipeline, bundling)
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const { pipeline: withGit, git } = await resolveGit(
@@ -141,7 +136,8 @@ async function compileWith(
   checkSecretUses(expanded);
   for (const doubt of expanded.origin.doubts) onDoubt?.(doubt);
   if (pipeline.generate !== undefined) checkMissingSources(expanded, source);
-  const bundled = beside === undefined ? (early ?? (await bundleFiles(expanded))) : undefined;
+  const bundled =
+    beside === undefined ? (early ?? (await bundleFiles(expanded, bundling))) : undefined;
   const taken = beside && takenFrom(beside, expanded, kept !== undefined);
   const bundles = taken?.bundles ?? (await putBundles(bundled!, files.place));
   const sources =
@@ -258,58 +254,4 @@ function takenFrom(
   }
   problems.throwIfAny();
   return { bundles, sources };
-}
-
-/** Bundles each file that `uses` names. The result is keyed by the path as written. */
-async function bundleFiles({ modules, origin }: Pipeline): Promise<Map<string, Bundle>> {
-  const bundles = new Map<string, Bundle>();
-  const byFile = new Map<string, Bundle>();
-  const missing = new Set<string>();
-  const problems = new Problems(origin.file, origin.text);
-  for (const module of modules) {
-    const { name } = module;
-    const action = fileActionOf(module.action);
-    if (action === undefined) continue;
-    const report = (message: string, detail: ProblemDetail): void =>
-      problems.add(
-        origin.actionSpans.get(name) ?? NOWHERE,
-        `module ${quote(name)}: ${message}`,
-        detail,
-      );
-    const file = path.resolve(origin.directory ?? '', action.file);
-    let bundle = byFile.get(file);
-    if (bundle === undefined) {
-      if (missing.has(file)) continue;
-      if (!(await isFile(file))) {
-        missing.add(file);
-        report(`file ${quote(action.file)} does not exist`, {
-          hint: await suggestFile(file, action.file, /\.[cm]?[jt]s$/),
-        });
-        continue;
-      }
-      bundle = await bundleWithin(file, name, action.file);
-      byFile.set(file, bundle);
-    }
-    bundles.set(action.file, bundle);
-    if (bundle.exports.includes(action.export)) continue;
-    report(`${quote(action.file)} does not export ${quote(action.export)}`, {
-      allowed: bundle.exports.length === 0 ? 'nothing is exported' : bundle.exports.join(', '),
-      hint: didYouMean(suggest(action.export, bundle.exports)),
-    });
-  }
-  problems.throwIfAny();
-  if (byFile.size > BUNDLES_MAX)
-    throw new SkeinError(
-      'REQUEST_TOO_LARGE',
-      `this run uses ${byFile.size} TypeScript files; the limit is ${BUNDLES_MAX}`,
-      { files: byFile.size, filesMax: BUNDLES_MAX },
-    );
-  return bundles;
-}
-
-function isFile(file: string): Promise<boolean> {
-  return stat(file).then(
-    (found) => found.isFile(),
-    () => false,
-  );
 }

@@ -90,7 +90,7 @@ export function registeredParams(
 export function attachedFilesOf(spec: RunSpec): AttachedFiles {
   const { modules, bundles, params, git, trigger } = spec;
   const used = modules.flatMap(({ action }) =>
-    action.type === 'bundle' && bundles[action.bundle] !== undefined
+    'bundle' in action && bundles[action.bundle] !== undefined
       ? [[action.sourceName, { name: action.bundle, carried: bundles[action.bundle]! }] as const]
       : [],
   );

@@ -7,6 +7,7 @@ import { templatesOfSteps, withStepTemplates } from '../../../../records/steps.t
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { COMMAND_BYTES_MAX, NAME_LENGTH_MAX } from '../../../limits.ts';
 import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
+import { isPythonPath } from '../../../python/python-files.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate, valuesOf } from '../../references.ts';
@@ -68,7 +69,7 @@ export const actionField = defineField({
     uses: {
       type: types.matching(/^(\.\.?\/|fn:)/),
       description:
-        'A TypeScript function (`./file.ts#function`), a reusable pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the pipeline file.',
+        'A TypeScript or Python function (`./file.ts#function`, `./file.py#function`), a reusable pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the pipeline file.',
     },
   },
   draft: (fields, problems, { keySpan, pipeline }): ActionDraft =>
@@ -195,6 +196,8 @@ const functionPattern = /^[A-Za-z_$][A-Za-z0-9_$.:/-]*$/;
 
 const exportPattern = /^[A-Za-z_$][A-Za-z0-9_$]*$/;
 
+const pythonNamePattern = /^[\p{XID_Start}_]\p{XID_Continue}{0,127}$/u;
+
 const NO_ACTION: PipelineAction = { type: 'run', command: 'true' };
 /** The placeholder action of a module with `wait`, which is never assigned to a node. */
 const NEVER_RUN: PipelineAction = { type: 'run', command: 'false' };
@@ -287,7 +290,13 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
   if (isReusablePath(text)) return { type: 'uses', file: text, export: 'default' };
   if (/^\.\.?\//.test(text)) {
     const [file = '', exported = 'default', ...rest] = text.split('#');
-    const ok = rest.length === 0 && exportPattern.test(exported) && !file.includes('\0');
+    const pattern = isPythonPath(file) ? pythonNamePattern : exportPattern;
+    // A Python file has no default export.
+    if (isPythonPath(text) || /\.py:\w+$/.test(text))
+      return fields.wrong(node, 'uses', 'does not name a function', {
+        allowed: './file.py#function',
+      });
+    const ok = rest.length === 0 && pattern.test(exported) && !file.includes('\0');
     return ok
       ? { type: 'uses', file, export: exported }
       : fields.wrong(node, 'uses', 'does not name a function', { allowed });
@@ -299,7 +308,7 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
       'names a library module, which is not available in this version',
       { allowed },
     );
-  const hint = /\.[cm]?[jt]s(#|$)/.test(text)
+  const hint = /\.(?:[cm]?[jt]s|py)(#|$)/.test(text)
     ? `did you mean ${quote(`./${text.replace(/^\/+/, '')}`)}?`
     : undefined;
   return fields.wrong(node, 'uses', 'must be a relative path', { allowed, hint });
@@ -335,8 +344,9 @@ function compileAction(
       return { action: { type: 'registered', function: action.function }, env: {} };
     case 'uses': {
       const bundle = bundles.get(action.file)?.name ?? '';
+      const type = isPythonPath(action.file) ? 'python' : 'bundle';
       return {
-        action: { type: 'bundle', bundle, export: action.export, sourceName: action.file },
+        action: { type, bundle, export: action.export, sourceName: action.file },
         env: {},
       };
     }
