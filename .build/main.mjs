@@ -61,6 +61,7 @@ const ownEsbuild = {
 installTools();
 rmSync(dist, { recursive: true, force: true });
 await bundle();
+copyPythonRunner();
 writeTypes();
 
 /**
@@ -114,6 +115,14 @@ async function bundle() {
   writeFileSync(
     path.join(dist, 'index.js'),
     "import './supported.js';\nexport * from './library.js';\n",
+  );
+}
+
+function copyPythonRunner() {
+  cpSync(
+    path.join(root, 'src/io/executor/drivers/python/skein_runner'),
+    path.join(dist, 'skein_runner'),
+    { recursive: true, filter: (file) => path.basename(file) !== '__pycache__' },
   );
 }
 

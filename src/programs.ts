@@ -21,6 +21,14 @@ export function programPath(name: keyof typeof sources): string {
   );
 }
 
+/** The entry point of the processes that run Python functions. */
+export const pythonRunnerPath = fileURLToPath(
+  new URL(
+    `${import.meta.url.endsWith('.ts') ? './io/executor/drivers/python' : '.'}/skein_runner/__main__.py`,
+    import.meta.url,
+  ),
+);
+
 /** The directory with the static files of the web UI. */
 export const webFolder = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? '../dist/web' : './web', import.meta.url),

@@ -75,6 +75,10 @@ export const POOLED_PER_CORE = 4;
 export const HOST_EXECUTIONS_MAX = 10_000;
 /** A pooled process exits after being idle for this long. */
 export const HOST_IDLE_MS = 10_000;
+/** How long an idle Python process is kept for the next call. @limit results */
+export const PYTHON_IDLE_MS = 5 * 60_000;
+/** Python processes that a node keeps warm, unless it runs more at once. @limit results */
+export const PYTHON_WARM_COUNT = 8;
 /**
  * The maximum number of launchers. Each runs one command at a time, and the supervisor spawns
  * further commands itself.

@@ -13,6 +13,7 @@ import {
   withLaunchers,
   type ExecutionOptions,
 } from '../harness.ts';
+import { lacksPython, python } from '../python/support.ts';
 
 /**
  * - `succeeds` exits at once.
@@ -63,6 +64,26 @@ const bundle = `
     while (true) {}
   };`;
 
+const pythonSource = `
+import os, subprocess
+
+def succeeds(ctx): pass
+
+def cooperative(ctx):
+    assert not ctx.cancelled
+    with open(ctx.env["PIDS"], "a") as file: print(os.getpid(), file=file)
+    ctx.wait()
+    with open(ctx.env["STOPPED"], "w") as file: file.write(ctx.cancel_reason)
+    print("stopping")
+    return {"late": True}
+
+def stubborn(ctx):
+    assert not ctx.cancelled
+    child = subprocess.Popen(["sleep", "1000"], start_new_session=True)
+    with open(ctx.env["PIDS"], "a") as file: file.write(f"{os.getpid()}\\n{child.pid}\\n")
+    while True: pass
+`;
+
 /** Every executor in the suite registers these functions. */
 export const functions: Readonly<Record<Behaviour, ModuleFunction>> = {
   succeeds: () => {},
@@ -109,7 +130,15 @@ export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>
       stopNotice: (code) => code,
     },
   ],
-  python: [],
+  python: [
+    {
+      name: 'Python function',
+      skip: lacksPython,
+      processes: 2,
+      execution: (behaviour, options) => python(pythonSource, behaviour, options),
+      stopNotice: (code) => code,
+    },
+  ],
   registered: [
     {
       name: 'registered function',

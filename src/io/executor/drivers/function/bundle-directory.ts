@@ -5,11 +5,13 @@ import { join } from 'node:path';
 
 export class BundleDirectory {
   readonly #folder: string;
+  readonly #extension: string;
   /** The copies in progress, by hash. These promises never reject. */
   readonly #arriving = new Map<string, Promise<void>>();
   #copies = 0;
 
-  constructor(folder: string) {
+  constructor(folder: string, extension: string) {
+    this.#extension = extension;
     this.#folder = folder;
   }
 
@@ -61,6 +63,6 @@ export class BundleDirectory {
   }
 
   fileOf(hash: string): string {
-    return join(this.#folder, `${hash.replaceAll(/[^A-Za-z0-9_-]/g, '_')}.mjs`);
+    return join(this.#folder, `${hash.replaceAll(/[^A-Za-z0-9_-]/g, '_')}${this.#extension}`);
   }
 }

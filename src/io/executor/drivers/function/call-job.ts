@@ -24,6 +24,7 @@ import {
 } from '../job.ts';
 import type { Job, JobTools } from '../job.ts';
 import { JobFiles } from '../job-files.ts';
+import { sourceFilesOf } from '../../hooks/source.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
 import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
 import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
@@ -89,6 +90,8 @@ export class CallJob implements Job {
   readonly log: OutputLog;
   /** Only jobs with the same key share a process, since a function can leave a secret in memory. */
   readonly poolKey: string;
+  /** Whether the process may run other jobs after this one. */
+  readonly isPooled: boolean;
   /** A secret may be split between two chunks of one source, so each source has its own stream. */
   readonly #masked: Readonly<Record<OutputSource, MaskedStream>> | undefined;
   readonly waitingSince = performance.now();
@@ -104,7 +107,15 @@ export class CallJob implements Job {
   /** The timer of the current state. Every transition clears it. */
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(id: number, head: CallHead, headText: string, tools: JobTools, queue: JobQueue) {
+  /** @param variant See `Language.variantOf`. */
+  constructor(
+    id: number,
+    head: CallHead,
+    headText: string,
+    tools: JobTools,
+    queue: JobQueue,
+    variant = '',
+  ) {
     const { folder, onLive } = tools;
     this.id = id;
     this.headText = headText;
@@ -118,7 +129,12 @@ export class CallJob implements Job {
     );
     const { mask } = this.log;
     this.#masked = mask && { pipe: mask.stream(), channel: mask.stream() };
-    this.poolKey = head.bundle + (this.#masked === undefined ? '' : JSON.stringify(head.secrets));
+    const secrets = this.#masked === undefined ? '' : JSON.stringify(head.secrets);
+    // A GPU must be free again when the job ends. With caches, a later execution may get the same
+    // path, and must meet neither this one's timers nor the modules that it imported from there.
+    this.isPooled = (head.gpus?.length ?? 0) === 0 && head.caches === undefined;
+    const gpus = head.gpus === undefined ? '' : JSON.stringify(head.gpus);
+    this.poolKey = `${head.bundle} ${secrets} ${gpus} ${variant}`;
     this.#queue = queue;
     this.#tools = tools;
     const files = new JobFiles(id, head, tools);
@@ -149,11 +165,12 @@ export class CallJob implements Job {
       ({ [CHECKPOINT_VARIABLE]: checkpointDir = '', ...inputs }) => {
         if (this.ended) return;
         const { checkpoint: _placed, caches: _unpacked, ...head } = this.head;
+        const hasSource = sourceFilesOf(head.inputs).length > 0;
         this.headText = JSON.stringify({
           ...head,
           inputs: [],
           outputs: [],
-          place: { workDir: files.work, inputs, checkpointDir },
+          place: { workDir: files.work, inputs, checkpointDir, hasSource, isPooled: this.isPooled },
         } satisfies CallHead);
         this.#queue.call(this);
       },

@@ -1,20 +1,21 @@
 /**
  * The pool of processes that run bundled functions. A process loads one bundle for its whole life
- * and runs its functions one at a time, for any run that has the same bundle hash and secrets.
+ * and runs its functions one at a time, for any run that has the same `CallJob.poolKey`.
  * Modules that must not share memory should use `run:`.
  *
  * Up to one process per core starts immediately. More are added one by one, up to the maximum,
- * while jobs wait longer than GROW_MS. Idle processes exit after HOST_IDLE_MS. If a job needs
+ * while jobs wait longer than GROW_MS. Idle processes exit after `Language.idleMs`. If a job needs
  * another bundle and the pool is full, a process that is idle or has served its bundle for TURN_MS
- * is replaced.
+ * is replaced. Each language has its own pool.
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { BundleDirectory } from './bundle-directory.ts';
 import type { CallJob, JobQueue } from './call-job.ts';
 import type { JobTools } from '../job.ts';
-import { HOST_EXECUTIONS_MAX, HOST_IDLE_MS } from '../../shared/limits.ts';
+import { HOST_EXECUTIONS_MAX } from '../../shared/limits.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
+import type { Language } from './language.ts';
 import { PooledHost } from './pooled-host.ts';
 
 /**
@@ -28,9 +29,13 @@ const TURN_MS = 500;
  */
 const GROW_MS = 50;
 
+/** The number of processes that all pools have started. It makes their names unique. */
+let hostsStarted = 0;
+
 export class HostPool implements JobQueue {
   readonly bundles: BundleDirectory;
   readonly #tools: JobTools;
+  readonly #language: Language;
   readonly #hosts = new Set<PooledHost>();
   /**
    * The jobs waiting for a process, in arrival order. The node limits their number to
@@ -39,15 +44,15 @@ export class HostPool implements JobQueue {
   readonly #waiting = new Set<CallJob>();
   /** The jobs whose bundle is missing from the disk and has been requested from the node again. */
   #absent: CallJob[] = [];
-  #started = 0;
   #stopped = false;
   #idleTimer: NodeJS.Timeout | undefined;
   #growTimer: NodeJS.Timeout | undefined;
   readonly #base: number;
 
-  constructor(tools: JobTools) {
+  constructor(tools: JobTools, language: Language) {
+    this.#language = language;
     this.#tools = tools;
-    this.bundles = new BundleDirectory(tools.folder);
+    this.bundles = new BundleDirectory(tools.folder, language.extension);
     this.#base = Math.min(tools.init.pooledMax, availableParallelism());
   }
 
@@ -139,15 +144,15 @@ export class HostPool implements JobQueue {
         if (host.usable && !host.busy && (idle === undefined || host.idleSince < idle.idleSince))
           idle = host;
       if (idle === undefined) return undefined;
-      idle.kill();
+      if (this.#usable() >= this.#language.warmCount) idle.kill();
     }
-    const host = new PooledHost(`h${++this.#started}`, job.poolKey, this.#tools, {
+    const host = new PooledHost(`h${++hostsStarted}`, job.poolKey, this.#tools, this.#language, {
       free: (freed) => this.#freed(freed),
       gone: (gone) => this.#gone(gone),
     });
     this.#hosts.add(host);
     try {
-      host.start(this.bundles.fileOf(job.head.bundle));
+      host.start(job.head, this.bundles.fileOf(job.head.bundle));
     } catch (error) {
       this.#hosts.delete(host);
       host.kill();
@@ -175,7 +180,7 @@ export class HostPool implements JobQueue {
       return;
     }
     if (this.#waiting.size > 0) this.#serve();
-    this.#idleTimer ??= setTimeout(() => this.#endIdle(), HOST_IDLE_MS);
+    this.#idleTimer ??= setTimeout(() => this.#endIdle(), this.#language.idleMs);
   }
 
   /**
@@ -199,9 +204,10 @@ export class HostPool implements JobQueue {
   #endIdle(): void {
     this.#idleTimer = undefined;
     const now = performance.now();
+    const { idleMs } = this.#language;
     for (const host of this.#hosts)
-      if (host.usable && !host.busy && now - host.idleSince >= HOST_IDLE_MS) host.kill();
+      if (host.usable && !host.busy && now - host.idleSince >= idleMs) host.kill();
     if ([...this.#hosts].some((host) => host.usable))
-      this.#idleTimer = setTimeout(() => this.#endIdle(), HOST_IDLE_MS / 2);
+      this.#idleTimer = setTimeout(() => this.#endIdle(), idleMs / 2);
   }
 }

@@ -25,7 +25,7 @@ import type { EndHead } from '../../shared/messages.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
-import type { CallHead } from './messages.ts';
+import type { CallHead, CallPlace } from './messages.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -38,6 +38,12 @@ const FLUSH_BYTES = 48 * 1024;
 const WRITE_AGAIN_MS = 1;
 
 type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
+
+const NO_PLACE: Pick<CallPlace, 'workDir' | 'inputs' | 'checkpointDir'> = {
+  workDir: '',
+  inputs: {},
+  checkpointDir: '',
+};
 
 const ownFolder = process.cwd();
 
@@ -188,11 +194,7 @@ function end(
 }
 
 async function execute(id: number, head: CallHead, plain: Plain): Promise<void> {
-  const { workDir, inputs, checkpointDir } = head.place ?? {
-    workDir: '',
-    inputs: {},
-    checkpointDir: '',
-  };
+  const { workDir, inputs, checkpointDir } = head.place ?? NO_PLACE;
   const { [ITEM_PATH_VARIABLE]: itemPath, ...named } = inputs;
   const context = new Context(
     {

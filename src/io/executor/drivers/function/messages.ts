@@ -3,7 +3,9 @@
  * the format of ../../shared/lines.ts:
  *
  *     supervisor → host   call, abort
- *     host → supervisor   end, fatal, output, progress
+ *     host → supervisor   end, fatal, output, progress, spent
+ *
+ * `spent` precedes `end` if the process must not run another function.
  */
 import type { JobHead } from '../../shared/messages.ts';
 
@@ -31,6 +33,10 @@ export interface CallPlace {
   readonly inputs: Readonly<Record<string, string>>;
   /** The checkpoint directory, or '' if the module has none. */
   readonly checkpointDir: string;
+  /** Whether the working directory holds the pipeline's source files. */
+  readonly hasSource: boolean;
+  /** Whether the process may run other calls after this one. */
+  readonly isPooled: boolean;
 }
 
 /** A message from the node that stores a bundle in the supervisor, or deletes it. */

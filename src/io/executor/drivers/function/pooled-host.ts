@@ -7,8 +7,11 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Socket } from 'node:net';
 import type { ErrorCode } from '../../../../errors.ts';
-import { programPath } from '../../../../programs.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
+import type { Language } from './language.ts';
+import type { CallHead } from './messages.ts';
+import { withGpus } from '../../shared/gpus.ts';
+import { killQuietly } from '../../process/process-killer.ts';
 import { treeOf, type JobTools } from '../job.ts';
 import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
 import { LineReader, LineWriter } from '../../shared/lines.ts';
@@ -20,6 +23,9 @@ import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
+
+/** The minimum interval between two progress reports to the node. */
+const PROGRESS_GAP_MS = 100;
 
 export interface HostEvents {
   /** Called when the process has finished a job and can take the next. */
@@ -37,6 +43,7 @@ export class PooledHost implements JobHost {
    */
   readonly name: string;
   readonly #tools: JobTools;
+  readonly #language: Language;
   readonly #events: HostEvents;
   readonly #folder: string;
   #writer: LineWriter | undefined;
@@ -52,6 +59,13 @@ export class PooledHost implements JobHost {
   /** The memory measurements of the current job. */
   #memory: MemoryUse | undefined;
   #job: CallJob | undefined;
+  /** Whether the process has reported that it must not run another function. */
+  #spent = false;
+  /** Whether reading is paused until the job's log has been written. */
+  #paused = false;
+  /** The latest `progress` message, if it has not been forwarded yet. */
+  #progress: Line | undefined;
+  #progressTimer: NodeJS.Timeout | undefined;
   #dying = false;
   #killed: Promise<boolean> | undefined;
   #exited = false;
@@ -64,7 +78,14 @@ export class PooledHost implements JobHost {
    */
   turnSince = 0;
 
-  constructor(name: string, poolKey: string, tools: JobTools, events: HostEvents) {
+  constructor(
+    name: string,
+    poolKey: string,
+    tools: JobTools,
+    language: Language,
+    events: HostEvents,
+  ) {
+    this.#language = language;
     this.name = name;
     this.poolKey = poolKey;
     this.#tools = tools;
@@ -95,7 +116,8 @@ export class PooledHost implements JobHost {
   }
 
   /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
-  start(bundleFile: string): void {
+  start(head: CallHead, bundleFile: string): void {
+    const program = this.#language.programOf(head, bundleFile, this.#tools.init);
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
@@ -104,15 +126,11 @@ export class PooledHost implements JobHost {
     );
     let child: ChildProcess | undefined;
     try {
-      child = this.#tools.killer.spawnRoot(
-        process.execPath,
-        ['--enable-source-maps', programPath('host'), bundleFile],
-        {
-          cwd: this.#folder,
-          env: { ...this.#tools.init.env, [MARKER_VARIABLE]: this.#mark },
-          stdio: ['ignore', this.#pipe.target, this.#pipe.target, 'overlapped'],
-        },
-      );
+      child = this.#tools.killer.spawnRoot(program.file, program.args, {
+        cwd: this.#folder,
+        env: { ...withGpus(program.env, head.gpus), [MARKER_VARIABLE]: this.#mark },
+        stdio: ['ignore', this.#pipe.target, this.#pipe.target, program.channel],
+      });
     } finally {
       this.#pipe.attach(child);
     }
@@ -155,6 +173,10 @@ export class PooledHost implements JobHost {
 
   abort(id: number, code: ErrorCode, message: string): void {
     this.#writer?.send('abort', id, JSON.stringify({ code, message }));
+    const { abortSignal } = this.#language;
+    if (abortSignal === undefined || this.#pid === undefined || !this.usable) return;
+    this.#writer?.flush();
+    killQuietly(this.#pid, abortSignal);
   }
 
   kill(): void {
@@ -180,17 +202,39 @@ export class PooledHost implements JobHost {
     const job = this.#job;
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
-      // The function's last output may still be in the pipe. Waiting for `setImmediate` lets the
-      // event loop read it first.
-      setImmediate(() => this.#onReturned(job, line));
+      this.#afterOutput(job, () => this.#onReturned(job, line));
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {
-      this.#tools.onProgress(job.id, progressOfLine(line.head));
+      this.#progress = line;
+      if (this.#progressTimer === undefined) this.#forwardProgress();
+    } else if (line.kind === 'spent') {
+      this.#spent = true;
     } else if (line.kind === 'fatal') {
-      job.returned(line.head, '{}');
-      this.kill();
+      this.#spent = true;
+      this.#onReturned(job, { ...line, body: '{}' });
     }
+  }
+
+  #forwardProgress(): void {
+    const line = this.#progress;
+    this.#progress = undefined;
+    this.#progressTimer = undefined;
+    if (line === undefined || line.id !== this.#job?.id) return;
+    this.#tools.onProgress(line.id, progressOfLine(line.head));
+    this.#progressTimer = setTimeout(() => this.#forwardProgress(), PROGRESS_GAP_MS).unref();
+  }
+
+  /**
+   * Calls back once the function's last output has been read from the pipe. That takes one whole
+   * turn of the event loop during which reading is not paused.
+   */
+  #afterOutput(job: CallJob, callback: () => void): void {
+    const again = (): void => job.log.whenDrained(() => this.#afterOutput(job, callback));
+    setImmediate(() => {
+      if (this.#paused) again();
+      else setImmediate(() => (this.#paused ? again() : callback()));
+    });
   }
 
   /**
@@ -200,9 +244,11 @@ export class PooledHost implements JobHost {
   #output(bytes: Uint8Array, source: OutputSource): void {
     const job = this.#job;
     if (job === undefined || job.print(bytes, source)) return;
+    this.#paused = true;
     this.#pipe?.pause();
     this.#channel?.pause();
     job.log.whenDrained(() => {
+      this.#paused = false;
       this.#pipe?.resume();
       this.#channel?.resume();
     });
@@ -212,9 +258,12 @@ export class PooledHost implements JobHost {
     if (this.#job !== job) return;
     this.#job = undefined;
     this.#endMemory(false);
-    // A later execution may get the same path, and must meet neither this one's timers nor the
-    // modules that it imported from there.
-    if (job.head.caches !== undefined) this.kill();
+    if (this.#spent || !job.isPooled) {
+      // The job ends only when its processes are gone, because they may hold a GPU.
+      this.kill();
+      const end = (): void => job.returned(line.head, line.body);
+      return void (this.#killed?.then(end) ?? end());
+    }
     job.returned(line.head, line.body);
     if (this.usable) this.#events.free(this);
   }

@@ -1,0 +1,128 @@
+/**
+ * The driver of `uses:` modules, for any language. Each call runs in a pooled process that has
+ * loaded the function's bundle.
+ */
+import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
+import type { Execution } from '../../../../ports/executor.ts';
+import type { JobHead } from '../../shared/messages.ts';
+import type { ActionOf, Driver, Runner, RunnerTools, Task } from '../driver.ts';
+import type { JobFactory, JobTools } from '../job.ts';
+import { CallJob } from './call-job.ts';
+import { HostPool } from './host-pool.ts';
+import type { Language } from './language.ts';
+import type { BundleHead, CallHead } from './messages.ts';
+import { SentBundles } from './sent-bundles.ts';
+import { itemBase } from '../../../../core/cell/spec/item-files.ts';
+import { itemFileOf } from '../../../../core/lib/paths/item-file.ts';
+
+type FunctionType = 'bundle' | 'python';
+
+/** Returns the fields that a language adds to the head of a call. */
+type ExtraHead = (task: Task) => object;
+
+export function pooledDriver<Type extends FunctionType>(
+  language: Language,
+  extraHead?: ExtraHead,
+): Driver<ActionOf<Type>> {
+  return {
+    createRunner: (tools) => createRunner(tools, extraHead),
+    createJobFactory: (tools) => createJobFactory(tools, language),
+  };
+}
+
+function createRunner(
+  { send, pathOf }: RunnerTools,
+  extraHead?: ExtraHead,
+): Runner<ActionOf<FunctionType>> {
+  /** The bundle hash of each execution in progress. */
+  const running = new Map<Execution, string>();
+  const bundles = new SentBundles({ send, pathOf, inUse: () => new Set(running.values()) });
+  return {
+    start(task) {
+      const { execution, action } = task;
+      const { bundle, sourceName } = action;
+      const sendBundle = (): void => bundles.ensure(bundle, execution.bundle(bundle), sourceName);
+      sendBundle();
+      const head: Omit<CallHead, keyof JobHead> = {
+        bundle,
+        export: action.export,
+        sourceName,
+        tellsMemory: handlesMemoryErrors(execution.spec),
+        ...extraHead?.(task),
+      };
+      const handle = task.startJob({
+        head,
+        body: contextOf(task),
+        onAbsent() {
+          bundles.forget(bundle);
+          sendBundle();
+        },
+        onEnd({ error }) {
+          running.delete(execution);
+          // The disk may have been too full for the bundle, so the next call sends it again.
+          if (error?.code === 'NODE_EXHAUSTED') bundles.forget(bundle);
+        },
+      });
+      running.set(execution, bundle);
+      return handle;
+    },
+    supervisorStarted: () => bundles.clear(),
+  };
+}
+
+function createJobFactory(tools: JobTools, language: Language): JobFactory {
+  const pool = new HostPool(tools, language);
+  const onWriteFailed = (error: unknown): void =>
+    tools.notify({
+      level: 'error',
+      event: 'bundle-not-written',
+      message: `could not write a function bundle to disk: ${String(error)}`,
+    });
+  return {
+    create(id, given, headText) {
+      const head = given as CallHead;
+      return new CallJob(id, head, headText, tools, pool, language.variantOf?.(head));
+    },
+    receive(message, body) {
+      const { hash, file, drop } = message as BundleHead;
+      if (drop === true) return pool.bundles.drop(hash);
+      try {
+        tools.root.ensure();
+        if (file === undefined) pool.bundles.write(hash, JSON.parse(body) as string);
+        else pool.bundles.copy(hash, file).catch(onWriteFailed);
+      } catch (error) {
+        onWriteFailed(error);
+      }
+      pool.sentAgain(hash);
+    },
+    stop: () => pool.stop(),
+  };
+}
+
+/** Returns the data fields of the function's `ModuleContext` as JSON text. */
+function contextOf({ execution, env, needs }: Task): string {
+  const { params, attempt, fence, runId, runName, idempotencyKey, spec, item } = execution;
+  return JSON.stringify({
+    params,
+    needs: needs(),
+    env,
+    attempt,
+    fence,
+    runId,
+    runName,
+    module: spec.name,
+    idempotencyKey,
+    ...(item === undefined ? {} : { item: item.value, itemIndex: item.index }),
+    ...(item?.file == null ? {} : { itemFile: itemFileOf(item.file.path, itemBase(spec)) }),
+  });
+}
+
+/**
+ * Whether the module's `retry` setting lists MODULE_MEMORY or has a memory factor. If not, a
+ * function that throws after an OOM kill fails with MODULE_THREW, as pipelines written before
+ * MODULE_MEMORY existed expect.
+ */
+function handlesMemoryErrors({ retry }: ModuleSpec): boolean {
+  const { only = [], never = [], memoryFactor } = retry;
+  return memoryFactor !== undefined || [...only, ...never].includes('MODULE_MEMORY');
+}

@@ -1,0 +1,192 @@
+"""Runs the functions of one bundle, one at a time, as the supervisor requests.
+
+The messages are those of ../../function/messages.ts.
+"""
+
+from __future__ import annotations
+
+import faulthandler
+import io
+import json
+import os
+import sys
+import time
+from collections.abc import Awaitable
+from types import ModuleType
+from typing import Any, NoReturn
+
+from . import dependencies, signals
+from .cancellation import Cancellation
+from .channel import Channel
+from .context import Context
+from .event_loop import EventLoop
+from .failures import Failure, exit_failure, report
+from .leftovers import Leftovers
+from .loader import Bundle, function_of, import_entry
+from .source_copy import SourceCopy
+from .values import encode_outputs
+
+NO_PLACE = {"workDir": "", "inputs": {}, "checkpointDir": "", "hasSource": False}
+
+
+class Host:
+    def __init__(self, bundle: Bundle | Failure) -> None:
+        """`bundle` is a failure if the process could not be prepared. The first call reports it."""
+        self._bundle = bundle
+        self._home = os.getcwd()
+        self._channel = Channel()
+        self._event_loop = EventLoop()
+        self._leftovers = Leftovers()
+        self._cancellation: Cancellation | None = None
+        self._module: ModuleType | None = None
+        self._source: SourceCopy | None = None
+        # The directories of the user's code.
+        self._roots: list[str] = []
+
+    def serve(self) -> NoReturn:
+        signals.install(self._on_abort, self._channel.close)
+        while True:
+            kind, call_id, head, body = self._channel.receive()
+            # An `abort` that arrives here is for a call that has already ended.
+            if kind == b"call":
+                self._serve_call(int(call_id), json.loads(head), json.loads(body))
+
+    def _on_abort(self) -> None:
+        if self._cancellation is not None:
+            self._cancellation.deliver()
+
+    def _serve_call(self, call_id: int, head: dict[str, Any], data: dict[str, Any]) -> None:
+        started = time.monotonic()
+        place = head.get("place", NO_PLACE)
+        cancellation = Cancellation(self._channel)
+        context = Context(call_id, data, place, self._channel, cancellation)
+        shadowed = {name: os.environ.get(name) for name in place["inputs"]}
+        streams = sys.stdout, sys.stderr
+        outputs, failure = "{}", None
+        try:
+            try:
+                self._cancellation = cancellation
+                # The signal may have come before this process was ready for it.
+                cancellation.deliver()
+                outputs = self._call(head, place, context, cancellation)
+            finally:
+                cancellation.end()
+        except Failure as error:
+            failure = error
+        except SystemExit as error:
+            failure = exit_failure(error)
+        except BaseException as error:
+            failure = Failure("MODULE_THREW", report(error, self._roots))
+
+        if not self._channel.is_open:
+            # This is a child of `os.fork` that has left the function.
+            os._exit(0 if failure is None else failure.exit_code or 1)
+        is_spent = (
+            not _flush(streams)
+            or self._module is None
+            or cancellation.was_interrupted
+            or (place["workDir"] and self._leftovers.depend_on(os.path.dirname(place["workDir"])))
+            or not self._restore(shadowed)
+        )
+        if is_spent:
+            self._channel.send("spent", call_id)
+        self._channel.send("end", call_id, _end_head(failure, started), outputs)
+
+    def _call(
+        self,
+        head: dict[str, Any],
+        place: dict[str, Any],
+        context: Context,
+        cancellation: Cancellation,
+    ) -> str:
+        if place["workDir"]:
+            os.chdir(place["workDir"])
+            os.environ.update(place["inputs"])
+        if self._module is None:
+            self._module = self._load(head, place)
+        elif self._source is not None:
+            self._source.follow(place["workDir"])
+        returned = function_of(self._module, head["export"], head["sourceName"])(context)
+        if isinstance(returned, Awaitable):
+            returned = self._event_loop.run(returned, cancellation)
+        return encode_outputs(returned)
+
+    def _load(self, head: dict[str, Any], place: dict[str, Any]) -> ModuleType:
+        bundle, source_name = self._bundle, head["sourceName"]
+        if isinstance(bundle, Failure):
+            raise bundle
+        sys.argv[:] = [source_name]
+        try:
+            source = self._source_directory(head, place)
+            root = source and bundle.find_in(source, source_name)
+            root = root or bundle.unpack(os.path.join(self._home, "code"))
+            self._roots = [source, root] if source else [root]
+            return import_entry(root, bundle.entry, source)
+        except (Exception, SystemExit) as error:
+            problem = report(error, self._roots)
+            raise Failure("MODULE_SPAWN", f"{source_name} could not be loaded: {problem}") from None
+
+    def _source_directory(self, head: dict[str, Any], place: dict[str, Any]) -> str | None:
+        work_dir: str = place["workDir"]
+        if not place["hasSource"]:
+            return None
+        if not place["isPooled"]:
+            return work_dir
+        pipeline_file = head.get("watch", {}).get("pipelineFile", "")
+        self._source = SourceCopy(self._home, work_dir, place["checkpointDir"], pipeline_file)
+        self._source.follow(work_dir)
+        return self._source.root
+
+    def _restore(self, shadowed: dict[str, str | None]) -> bool:
+        """Undoes the call's directory and variables. Returns false if that is impossible."""
+        for name, value in shadowed.items():
+            if value is None:
+                os.environ.pop(name, None)
+            else:
+                os.environ[name] = value
+        try:
+            os.chdir(self._home)
+        except OSError:
+            return False
+        return True
+
+
+def _flush(streams: tuple[Any, Any]) -> bool:
+    """Flushes the output. Returns false if the function has replaced or closed a stream."""
+    try:
+        sys.stdout.flush()
+        sys.stderr.flush()
+    except Exception:
+        return False
+    return streams == (sys.stdout, sys.stderr)
+
+
+def _end_head(failure: Failure | None, started: float) -> str:
+    duration_ms = (time.monotonic() - started) * 1000
+    if failure is None:
+        return f'{{"code":"","message":"","exitCode":null,"durationMs":{duration_ms:.3f}}}'
+    head = {"code": failure.code, "message": failure.message, "exitCode": failure.exit_code}
+    return json.dumps({**head, "durationMs": duration_ms})
+
+
+def main(bundle_path: str, scripts_directory: str, *flags: str) -> NoReturn:
+    # The log is UTF-8, whatever the node's locale is.
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(encoding="utf-8", errors="backslashreplace")
+    # After a segmentation fault, the log then shows where the function was.
+    faulthandler.enable()
+    Host(_prepare(bundle_path, scripts_directory, flags)).serve()
+
+
+def _prepare(bundle_path: str, scripts_directory: str, flags: tuple[str, ...]) -> Bundle | Failure:
+    try:
+        bundle = Bundle(bundle_path)
+        if dependencies.PREPARED not in flags:
+            source = bundle.files[bundle.entry]
+            dependencies.switch_interpreter(bundle.entry, source, scripts_directory)
+    except Failure as failure:
+        return failure
+    except Exception as error:
+        return Failure("MODULE_SPAWN", f"the function's bundle could not be prepared: {error!r}")
+    return bundle

@@ -1,0 +1,43 @@
+"""The signal handlers of a pooled process and of the children that it forks."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+import threading
+from collections.abc import Callable
+
+
+def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
+    if sys.platform == "win32":
+        return
+    signal.signal(signal.SIGURG, lambda *_: on_abort())
+
+    # A service manager may send a stop signal to all of the node's processes. Running functions
+    # must get the node's grace period instead. Unlike SIG_IGN, a handler does not survive `exec`.
+    def ignore(*_: object) -> None:
+        pass
+
+    stops = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    for number in stops:
+        signal.signal(number, ignore)
+
+    # A forked child must die of these signals, or `Pool.terminate` would hang. They are blocked
+    # during the fork, so that none is lost before the child has reset its handlers.
+    saved = threading.local()
+
+    def block() -> None:
+        saved.mask = signal.pthread_sigmask(signal.SIG_BLOCK, stops)
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, saved.mask)
+
+    def reset() -> None:
+        on_fork()
+        for number in stops:
+            if signal.getsignal(number) is ignore:
+                signal.signal(number, signal.SIG_DFL)
+        unblock()
+
+    os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=reset)
