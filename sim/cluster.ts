@@ -24,6 +24,7 @@ import type { Invariant } from './checkers/checker.ts';
 import { SimDisk, type DiskFault, type DiskOperation, type SimDiskInit } from './ports/disk.ts';
 import { SimBlobStore } from './ports/blob-store.ts';
 import { SimCompressor } from './ports/compressor.ts';
+import { SimImageEngine } from './ports/image-engine.ts';
 import { SimExecutor } from './ports/executor.ts';
 import { DRIFT_MAX } from './faults/faults.ts';
 import type { HistoryEvent } from './history/events.ts';
@@ -248,6 +249,9 @@ export class Cluster {
         notifier: this.receivers.notifier(node.name, process),
         nextTime: simulatedNextTime,
         blobs: new SimBlobStore(node.blobs, process),
+        imageEngine: new SimImageEngine(node.images, node.blobs, process, (cid, size) =>
+          node.runtime?.blobs.added(cid, size),
+        ),
         sealer: node.sealer,
         compressor: node.compresses
           ? new SimCompressor(process, () => node.compressSlowness)

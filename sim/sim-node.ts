@@ -9,6 +9,7 @@ import { BlobDisk } from './ports/blob-store.ts';
 import type { NodeView } from './checkers/checker.ts';
 import type { DiskFault, DiskOperation, SimDisk } from './ports/disk.ts';
 import type { SimExecutor } from './ports/executor.ts';
+import { ImageDisk } from './ports/image-engine.ts';
 import { SimSealer } from './ports/sealer.ts';
 import type { Process } from './kernel/kernel.ts';
 import { MachineClock } from './kernel/machine-clock.ts';
@@ -36,6 +37,7 @@ export class SimNode implements NodeView {
   readonly clock = new MachineClock();
   disk: SimDisk;
   readonly blobs = new BlobDisk();
+  readonly images = new ImageDisk();
   readonly sealer = new SimSealer();
   boot = 0;
   /** Whether the node was asked to leave gracefully and has not exited yet. */

@@ -25,6 +25,7 @@ import { secretsApart } from '../scenarios/secrets-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
 import { filesApart } from '../scenarios/files-apart.ts';
+import { imagesApart } from '../scenarios/images-apart.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
 import { cancelResent } from '../scenarios/cancel-resent.ts';
 import { publishedApart } from '../scenarios/published-apart.ts';
@@ -86,6 +87,7 @@ export const cellDrills = {
   secretsApart,
   rowsWithoutRuns,
   filesApart,
+  imagesApart,
   schedulesApart,
   offlineListed,
   notifiedAgain,

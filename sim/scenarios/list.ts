@@ -23,6 +23,7 @@ import { partMeetsStrangers } from './part-meets-strangers.ts';
 import { cancelOnTheWay } from './cancel-on-the-way.ts';
 import { wrongClocksMeet } from './wrong-clocks-meet.ts';
 import { leftInTheOldCell } from './left-in-the-old-cell.ts';
+import { imagesApart } from './images-apart.ts';
 import { joinAsWorker } from './join-as-worker.ts';
 import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
@@ -127,6 +128,7 @@ export const scenarios: readonly Scenario[] = [
   resumeAfterFailure,
   rowsWithoutRuns,
   filesApart,
+  imagesApart,
   schedulesApart,
   offlineListed,
   notifiedAgain,

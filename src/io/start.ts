@@ -40,6 +40,7 @@ import { NodeBlobs } from './blobs/node-blobs.ts';
 import { executorFileStore } from './blobs/executor-file-store.ts';
 import { zstdCompressor } from './blobs/zstd.ts';
 import { httpAccess, type HttpAccess } from './http/auth/access.ts';
+import { realImageEngine } from './images/image-engine.ts';
 import { openLogDirectory } from './log-directory/directories.ts';
 import { listenHttp, type HttpListener } from './http/server/listen.ts';
 import type { CertificateFiles } from './http/tls/certificate-files.ts';
@@ -388,6 +389,7 @@ function createRuntime(
     exited({ code: 1, error });
   };
   const disk = new DirectoryDisk(logDir);
+  const stopped = new AbortController();
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {
       evaluateCondition,
@@ -398,6 +400,7 @@ function createRuntime(
       transport,
       executor,
       blobs: blobStore,
+      imageEngine: realImageEngine(blobStore, stopped.signal),
       sealer: new KeyringSealer(keyring),
       compressor: zstdCompressor(),
       notifier: realNotifier,
@@ -425,6 +428,7 @@ function createRuntime(
     blobQuota: options.blobQuota,
     cacheQuotaBytes: options.cacheQuotaBytes,
   });
+  runtime.context.onStop(() => stopped.abort());
   return runtime;
 }
 

@@ -27,6 +27,9 @@ import {
   BLOB_CHUNK_BYTES,
   BLOB_PIECE_BYTES,
   CACHES_MAX,
+  IMAGE_ERROR_LENGTH_MAX,
+  IMAGE_LAYERS_MAX,
+  IMAGE_NAME_LENGTH_MAX,
   INVENTORY_BLOBS_MAX,
   CACHE_KEYS_PER_MESSAGE_MAX,
   NAME_LENGTH_MAX,
@@ -77,6 +80,12 @@ const cache = struct({
 export const INVENTORY_LEVEL = 5;
 /** The first protocol level at which logs have timestamps and step boundaries. */
 export const LOG_INDEX_LEVEL = 5;
+/** The first protocol level that supports the messages about container images. */
+export const IMAGES_LEVEL = 5;
+
+const imageName = text(IMAGE_NAME_LENGTH_MAX);
+/** The digest of an image's configuration (its ID) or of one of its layers. */
+const digest = text(NAME_LENGTH_MAX);
 
 /**
  * Set if the blob is being fetched to restore a missing replica. Such a read does not mark the blob
@@ -227,12 +236,55 @@ const listed = union({
     spareBytes: count,
     retentionMs: count,
   }),
+  /**
+   * Asks which image has this name on the recipient, and whether it has `image` (unless that is
+   * ''). The reply is `imageReport`. Requests about images are repeated until they are answered.
+   */
+  findImage: struct({ id: count, name: imageName, image: digest }),
+  /** Asks the recipient to pull an image from its registry. The reply is `imageDone`. */
+  pullImage: struct({ id: count, name: imageName }),
+  /** Asks the recipient to store these parts of an image as blobs. The reply is `imageDone`. */
+  saveImage: struct({ id: count, image: digest, digests: values(digest, IMAGE_LAYERS_MAX + 1) }),
+  /** Confirms that a repeated request is still in progress. */
+  imagePending: struct({ id: count }),
+  imageReport: struct({
+    id: count,
+    /** Why the engine did not answer, or ''. The image is then the last one that it reported. */
+    error: text(IMAGE_ERROR_LENGTH_MAX),
+    nodeArchitecture: text(NAME_LENGTH_MAX),
+    /** The image that has the name, or ''. */
+    image: digest,
+    architecture: text(NAME_LENGTH_MAX),
+    /** The time since that image was built or tagged. */
+    ageMs: count,
+    /** Whether the node has the requested image, whose layers then follow. */
+    hasWanted: flag,
+    layers: values(digest, IMAGE_LAYERS_MAX),
+  }),
+  imageDone: struct({
+    id: count,
+    error: text(IMAGE_ERROR_LENGTH_MAX),
+    parts: list(struct({ digest, cid, size: whole(0, BLOB_BYTES_MAX) }), IMAGE_LAYERS_MAX + 1),
+  }),
 });
 
 export type BlobMessage = Infer<typeof listed> | Piece;
 export type CacheMessage = Extract<
   BlobMessage,
   { readonly type: 'findCaches' | 'dropCaches' | 'caches' }
+>;
+export type ImageRequest = Extract<
+  BlobMessage,
+  { readonly type: 'findImage' | 'pullImage' | 'saveImage' }
+>;
+export type ImageReply = Extract<
+  BlobMessage,
+  { readonly type: 'imagePending' | 'imageReport' | 'imageDone' }
+>;
+/** The messages that are about blobs themselves. */
+export type TransferMessage = Exclude<
+  BlobMessage,
+  { type: 'readLog' | 'logPiece' } | CacheMessage | ImageRequest | ImageReply
 >;
 export type KeptState = Extract<BlobMessage, { type: 'kept' }>['state'];
 

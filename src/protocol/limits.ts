@@ -86,6 +86,12 @@ export const CACHE_DESCRIPTION_LENGTH_MAX = 200;
 export const CACHE_KEYS_PER_MESSAGE_MAX = 100;
 /** Maximum number of blobs in one inventory request. */
 export const INVENTORY_BLOBS_MAX = 256;
+/** Maximum length of a container image's name in a message. */
+export const IMAGE_NAME_LENGTH_MAX = 1024;
+/** Maximum number of layers in an image. Docker allows 125, and podman 500. */
+export const IMAGE_LAYERS_MAX = 512;
+/** Maximum length of a container engine's error in a message. */
+export const IMAGE_ERROR_LENGTH_MAX = 1000;
 
 /** The maximum number of offline nodes in a keepalive reply. */
 export const OFFLINE_NODES_SENT_MAX = 16;

@@ -15,6 +15,7 @@ import type { WatchClient, WatchServer } from './client/events/watch.ts';
 import type { Discovery } from './cluster/discovery.ts';
 import type { MergeClient } from './cluster/merge-client.ts';
 import type { Leaver } from './cluster/leaver.ts';
+import type { ClusterImages } from './images/cluster-images.ts';
 import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';
 import type { ProgressBoard } from './progress/board.ts';
@@ -27,6 +28,7 @@ export interface InboxParts {
   readonly mergeClient: MergeClient;
   readonly gateway: Gateway;
   readonly host: CellHost;
+  readonly images: ClusterImages;
   readonly leaver: Leaver;
   readonly logs: Logs;
   readonly progress: ProgressBoard;
@@ -81,7 +83,7 @@ export class Inbox {
   }
 
   blob(from: NodeId, message: BlobMessage): void {
-    const { blobs, caches, logs } = this.#parts;
+    const { blobs, caches, images, logs } = this.#parts;
     switch (message.type) {
       case 'readLog':
       case 'logPiece':
@@ -90,6 +92,13 @@ export class Inbox {
       case 'dropCaches':
       case 'caches':
         return caches.receive(from, message);
+      case 'findImage':
+      case 'pullImage':
+      case 'saveImage':
+      case 'imagePending':
+      case 'imageReport':
+      case 'imageDone':
+        return images.receive(from, message);
       default:
         blobs.receive(from, message);
     }

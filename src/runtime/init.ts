@@ -25,6 +25,7 @@ import type { Disk } from '../ports/disk.ts';
 import type { Executor } from '../ports/executor.ts';
 import type { EnsureOff } from '../ports/fencing.ts';
 import type { Notifier, NotifyTarget } from '../ports/notifier.ts';
+import type { ImageEngine } from '../ports/image-engine.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { Random } from '../ports/random.ts';
 import type { Sealer } from '../ports/sealer.ts';
@@ -66,6 +67,8 @@ export interface NodePorts {
   readonly toolFinder?: ToolFinder;
   /** Sends notifications. If it is undefined, every delivery by this node fails. */
   readonly notifier?: Notifier;
+  /** The image store of the container engine. If it is undefined, the node has no images. */
+  readonly imageEngine?: ImageEngine;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as

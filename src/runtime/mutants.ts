@@ -147,6 +147,26 @@ export const runtimeMutants = [
     breaks: 'A joining node removes its previous log as soon as it has any part of the new one.',
   },
   {
+    name: 'own-image-preferred',
+    rule: 'images',
+    breaks: 'A node uses its own image although another node has rebuilt it since.',
+  },
+  {
+    name: 'image-rollback-unseen',
+    rule: 'images',
+    breaks: 'A tag that was moved back to an older image loses against a newer build.',
+  },
+  {
+    name: 'every-node-pulls',
+    rule: 'images',
+    breaks: 'Each node that needs an image pulls it from the registry itself.',
+  },
+  {
+    name: 'all-layers-sent',
+    rule: 'images',
+    breaks: 'A node fetches layers that its engine already has.',
+  },
+  {
     name: 'notified-before-sending',
     rule: 'notifications',
     breaks: 'The leader records a delivery before the receiver has answered.',

@@ -35,6 +35,7 @@ import type { Leaders } from './client/views/activity.ts';
 import { memberEvents } from './client/events/cluster-events.ts';
 import { EventFeed } from './client/events/event-feed.ts';
 import { Gateway, type GatewayDone } from './client/gateway.ts';
+import { ClusterImages } from './images/cluster-images.ts';
 import { Inbox } from './inbox.ts';
 import type { NodeRuntimeInit } from './init.ts';
 import { Leaver } from './cluster/leaver.ts';
@@ -85,6 +86,7 @@ export class NodeRuntime {
   readonly followers: RunFollowers;
   readonly blobs: Blobs;
   readonly caches: Caches;
+  readonly images: ClusterImages;
   readonly housekeeper: Housekeeper;
   readonly logs: Logs;
   readonly notifications: Notifications;
@@ -134,6 +136,7 @@ export class NodeRuntime {
         error,
         done,
       );
+    this.images = new ClusterImages(this.context, this.blobs);
     this.caches = new Caches(this.context, this.blobs, init.cacheQuotaBytes ?? CACHE_QUOTA_BYTES);
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
@@ -186,6 +189,7 @@ export class NodeRuntime {
     this.#inbox = new Inbox(this.context, {
       blobs: this.blobs,
       caches: this.caches,
+      images: this.images,
       discovery: this.discovery,
       mergeClient,
       gateway: this.#gateway,
@@ -246,7 +250,7 @@ export class NodeRuntime {
       blobs: this.blobs,
       read: (query, argument, done) => this.read(query, argument, true, done),
       unrecorded: () => [...this.worker.unrecorded(), ...this.blobs.unrecorded()],
-      caches: () => this.caches.blobs(),
+      caches: () => new Set([...this.caches.blobs(), ...this.images.blobs()]),
       retentionMs: retentionMsOf(this.context),
       quota: init.blobQuota ?? BLOB_QUOTA,
     });
@@ -337,6 +341,7 @@ export class NodeRuntime {
     this.host.recover();
     this.blobs.start();
     this.caches.start();
+    this.images.start();
     this.housekeeper.start();
     const cell = this.host.restorable?.target ?? this.host.cell;
     if (cell !== '') this.#finder.setCell(cell);
@@ -544,6 +549,7 @@ export class NodeRuntime {
     this.host.peerDown(peer);
     this.blobs.peerDown(peer);
     this.caches.peerDown(peer);
+    this.images.peerDown(peer);
     this.logs.peerDown(peer);
     this.watches.peerDown(peer);
     this.#watchServer.peerDown(peer);

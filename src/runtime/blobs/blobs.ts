@@ -3,7 +3,7 @@ import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredBlob } from '../../ports/blobs.ts';
-import type { BlobMessage, CacheMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage, TransferMessage } from '../../protocol/blob-codec.ts';
 import { readCid } from '../../protocol/cid.ts';
 import { TREE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
@@ -524,10 +524,7 @@ export class Blobs implements LocalBlobs {
 
   // ── Messages ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  receive(
-    from: NodeId,
-    message: Exclude<BlobMessage, { type: 'readLog' | 'logPiece' } | CacheMessage>,
-  ): void {
+  receive(from: NodeId, message: TransferMessage): void {
     switch (message.type) {
       case 'find':
         return this.#find(from, message.cid);

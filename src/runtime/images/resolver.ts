@@ -1,0 +1,100 @@
+/** Finds the image that a name refers to in the cluster, and has it pulled if no node has it. */
+import type { NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import type { ImageFailure, ImageId, ResolvedImage } from '../../ports/images.ts';
+import { IMAGES_LEVEL } from '../../protocol/blob-codec.ts';
+import type { NodeContext } from '../context.ts';
+import { all, type Flow } from '../flow.ts';
+import { imageArchitecture, newest, ranked, type NodeReport } from './choose.ts';
+import { IMAGE_PULLERS_MAX } from './limits.ts';
+import type { ImageRequests } from './requests.ts';
+
+export interface Survey {
+  readonly own: NodeReport;
+  /** The reports of all nodes that answered, including this one. */
+  readonly reports: readonly NodeReport[];
+}
+
+export class ImageResolver {
+  readonly #context: NodeContext;
+  readonly #requests: ImageRequests;
+
+  constructor(context: NodeContext, requests: ImageRequests) {
+    this.#context = context;
+    this.#requests = requests;
+  }
+
+  *resolve(name: string): Flow<ResolvedImage> {
+    const before = yield* this.survey(name, '');
+    if ('reason' in before) return before;
+    const known = this.#choose(before);
+    if (known !== undefined) return { type: 'resolved', id: known };
+    const puller = yield* this.pull(name, before);
+    if (typeof puller !== 'string') return puller;
+    const after = yield* this.survey(name, '');
+    if ('reason' in after) return after;
+    const id = this.#choose(after) ?? after.reports.find(({ node }) => node === puller)?.image;
+    if (id !== undefined && id !== '') return { type: 'resolved', id };
+    const reason = `image ${name} was pulled by ${this.#context.nameOf(puller)}, which no longer reports it`;
+    return { type: 'unavailable', reason };
+  }
+
+  /** An image for another architecture is a last resort, which this engine may be able to emulate. */
+  #choose({ own, reports }: Survey): ImageId | undefined {
+    if (own.image !== '' && mutant(this.#context.init, 'own-image-preferred')) return own.image;
+    return newest(reports, own.nodeArchitecture)?.image ?? (own.image || undefined);
+  }
+
+  /**
+   * Asks all connected nodes about a name. Fails if this node's engine is down.
+   * @param image An image that the nodes should also look for, or ''.
+   */
+  *survey(name: string, image: ImageId): Flow<Survey | ImageFailure> {
+    const { self, ports } = this.#context;
+    const peers = ports.transport
+      .peers()
+      .filter((peer) => ports.transport.levelOf(peer) >= IMAGES_LEVEL);
+    const answers = yield* all([self, ...peers].map((node) => this.#ask(node, name, image)));
+    const [own] = answers;
+    if (own?.error === '') return { own, reports: answers.filter((each) => each !== undefined) };
+    const reason = `image ${name} could not be looked up: ${own?.error ?? 'the node was suspended'}`;
+    return { type: 'unavailable', reason };
+  }
+
+  *#ask(node: NodeId, name: string, image: ImageId): Flow<NodeReport | undefined> {
+    const reply = yield* this.#requests.send(node, { type: 'findImage', name, image });
+    if (reply?.type !== 'imageReport') return undefined;
+    return { ...reply, node, changedAt: this.#context.now() - reply.ageMs };
+  }
+
+  /**
+   * Has one node pull an image, and returns that node. If it fails, the next one tries, because
+   * nodes may differ in their credentials and their access to the registry.
+   */
+  *pull(name: string, { own, reports }: Survey): Flow<NodeId | ImageFailure> {
+    const context = this.#context;
+    const architecture = imageArchitecture(context.capabilities.arch);
+    const able = reports.filter(
+      (each) => each.error === '' && each.image === '' && each.nodeArchitecture === architecture,
+    );
+    const first = mutant(context.init, 'every-node-pulls') ? [] : ranked(able, name);
+    const errors = new Map<string, string>();
+    for (const { node } of new Set([...first.slice(0, IMAGE_PULLERS_MAX), own])) {
+      const reply = yield* this.#requests.send(node, { type: 'pullImage', name });
+      if (reply?.error === '') return node;
+      if (reply !== undefined)
+        errors.set(reply.error, `on ${context.nameOf(node)}: ${reply.error}`);
+    }
+    // The pull may have failed only because this node's engine went down meanwhile.
+    const again = yield* this.#ask(context.self, name, '');
+    const foreign = reports.find((each) => each.image !== '' && each.architecture !== architecture);
+    const where =
+      foreign === undefined
+        ? 'is on no reachable node'
+        : `is on no reachable node for ${architecture} (${context.nameOf(foreign.node)} has it for ${foreign.architecture})`;
+    return {
+      type: again?.error === '' ? 'missing' : 'unavailable',
+      reason: `image ${name} ${where}, and pulling it failed ${[...errors.values()].join('; ')}`,
+    };
+  }
+}

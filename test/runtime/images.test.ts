@@ -1,0 +1,143 @@
+/** Goal: a node gets exactly the image that it needs, or a failure that says whose it is. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { LocalImage, ResolvedImage } from '../../src/ports/images.ts';
+import { IMAGE_COPIES_MAX, IMAGE_RECENT_MS } from '../../src/runtime/images/limits.ts';
+import { buildImage, type SimImage } from '../../sim/ports/image-engine.ts';
+import type { SimNode } from '../../sim/sim-node.ts';
+import { Lab } from './blob-lab.ts';
+
+const APP = 'docker.io/library/app:1';
+
+class Engines extends Lab {
+  readonly a = this.cluster.nodes[0]!;
+  readonly b = this.cluster.nodes[1]!;
+
+  constructor() {
+    super('images', 2);
+  }
+
+  build(node: SimNode, layers: readonly string[], architecture?: string): SimImage {
+    this.run(100);
+    const image = buildImage(layers, node.incarnation!.process.wall(), architecture);
+    node.images.tag(APP, image);
+    return image;
+  }
+
+  resolve(node: SimNode): ResolvedImage {
+    return this.#ask(node, (done) => node.runtime!.images.resolve(APP, done));
+  }
+
+  ensure(node: SimNode, { id }: SimImage): LocalImage {
+    return this.#ask(node, (done) => node.runtime!.images.ensure(APP, id, done));
+  }
+
+  #ask<T>(node: SimNode, begin: (done: (result: T) => void) => void): T {
+    let result: T | undefined;
+    node.incarnation!.process.run(() => begin((value) => (result = value)));
+    this.until('an answer', () => result !== undefined, 120_000, 10);
+    return result!;
+  }
+}
+
+function assertFails(result: ResolvedImage | LocalImage, type: string, reason: RegExp): void {
+  assert.equal(result.type, type);
+  assert.match('reason' in result ? result.reason : '', reason);
+}
+
+test('an engine that refuses an image without its known layers is given all of them', () => {
+  const lab = new Engines();
+  lab.build(lab.b, ['base', 'old']);
+  lab.b.images.needsAllLayers = true;
+  assert.equal(lab.ensure(lab.b, lab.build(lab.a, ['base', 'new'])).type, 'ready');
+  assert.equal(lab.b.images.calls.load, 2);
+});
+
+test('a missing image is a failure of the module, and a dead engine one of the node', () => {
+  const lab = new Engines();
+  assertFails(lab.resolve(lab.b), 'missing', /app:1 is on no reachable node.*manifest unknown/);
+  const image = lab.build(lab.a, ['base']);
+  lab.b.images.isDown = true;
+  assertFails(lab.resolve(lab.b), 'unavailable', /the engine is down/);
+  assertFails(lab.ensure(lab.b, image), 'unavailable', /the engine is down/);
+});
+
+test('an older image does not win while the engine that has the newer one is down', () => {
+  const lab = new Engines();
+  lab.build(lab.b, ['old']);
+  const { id } = lab.build(lab.a, ['new']);
+  lab.resolve(lab.b);
+  lab.run(1000);
+  lab.a.images.isDown = true;
+  lab.crash(lab.a);
+  lab.boot(lab.a);
+  lab.run(3000);
+  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id });
+});
+
+test('an image for another architecture is not taken from another node', () => {
+  const lab = new Engines();
+  lab.build(lab.a, ['arm'], 'arm64');
+  assertFails(lab.resolve(lab.b), 'missing', /for amd64 \(.* has it for arm64\)/);
+  const { id } = lab.build(lab.b, ['x64']);
+  lab.build(lab.a, ['newer arm'], 'arm64');
+  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id });
+});
+
+test('a node that cannot reach the registry gets the image from one that can', () => {
+  for (const online of [0, 1]) {
+    const lab = new Engines();
+    const [puller, other] = online === 0 ? [lab.a, lab.b] : [lab.b, lab.a];
+    const image = buildImage(['base'], 0);
+    puller.images.registry = new Map([[APP, image]]);
+    puller.images.pullMs = 35_000;
+    assert.deepEqual(lab.resolve(other), { type: 'resolved', id: image.id });
+    assert.equal(lab.ensure(other, image).type, 'ready');
+  }
+});
+
+test('an image that every node has lost is pulled again, and no other is used instead [full]', () => {
+  const lab = new Engines();
+  const [pinned, gone] = [buildImage(['pinned'], 0), buildImage(['gone'], 0)];
+  for (const node of [lab.a, lab.b]) node.images.registry = new Map([[APP, pinned]]);
+  assert.equal(lab.ensure(lab.b, pinned).type, 'ready');
+  assertFails(lab.ensure(lab.b, gone), 'missing', /no reachable node has the image/);
+  assert.equal(lab.a.images.calls.pull + lab.b.images.calls.pull, 1);
+});
+
+test('a lookup that begins after a rebuild does not share an earlier answer', () => {
+  const lab = new Engines();
+  lab.build(lab.a, ['old']);
+  lab.b.incarnation!.process.run(() => lab.b.runtime!.images.resolve(APP, () => undefined));
+  lab.until('the first lookup', () => lab.a.images.calls.find > 0);
+  const image = buildImage(['new'], lab.a.incarnation!.process.wall());
+  lab.a.images.tag(APP, image);
+  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id: image.id });
+});
+
+test('a layer that was damaged on disk is fetched again [full]', () => {
+  const lab = new Engines();
+  const image = lab.build(lab.a, ['base']);
+  lab.ensure(lab.b, image);
+  lab.b.images.images.clear();
+  for (const cid of lab.b.blobs.whole.keys()) lab.b.blobs.flip(cid, 0);
+  assert.equal(lab.ensure(lab.b, image).type, 'ready');
+});
+
+test('the least recently used copies beyond the limit are removed, but not recent ones [full]', () => {
+  const lab = new Engines();
+  const images = Array.from({ length: IMAGE_COPIES_MAX + 2 }, (_, at) => {
+    const image = lab.build(lab.a, [`layer ${at}`]);
+    lab.ensure(lab.b, image);
+    return image;
+  });
+  assert.equal(lab.b.images.images.size, images.length);
+  lab.ensure(lab.b, images[0]!);
+  lab.run(1000);
+  lab.crash(lab.a);
+  lab.crash(lab.b);
+  lab.boot(lab.b);
+  lab.run(IMAGE_RECENT_MS + 1000);
+  const removed = images.filter(({ id }) => !lab.b.images.images.has(id));
+  assert.deepEqual(removed, images.slice(1, 3));
+});
