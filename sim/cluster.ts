@@ -25,6 +25,7 @@ import { SimDisk, type DiskFault, type DiskOperation, type SimDiskInit } from '.
 import { SimBlobStore } from './ports/blob-store.ts';
 import { SimCompressor } from './ports/compressor.ts';
 import { SimImageEngine } from './ports/image-engine.ts';
+import { literalImageNames } from './ports/image-names.ts';
 import { SimExecutor } from './ports/executor.ts';
 import { DRIFT_MAX } from './faults/faults.ts';
 import type { HistoryEvent } from './history/events.ts';
@@ -246,6 +247,7 @@ export class Cluster {
         transport,
         executor,
         evaluateCondition,
+        imageNames: literalImageNames,
         notifier: this.receivers.notifier(node.name, process),
         nextTime: simulatedNextTime,
         blobs: new SimBlobStore(node.blobs, process),

@@ -9,7 +9,8 @@ export const errorCodes = {
   PARAM_INVALID: 'A parameter is unknown, missing or has the wrong type.',
   OPTION_INVALID: 'An option or environment variable has an invalid value.',
   SOURCE_FETCH_FAILED: 'The git repository that `source` names could not be fetched.',
-  BUNDLE_FAILED: 'A TypeScript or Python module could not be bundled, or its bundle could not be stored.',
+  BUNDLE_FAILED:
+    'A TypeScript or Python module could not be bundled, or its bundle could not be stored.',
   // Requests
   RUN_NOT_FOUND: 'No run has this ID, or the prefix matches more than one run.',
   NODE_NOT_FOUND: 'No node has this name or peer ID.',
@@ -84,6 +85,10 @@ export const errorCodes = {
     'All copies of an artifact that the run needs are lost, and the module that produced it will not run again.',
   RESULT_SUPERSEDED:
     'The execution succeeded during a partition, but the run uses the result of another execution.',
+  IMAGE_NOT_FOUND:
+    'No node and no registry provides a container image, or the one that the run has pinned.',
+  IMAGE_CONFLICT:
+    'The two sides of a partition ran modules of one run in different images of the same name.',
   MODULE_SERVICE: 'A service of the module failed before it was ready, or was not ready in time.',
   MODULE_SPAWN: 'The module could not be started.',
   MODULE_FENCED:

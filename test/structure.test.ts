@@ -13,6 +13,7 @@ const layers = {
     'spec',
     'tables',
     'state',
+    'images',
     'cache',
     'secrets',
     'notifications',

@@ -33,6 +33,7 @@ import { ReadChecker } from './reads.ts';
 import { RequestChecker } from './requests.ts';
 import { RetryChecker } from './retries.ts';
 import { ReservationChecker } from './reservations.ts';
+import { PinChecker } from './pins.ts';
 import { SecretChecker } from './secrets.ts';
 import { StabilityChecker } from './stability.ts';
 import { StateChecker } from './state.ts';
@@ -151,7 +152,7 @@ export class Checkers {
       this.ages,
     ];
     this.secrets = new SecretChecker(report, ledger);
-    this.#all.push(this.secrets);
+    this.#all.push(this.secrets, new PinChecker(report, ledger));
     this.#calls = callsOf(this.#all);
   }
 

@@ -21,6 +21,7 @@ import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
 import { resumeApart } from '../scenarios/resume-apart.ts';
 import { notifiedAgain } from '../scenarios/notified-again.ts';
 import { notifiedApart } from '../scenarios/notified-apart.ts';
+import { pinsApart } from '../scenarios/pins-apart.ts';
 import { secretsApart } from '../scenarios/secrets-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
@@ -85,6 +86,7 @@ export const cellDrills = {
   eitherOfTwo,
   resumeApart,
   secretsApart,
+  pinsApart,
   rowsWithoutRuns,
   filesApart,
   imagesApart,

@@ -10,6 +10,7 @@ import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import { drawPolicies } from '../workload/policies.ts';
 import { Prng } from '../kernel/prng.ts';
 import { drawRepeats } from '../workload/repeating.ts';
+import { drawContainers } from '../workload/containers.ts';
 import { drawSecrets } from '../workload/secrets.ts';
 import { CLIENT_ACTIVITY, type WorkloadMix } from '../workload/workload.ts';
 
@@ -84,6 +85,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
   const durationMeanMs = random.pick(parting === true ? [300, 1500, 4000] : [20, 300, 1500]);
   const policies = drawPolicies(random.fork('policies'));
   const secrets = drawSecrets(random.fork('secrets'));
+  const containers = drawContainers(random.fork('containers'));
   const repeats = drawRepeats(random.fork('repeats'));
   const { blobRetentionMs, ...sweeps } = drawHousekeeping(random.fork('housekeeping'));
   const checkpoints = random.fork('checkpoints');
@@ -121,6 +123,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
       checkpointRate,
       ...(policies === undefined ? {} : { policies }),
       ...(secrets && { secrets }),
+      ...(containers && { containers }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -174,6 +177,7 @@ export function describeOptions(options: SimOptions): string {
   if (options.blobRetentionMs !== undefined)
     parts.push(`blobRetentionMs=${options.blobRetentionMs}`);
   if (workload.policies !== undefined) parts.push(`policies=${shortJson(workload.policies)}`);
+  if (workload.containers !== undefined) parts.push(`containers=${shortJson(workload.containers)}`);
   if (workload.secrets !== undefined) parts.push(`secrets=${shortJson(workload.secrets)}`);
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);

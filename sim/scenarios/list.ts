@@ -31,6 +31,7 @@ import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
 import { notifiedAgain } from './notified-again.ts';
 import { notifiedApart } from './notified-apart.ts';
+import { pinsApart } from './pins-apart.ts';
 import { secretsApart } from './secrets-apart.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
@@ -125,6 +126,7 @@ export const scenarios: readonly Scenario[] = [
   twoApart,
   resumeApart,
   secretsApart,
+  pinsApart,
   resumeAfterFailure,
   rowsWithoutRuns,
   filesApart,

@@ -21,6 +21,7 @@ import { drawPipeline, type PipelineMix } from './pipelines.ts';
 import { Pausing } from './pausing.ts';
 import { withGroup, withPolicies, type PolicyMix } from './policies.ts';
 import { Repeating, type RepeatMix } from './repeating.ts';
+import { Containers, type ContainerMix } from './containers.ts';
 import { Secrets, type SecretMix } from './secrets.ts';
 import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -55,6 +56,8 @@ export interface WorkloadMix {
   readonly repeats?: RepeatMix;
   /** Secrets and key rotations. @default none */
   readonly secrets?: SecretMix;
+  /** Modules in containers, and tags that move. @default none */
+  readonly containers?: ContainerMix;
 }
 
 export interface ClientActivityMix {
@@ -123,6 +126,7 @@ export class Workload {
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
   readonly #answering: Answering;
+  readonly #containers: Containers | undefined;
   readonly #secrets: Secrets | undefined;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
@@ -157,6 +161,8 @@ export class Workload {
     this.#checkpoints = random.fork('checkpoints');
     this.#steps = random.fork('steps');
     this.#answering = new Answering(cluster, random.fork('waits'));
+    this.#containers =
+      mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
       mix.policies === undefined
@@ -189,6 +195,7 @@ export class Workload {
   start(): void {
     this.#next();
     this.#secrets?.start();
+    this.#containers?.start();
     this.#pausing?.start();
     this.#repeating?.start(this.#clients, this.#known, () => this.#newKey());
     if (this.#mix.curiosity !== undefined) this.#look(this.#mix.curiosity);
@@ -231,6 +238,7 @@ export class Workload {
   stop(): void {
     this.#stopped = true;
     this.#secrets?.stop();
+    this.#containers?.stop();
     this.#pausing?.stop();
     this.#repeating?.stop();
     this.#answering.stop();
@@ -285,7 +293,8 @@ export class Workload {
         ? kept
         : withGroup(this.#groups, policies, withPolicies(this.#policies, policies, kept));
     const named = this.#secrets?.name(spec) ?? spec;
-    const whole = this.#repeating?.instead(named) ?? named;
+    const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
+    const whole = this.#repeating?.instead(enclosed) ?? enclosed;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),

@@ -32,6 +32,7 @@ import { rememberDataDir } from './data-dir/known-dirs.ts';
 import { fenceCommand } from './fence-command.ts';
 import { DirectoryDisk } from './disk/disk.ts';
 import { cacheKeysWith } from './executor/node/cache-keys.ts';
+import { imageNamesWith } from './executor/node/image-names.ts';
 import { createExecutor, type ProcessExecutor } from './executor/node/executor.ts';
 import { createBackup } from './backup/create.ts';
 import { DirectoryBlobStore } from './blobs/directory-store.ts';
@@ -394,6 +395,7 @@ function createRuntime(
     ports: {
       evaluateCondition,
       evaluateCacheKeys: cacheKeysWith(evaluateEnv),
+      imageNames: imageNamesWith(evaluateEnv),
       clock,
       random: realRandom(),
       disk,

@@ -26,7 +26,7 @@ function withoutWriteId(command: Command): Command {
 
 /**
  * Removes what level 5 added to results: the log index, the failed step, the kept directory, the
- * unread files and the version of the secrets.
+ * unread files, the version of the secrets and the images.
  */
 export function withoutLogDetails<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
@@ -47,10 +47,15 @@ function resultWithoutServices(item: ResultItem): ResultItem {
 }
 
 function resultWithoutLogDetails(item: ResultItem): ResultItem {
-  const { logIndex, unread, secretsVersion, log, error, ...rest } = item.outcome;
+  const { logIndex, unread, secretsVersion, images, log, error, ...rest } = item.outcome;
   if (
-    (logIndex ?? unread ?? secretsVersion ?? log?.index ?? error?.step ?? error?.keptDirectory) ===
-    undefined
+    (logIndex ??
+      unread ??
+      secretsVersion ??
+      images ??
+      log?.index ??
+      error?.step ??
+      error?.keptDirectory) === undefined
   )
     return item;
   const outcome = {

@@ -16,6 +16,7 @@ import { actor, change } from '../records/access.ts';
 import { forgetFilesFields, watcherFields } from '../records/automation/files.ts';
 import { fireFields, triggerWriteFields } from '../records/automation/trigger.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
+import { imagePins } from '../records/image-pin.ts';
 import {
   added,
   choice,
@@ -387,6 +388,21 @@ export const workMessage = union({
    * Progress reports for this session's executions. They may be lost, and nothing depends on them.
    */
   progress: struct({ cell, session: count, items: list(progressItem, LIST_LENGTH_MAX) }),
+  /**
+   * Requests the run's pins for the images of a claim. An ID other than '' is pinned unless its name
+   * has a pin already.
+   */
+  pin: struct({ id: count, cell, session: count, fence: count, images: imagePins }),
+  pinReply: struct({
+    id: count,
+    /**
+     * `reusable`: a result exists for these images, so the module need not run. `ended`: the session
+     * does not have the claim. `full`: the run has reached its limit of images.
+     */
+    verdict: choice('run', 'reusable', 'ended', 'full'),
+    /** The requested images, with '' as the ID of those that are not pinned yet. */
+    images: imagePins,
+  }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

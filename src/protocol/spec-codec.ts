@@ -3,6 +3,7 @@
  * template, and each distinct template is stored once. A run of 10,000 similar modules therefore
  * does not repeat those fields.
  */
+import { IMAGES_PER_RUN_MAX, PINNED_NAME_LENGTH_MAX, type ImagePin } from '../records/image-pin.ts';
 import { SERVICE_NAME_LENGTH_MAX, SERVICES_MAX } from '../records/limits.ts';
 import { errorFields, moduleError } from '../core/cell/spec/module-error.ts';
 import type {
@@ -201,7 +202,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     error === null ? null : errorFields(error),
   ];
   const more = [files, log, digests, beginning, names, remark, memoryUsed, logIndex, unread];
-  const last = [...more, outcome.secretsVersion].findLastIndex((field) => field !== undefined) + 1;
+  const { secretsVersion, images } = outcome;
+  const last = [...more, secretsVersion, images].findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
   if (last >= 2) fields.push(encodeLogRef(log));
   if (last >= 3) fields.push(flat(digests ?? {}));
@@ -212,7 +214,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 7) fields.push(memoryUsed ?? null);
   if (last >= 8) fields.push(logIndex ?? '');
   if (last >= 9) fields.push(unread ?? 0);
-  if (last >= 10) fields.push(outcome.secretsVersion);
+  if (last >= 10) fields.push(secretsVersion ?? '');
+  if (last >= 11) fields.push(images!.map(({ name, arch, id }) => [name, arch, id]));
   return fields;
 }
 
@@ -243,6 +246,7 @@ export function readOutcome(reader: Reader): Outcome {
   const logIndex = reader.remaining === 0 ? '' : reader.string(LOG_INDEX_INLINE_LENGTH_MAX);
   const unread = reader.remaining === 0 ? 0 : reader.int();
   const secretsVersion = reader.remaining === 0 ? '' : reader.string();
+  const images = reader.remaining === 0 ? undefined : reader.list(readImage, IMAGES_PER_RUN_MAX);
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -257,7 +261,15 @@ export function readOutcome(reader: Reader): Outcome {
     ...(logIndex === '' ? {} : { logIndex }),
     ...(unread === 0 ? {} : { unread }),
     ...(secretsVersion === '' ? {} : { secretsVersion }),
+    ...(images && { images }),
   };
+}
+
+function readImage(reader: Reader): ImagePin {
+  const name = reader.string(PINNED_NAME_LENGTH_MAX);
+  const image = { name, arch: reader.string(), id: reader.string() };
+  reader.end();
+  return image;
 }
 
 function readBeginning(reader: Reader): Beginning {

@@ -18,6 +18,7 @@ import type { Leaver } from './cluster/leaver.ts';
 import type { ClusterImages } from './images/cluster-images.ts';
 import type { NodeContext } from './context.ts';
 import type { Logs } from './logs/logs.ts';
+import type { PinClient } from './pins/pin-client.ts';
 import type { ProgressBoard } from './progress/board.ts';
 import type { Worker } from './worker/worker.ts';
 
@@ -31,6 +32,7 @@ export interface InboxParts {
   readonly images: ClusterImages;
   readonly leaver: Leaver;
   readonly logs: Logs;
+  readonly pins: PinClient;
   readonly progress: ProgressBoard;
   readonly watches: WatchClient;
   readonly watchServer: WatchServer;
@@ -43,7 +45,7 @@ export interface InboxParts {
 
 type ToLeader = Extract<
   WorkMessage,
-  { type: 'sessionOpen' | 'keepalive' | 'decline' | 'results' | 'checkpoint' }
+  { type: 'sessionOpen' | 'keepalive' | 'decline' | 'results' | 'checkpoint' | 'pin' }
 >;
 
 export class Inbox {
@@ -115,7 +117,11 @@ export class Inbox {
       case 'decline':
       case 'results':
       case 'checkpoint':
+      case 'pin':
         this.#toLeader(from, message);
+        return;
+      case 'pinReply':
+        parts.pins.receive(message);
         return;
       case 'sessionReply':
       case 'keepaliveReply':

@@ -24,6 +24,7 @@ import type { Compressor } from '../ports/compressor.ts';
 import type { Disk } from '../ports/disk.ts';
 import type { Executor } from '../ports/executor.ts';
 import type { EnsureOff } from '../ports/fencing.ts';
+import type { EvaluateImageNames } from '../ports/image-names.ts';
 import type { Notifier, NotifyTarget } from '../ports/notifier.ts';
 import type { ImageEngine } from '../ports/image-engine.ts';
 import type { Observer } from '../ports/observer.ts';
@@ -58,6 +59,8 @@ export interface NodePorts {
   readonly nextTime?: typeof nextTime;
   /** Evaluates the expressions in cache keys. If it is undefined, the keys are used literally. */
   readonly evaluateCacheKeys?: EvaluateCacheKeys;
+  /** Evaluates the names of images. If it is undefined, modules with containers fail. */
+  readonly imageNames?: EvaluateImageNames;
   /** The fencing hook. If undefined, only an operator can confirm that a node is off. */
   readonly ensureOff?: EnsureOff;
   /**

@@ -187,6 +187,11 @@ export const runtimeMutants = [
     breaks: 'A node reports the same stall again and again.',
   },
   {
+    name: 'pin-ignored',
+    rule: 'claims: images',
+    breaks: 'Each execution uses the image that its own node has resolved.',
+  },
+  {
     name: 'no-repair',
     rule: 'claims: repair',
     breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',

@@ -45,6 +45,8 @@ import { Notifications } from './notifications/notifications.ts';
 import { DiskSpaceWatch } from './worker/disk-space-watch.ts';
 import { SuspendWatch } from './cluster/suspend-watch.ts';
 import { queryContext } from './client/views/query-context.ts';
+import { ClaimImages } from './pins/claim-images.ts';
+import { PinClient, type SessionTarget } from './pins/pin-client.ts';
 import { ProgressBoard } from './progress/board.ts';
 import { ProgressReporter } from './progress/reporter.ts';
 import { ReadFloor } from './client/read-floor.ts';
@@ -90,6 +92,7 @@ export class NodeRuntime {
   readonly housekeeper: Housekeeper;
   readonly logs: Logs;
   readonly notifications: Notifications;
+  readonly #pins: PinClient;
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
   #leaders: Leaders = [];
@@ -140,6 +143,7 @@ export class NodeRuntime {
     this.caches = new Caches(this.context, this.blobs, init.cacheQuotaBytes ?? CACHE_QUOTA_BYTES);
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
+    this.#pins = new PinClient(this.context, () => this.#sessionTarget());
     this.worker = this.#newWorker();
     this.notifications = new Notifications(this);
     this.#room = new DiskSpaceWatch(this.context, {
@@ -196,6 +200,7 @@ export class NodeRuntime {
       host: this.host,
       leaver: this.#leaver,
       logs: this.logs,
+      pins: this.#pins,
       progress: this.#progress,
       watches: this.watches,
       watchServer,
@@ -256,17 +261,17 @@ export class NodeRuntime {
     });
   }
 
+  #sessionTarget(): SessionTarget {
+    const finder = this.#finder;
+    return { cell: finder.cell, node: finder.target().node, session: this.worker.sessionId };
+  }
+
   #newWorker(): Worker {
     const finder = this.#finder;
-    const teller = new ProgressReporter(this.context, {
-      leader: () => ({
-        cell: finder.cell,
-        node: finder.target().node,
-        session: this.worker.sessionId,
-      }),
-    });
+    const teller = new ProgressReporter(this.context, { leader: () => this.#sessionTarget() });
+    const images = new ClaimImages(this.context, this.images, this.#pins);
     return new Worker(this.context, {
-      inputs: teller.around(new InputGate(this.context, this.blobs, this.caches)),
+      inputs: teller.around(new InputGate(this.context, this.blobs, this.caches, images)),
       requests: this.blobs.requests,
       receiveBytesPerSecond: () => this.blobs.receiveBytesPerSecond,
       lostBlobs: () => this.blobs.losses,

@@ -390,6 +390,12 @@ export const commands: Command[] = [
   },
   { type: 'forgetFiles', now: 3, row: 'r', place: '0123abcd', digests: ['0123456789abcdef'] },
   { type: 'watcher', now: 3, name: 'scans', row: 'r', node: 'n', problem: 'gone', write: 'w' },
+  {
+    type: 'pin',
+    now: 3,
+    run: 5,
+    images: [{ name: 'docker.io/library/node:22', arch: 'x64', id: 'sha256:0123' }],
+  },
   { type: 'waits', now: 3, runs: [5, 9] },
   {
     type: 'answer',
@@ -442,6 +448,20 @@ export const workMessages: WorkMessage[] = [
     hint: nobody,
     level: 0,
     version: '',
+  },
+  {
+    type: 'pin',
+    id: 7,
+    cell,
+    session: 3,
+    fence: 4096,
+    images: [{ name: 'docker.io/library/node:22', arch: 'x64', id: 'sha256:0123' }],
+  },
+  {
+    type: 'pinReply',
+    id: 7,
+    verdict: 'reusable',
+    images: [{ name: 'docker.io/library/node:22', arch: 'x64', id: 'sha256:0123' }],
   },
   {
     type: 'progress',

@@ -15,6 +15,7 @@ import { encodeSpec } from '../../src/protocol/spec-codec.ts';
 import type { Caches } from '../../src/runtime/caches/caches.ts';
 import type { Blobs, FetchDone } from '../../src/runtime/blobs/blobs.ts';
 import type { CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
+import type { ClaimImages } from '../../src/runtime/pins/claim-images.ts';
 import { InputGate } from '../../src/runtime/worker/input-gate.ts';
 import { Backoff } from '../../src/runtime/worker/backoff.ts';
 import { Worker } from '../../src/runtime/worker/worker.ts';
@@ -104,6 +105,7 @@ class Fixture {
           fetch: (_cid: Cid, done: FetchDone) => (this.fetched.push(done), () => undefined),
         } as Partial<Blobs> as Blobs,
         {} as Caches,
+        {} as ClaimImages,
       ),
       requests: { ask: (request) => (this.asked.push(request), () => undefined) },
       lostBlobs: () => 0,

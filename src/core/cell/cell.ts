@@ -6,6 +6,7 @@
 import { assert, unreachable } from '../lib/assert.ts';
 import type { CellId, LogIndex } from '../lib/ids.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';
+import { pin } from './images/pins.ts';
 import { importChunk } from './merge/import.ts';
 import { alert } from './notifications/causes.ts';
 import { notified } from './notifications/outbox.ts';
@@ -249,6 +250,8 @@ function applyFounded(
       return advanceWaits(state, command);
     case 'answer':
       return answer(state, command);
+    case 'pin':
+      return pin(state, command);
     default:
       return unreachable(command);
   }

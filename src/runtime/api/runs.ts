@@ -231,6 +231,12 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
 export interface RunView extends RunSummary {
   /** The original text of numeric parameters that JavaScript prints differently, such as 3.10. */
   readonly spelledParams?: Readonly<Record<string, string>>;
+  /** The container images that the run has pinned so far, for each CPU architecture. */
+  readonly images?: ReadonlyArray<{
+    readonly name: string;
+    readonly arch: string;
+    readonly id: string;
+  }>;
   readonly policy: RunPolicy;
   readonly params: Readonly<Record<string, Json>>;
   readonly moduleList: readonly ModuleView[];

@@ -22,6 +22,7 @@ import type { NodeContext } from '../context.ts';
 import { LeaderSessions, type SoftSession } from './leader-sessions.ts';
 import { PROBLEMS_SENT_MAX } from '../../records/automation/notifications.ts';
 import { deliveryProblems } from '../notifications/views.ts';
+import { answerPinRequest } from '../pins/answer.ts';
 import { Planning } from './planning.ts';
 import { attributeExhaustion } from './exhausted.ts';
 import { belongsToAnotherNode, reconcile, waitingForCopies } from './reconcile.ts';
@@ -303,6 +304,9 @@ export class Leader {
         return;
       case 'decline':
         this.#declined(from, message);
+        return;
+      case 'pin':
+        answerPinRequest(this.#context, this.#replica, from, message);
         return;
       case 'checkpoint':
         if (!belongsToAnotherNode(this.#state, from, message.claim))

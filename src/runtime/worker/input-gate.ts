@@ -1,8 +1,9 @@
 /**
- * Starts a module once its input files and any code bundle are on this node. Fetching them is part
+ * Starts a module once its input files, code bundle and images are on this node. Fetching them is part
  * of the execution: it occupies the module's slots, counts toward its timeout, and stops if the
  * module is cancelled.
  */
+import { usesImages } from '../../core/cell/images/pins.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { BlobFile, FilesRef, FileTree, Outcome } from '../../core/cell/spec/types.ts';
@@ -19,6 +20,7 @@ import { readFiles } from '../blobs/read-tree.ts';
 import type { Caches } from '../caches/caches.ts';
 import { restoreCaches, type RestoredCaches } from '../caches/module-caches.ts';
 import { attempt, run, wait, type Flow } from '../flow.ts';
+import type { ClaimImages, NoImages } from '../pins/claim-images.ts';
 import {
   codeBlobOf,
   inputsFrom,
@@ -70,13 +72,15 @@ export class InputGate {
   readonly #context: NodeContext;
   readonly #blobs: Blobs;
   readonly #caches: Caches;
+  readonly #images: ClaimImages;
   readonly #recent: RecentTrees;
   readonly #gathering = new Map<Fence, Gathering>();
 
-  constructor(context: NodeContext, blobs: Blobs, caches: Caches) {
+  constructor(context: NodeContext, blobs: Blobs, caches: Caches, images: ClaimImages) {
     this.#context = context;
     this.#blobs = blobs;
     this.#caches = caches;
+    this.#images = images;
     this.#recent = new RecentTrees(context, blobs);
   }
 
@@ -108,7 +112,7 @@ export class InputGate {
     const { inputs } = filesOf(execution.spec);
     const { caches } = execution.spec;
     const isReady = inputs.length === 0 && refs.length === 0 && checkpoint === null;
-    if (isReady && code === undefined && caches === undefined)
+    if (isReady && code === undefined && caches === undefined && !usesImages(execution.spec))
       return this.#execute(execution, told, 0);
     const gathering: Gathering = {
       execution,
@@ -129,7 +133,7 @@ export class InputGate {
         this.#fail(gathering, {
           error: new SkeinError(
             'MODULE_TIMEOUT',
-            `its inputs could not be fetched within its timeout of ${timeoutMs / 1000} s`,
+            `its ${usesImages(execution.spec) ? 'images and ' : ''}inputs could not be fetched within its timeout of ${timeoutMs / 1000} s`,
           ),
         }),
       );
@@ -167,11 +171,11 @@ export class InputGate {
   }
 
   /**
-   * Fetches an execution's files and then starts it. The flow is abandoned if the execution ends
-   * first.
+   * Fetches an execution's code and file lists, and continues with `#prepare`. The flow is abandoned
+   * if the execution ends first.
    */
   *#gather(gathering: Gathering): Flow {
-    const { execution, code, given, refs, told } = gathering;
+    const { execution, code, given, refs } = gathering;
     const { inputs } = filesOf(execution.spec);
     if (given.inputs.length !== inputs.length) {
       yield* this.#nextTurn();
@@ -198,6 +202,33 @@ export class InputGate {
       );
       return this.#fail(gathering, { error });
     }
+    const { spec, item: own } = execution;
+    const listedExecution: Execution = {
+      ...execution,
+      inputs: inputsFrom(spec, given, lists),
+      ...(own === undefined || file === null ? {} : { item: { ...own, file } }),
+    };
+    yield* this.#prepare(gathering, listedExecution, lists, file);
+  }
+
+  /**
+   * Fetches the images, the content of the listed files, the checkpoint and the caches, and starts
+   * the execution.
+   * @param file The file of a `foreach` item, if any.
+   */
+  *#prepare(
+    gathering: Gathering,
+    execution: Execution,
+    lists: readonly FileTree[],
+    file: BlobFile | null,
+  ): Flow {
+    const { told } = gathering;
+    const { spec } = execution;
+    // The images are pinned before the files are fetched, because a reusable result needs no files.
+    const pinned = usesImages(spec)
+      ? yield* this.#images.pin(execution, (withdraw) => void (gathering.giveUp = withdraw))
+      : undefined;
+    if (pinned?.type === 'ended') return this.#endUnstarted(gathering, pinned);
     const unchecked = lists.filter((list) => !this.#recent.isChecked(list, execution.runId));
     const endCheck = this.#recent.beginCheck(unchecked, execution.runId);
     const files = [...unchecked.flatMap((list) => list.files), ...(file === null ? [] : [file])];
@@ -205,13 +236,13 @@ export class InputGate {
     if (missing !== undefined) return this.#fail(gathering, missing);
     endCheck();
     const checkpoint = yield* this.#fetchCheckpoint(gathering);
-    const { spec, item: own } = execution;
+    const local = pinned && (yield* this.#images.fetch(pinned));
+    if (local?.type === 'ended') return this.#endUnstarted(gathering, local);
     const complete: Execution = {
       ...execution,
-      inputs: inputsFrom(spec, given, lists),
       checkpoint: checkpoint.files,
       checkpointFolders: checkpoint.folders,
-      ...(own === undefined || file === null ? {} : { item: { ...own, file } }),
+      ...(local && { images: local.references }),
     };
     const taken = yield* this.#takeCaches(gathering, complete);
     if (taken instanceof Error) return this.#fail(gathering, { error: taken });
@@ -219,13 +250,12 @@ export class InputGate {
     this.#end(gathering);
     const timeoutMs = this.#timeLeft(gathering);
     const ready = { ...complete, caches: taken.caches, spec: { ...spec, timeoutMs } };
-    this.#execute(
-      ready,
-      taken.caches.length === 0
-        ? told
-        : { ...told, done: (outcome) => told.done(withRemarks(outcome, taken.statusLines())) },
-      this.#context.now() - gathering.startedAt,
-    );
+    const done = (outcome: Outcome): void =>
+      told.done({
+        ...(taken.caches.length === 0 ? outcome : withRemarks(outcome, taken.statusLines())),
+        ...(pinned && outcome.ok && { images: pinned.images }),
+      });
+    this.#execute(ready, { ...told, done }, this.#context.now() - gathering.startedAt);
   }
 
   /** Fetches the execution's caches. Returns an error if a cache key cannot be evaluated. */
@@ -340,8 +370,6 @@ export class InputGate {
   }
 
   #fail(gathering: Gathering, { error: cause, cid }: Failure): void {
-    if (!this.#lives(gathering)) return;
-    this.#end(gathering);
     const code = codeOf(cause);
     const what =
       cid !== undefined && cid === gathering.code?.cid
@@ -351,17 +379,24 @@ export class InputGate {
       code === 'MODULE_INPUT' || code === 'INPUT_MISSING'
         ? `${what} could not be fetched: ${cause.message}`
         : cause.message;
+    this.#endUnstarted(gathering, { error: { code, message } });
+  }
+
+  #endUnstarted(gathering: Gathering, { error, images }: Omit<NoImages, 'type'>): void {
+    if (!this.#lives(gathering)) return;
+    this.#end(gathering);
     const durationMs = Math.round(this.#context.now() - gathering.startedAt);
     const { execution, given } = gathering;
     const outcome: Outcome = {
       ok: false,
       values: {},
-      error: { code, message },
+      error,
       exitCode: null,
       tail: '',
       startedAt: gathering.startedWall,
       durationMs,
       ...beginningOf(durationMs, durationMs),
+      ...(images && { images }),
     };
     // Add the `foreach` item's name to the error only if the item is a value. If the item is a
     // file, its name is in a file list that may not have been fetched.

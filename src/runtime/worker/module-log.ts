@@ -3,6 +3,7 @@
  * `MODULES_LOGGED_PER_SECOND_MAX`, modules are only counted, so that logging does not limit
  * throughput.
  */
+import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { NodeContext } from '../context.ts';
@@ -110,6 +111,6 @@ export class ModuleLog {
 }
 
 function resultOf({ ok, error }: Outcome): Result {
-  if (ok) return 'succeeded';
+  if (ok || error?.code === REUSE_REQUESTED) return 'succeeded';
   return STOPS.has(error?.code ?? '') ? 'stopped' : 'failed';
 }

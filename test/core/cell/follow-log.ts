@@ -148,6 +148,7 @@ function compare(
     case 'fire':
     case 'forgetFiles':
     case 'watcher':
+    case 'pin':
     case 'put':
     case 'delete':
   }

@@ -19,6 +19,8 @@ import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
+/** `sha256:` and the 12 digits that container engines show. */
+const SHORT_IMAGE_ID_LENGTH = 19;
 
 export interface ViewFlags extends EndpointFlags {
   readonly output: Format;
@@ -44,6 +46,14 @@ function startLines(run: RunJson, wide: boolean): string[] {
     ...(params.length === 0 ? [] : ['parameters:']),
     ...params.map((name) => `  ${oneLine(name)}: ${shortLine(paramText(given, name), width)}`),
   ];
+}
+
+/** Lists the images that the run has pinned. Only `-o wide` shows their full IDs. */
+function imageLines({ images = [] }: RunJson, wide: boolean): string[] {
+  const lines = images.map(({ name, arch, id }) =>
+    oneLine(`${name} (${arch}): ${wide ? id : id.slice(0, SHORT_IMAGE_ID_LENGTH)}`),
+  );
+  return lines.length === 0 ? [] : ['images:', ...lines.map((line) => `  ${line}`)];
 }
 
 export async function viewPipeline(io: CliIo, run: string, flags: ViewFlags): Promise<ExitCode> {
@@ -114,6 +124,7 @@ function describeRun(
     ...(policy === '' ? [] : [policy]),
     ...startLines(run, wide),
     ...(run.git === undefined ? [] : [gitLine(run.git)]),
+    ...imageLines(run, wide),
   ].join('\n');
   const blocks = [
     head,

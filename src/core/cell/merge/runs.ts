@@ -6,6 +6,7 @@ import { cancelledFor } from '../state/accessors.ts';
 import { forgetResultsOf } from '../rules/cache.ts';
 import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
 import { raiseFences } from './fences.ts';
+import { keepPinsOf, mergePins } from './images.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
 import { notifyRunEnded } from '../notifications/causes.ts';
 import { producersOf } from '../state/foreach.ts';
@@ -156,6 +157,7 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
     if (own.phase === 'queued') writable.phase = 'running';
   }
   failIfOverruled(state, own, other, events);
+  mergePins(state, own, other, events);
   if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
   const gaveWay = isCancelledAsDuplicate(state, other);
   const reason = gaveWay && isPreferred(state, own) ? undefined : cancelledFor(other);
@@ -189,6 +191,7 @@ function keepResults(
     for (const theirs of new Set([...producersOf(other, template), other.modules[template]!])) {
       const result = resultOf(theirs, sameInputs);
       const changed = result === undefined ? undefined : keepResult(state, own, result);
+      if (changed !== undefined) keepPinsOf(state, changed, other);
       if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
     }
     for (const [module, theirs] of pairs(own, other, template)) {

@@ -7,9 +7,11 @@
  * An execution that never read the parameters file or the pipeline file cannot depend on them. Its
  * key leaves them out, and begins with the digit of `Outcome.unread`. A lookup tries every digit.
  */
+import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ALL_UNREAD, cacheScope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/scope.ts';
+import { usesImages } from '../images/pins.ts';
 import type { Requirement } from '../spec/matching.ts';
 import type { Capabilities, ClaimItem, ModuleSpec, Outcome } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
@@ -100,15 +102,24 @@ function hashParts(state: CellState, hasher: Hasher, parts: readonly CachePart[]
 
 /**
  * Returns a module's cache keys on a platform, indexed by `Outcome.unread`. There are none while a
- * dependency is unfinished.
+ * dependency is unfinished, or while the images of a module with containers are unknown.
  * @param got The `secretsVersion` of an execution. The default is that of the current secrets.
  */
-function keysOn(state: CellState, module: ModuleRecord, platform: string, got?: string): string[] {
+function keysOn(
+  state: CellState,
+  module: ModuleRecord,
+  platform: string,
+  images: readonly ImagePin[] = [],
+  got?: string,
+): string[] {
   if (inputsHashOfModule(state, module) === '') return [];
+  if (images.length === 0 && usesImages(specOf(module))) return [];
   const hasher = hashParts(state, new Hasher().text(platform), itemParts(module));
   const { secrets } = specOf(module);
   if (secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))
     hasher.text(got ?? secretsVersion(state, secrets));
+  if (!mutant(state.hooks, 'cache-ignores-images'))
+    for (const { name, id } of images) hasher.text(name).text(id);
   const own = hasher.hex();
   return sharedOf(state, module).digests.map(
     (shared, unread) => `${unread}${new Hasher().text(shared).text(own).hex()}`,
@@ -121,13 +132,18 @@ export interface CacheHit {
   readonly key: string;
 }
 
-function hitsOn(state: CellState, module: ModuleRecord, platform: string): CacheHit[] {
+function hitsOn(
+  state: CellState,
+  module: ModuleRecord,
+  platform: string,
+  images?: readonly ImagePin[],
+): CacheHit[] {
   const found = (key: string): CacheHit[] => {
     const source = state.cache.get(key);
     return source === undefined ? [] : [{ source, key }];
   };
   if (state.level < ITEM_KEYS_LEVEL) return found(legacyKeyOn(state, module, platform));
-  const keys = keysOn(state, module, platform);
+  const keys = keysOn(state, module, platform, images);
   if (keys.length === 0) return [];
   // Nothing is known about what a legacy result read, so it continues under the widest key.
   const legacy = found(legacyKeyOn(state, module, platform))
@@ -152,9 +168,10 @@ export function cacheHits(
   state: CellState,
   module: ModuleRecord,
   { capabilities }: SessionRecord,
+  images?: readonly ImagePin[],
 ): CacheHit[] {
   if (state.cache.size === 0) return [];
-  return hitsOn(state, module, platformText(capabilities, module.requirement));
+  return hitsOn(state, module, platformText(capabilities, module.requirement), images);
 }
 
 /**
@@ -171,7 +188,7 @@ export function rememberResult(state: CellState, module: ModuleRecord, outcome: 
   const key =
     state.level < ITEM_KEYS_LEVEL
       ? legacyKeyOn(state, module, platform)
-      : (keysOn(state, module, platform, got)[unread & ALL_UNREAD] ?? '');
+      : (keysOn(state, module, platform, outcome.images, got)[unread & ALL_UNREAD] ?? '');
   if (key !== '') giveKey(state, module, key);
 }
 

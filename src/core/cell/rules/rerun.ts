@@ -6,6 +6,7 @@ import { storedLength } from '../state/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { inheritedPins, mixedUsers } from '../images/pins.ts';
 import { specOf } from '../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../state/conditions.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
@@ -79,7 +80,11 @@ export function* prepareRerun(
   const unknown = [...again].find((position) => before.modules[position] === undefined);
   if (unknown !== undefined)
     return { code: 'MODULE_NOT_FOUND', message: `run ${before.shortId} has no module ${unknown}` };
-  yield* takeOver(state, run, { before, again }, slice);
+  yield* takeOver(state, run, { before, again, mixed: mixedUsers(before) }, slice);
+  if (before.images.length > 0) {
+    const kept = run.modules.filter(({ phase }) => phase === 'succeeded');
+    run.images = inheritedPins(before, new Set(kept.map(({ template }) => template)));
+  }
   const isDone =
     run.flow !== null && before.phase === 'succeeded' && countOf(before, 'failed') === 0;
   if (countOf(run, 'succeeded') === run.modules.length || (isDone && again.size === 0))
@@ -123,6 +128,8 @@ interface Earlier {
    * succeeded.
    */
   readonly again: ReadonlySet<number>;
+  /** The positions of modules whose results may come from either of two images of one name. */
+  readonly mixed: ReadonlySet<number>;
 }
 
 /**
@@ -136,7 +143,7 @@ function* takeOver(
   earlier: Earlier,
   slice: Slice,
 ): Generator<undefined, void> {
-  const { before, again } = earlier;
+  const { before, again, mixed } = earlier;
   const taken = new Uint8Array(run.modules.length);
   const order = yield* orderInSlices(run.spec.modules, slice, run);
   for (const index of order) {
@@ -144,7 +151,10 @@ function* takeOver(
     const own = run.spec.modules[index]!;
     const { needs } = own;
     const standing =
-      !again.has(index) && needs.every((need) => taken[need] === 1) && holdsAgain(own, before);
+      !again.has(index) &&
+      (own.effectful || !mixed.has(index)) &&
+      needs.every((need) => taken[need] === 1) &&
+      holdsAgain(own, before);
     const items = standing ? takeItems(state, run, earlier, index) : 0;
     if (standing && isWhole(state, source, own) && items === 'all') {
       taken[index] = 1;

@@ -3,8 +3,10 @@
  * from a node that was unreachable is accepted where that is safe, since the work is done. The
  * rules follow the order of docs/internals/claims.md.
  */
+import type { ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { liveFences, specOf } from '../state/accessors.ts';
+import { foreignImage, isMixed, recordUse, REUSE_REQUESTED } from '../images/pins.ts';
+import { liveFences, sessionOf, specOf } from '../state/accessors.ts';
 import {
   declineClaim,
   failAttempt,
@@ -16,7 +18,7 @@ import {
 } from './attempts.ts';
 import { rememberResult } from './cache.ts';
 import { keepHolders, lacksCopies } from '../state/copies.ts';
-import { endModule, maybeEndRun } from './finish.ts';
+import { endModule, failRun, maybeEndRun } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { learnDuration } from '../state/duration-history.ts';
@@ -25,9 +27,17 @@ import { clip, dropClaim, editModule, keepPast, setOutcome } from '../state/muta
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import { isNeverRetried } from './retry.ts';
+import { takeForImages } from './reuse.ts';
 import { keepStoppedValues } from './stopped-values.ts';
 import { endingIsOver } from '../state/permits.ts';
-import { isFinal, moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
+import {
+  isFinal,
+  isRunFinal,
+  moduleAt,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
@@ -162,12 +172,21 @@ function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome):
 /**
  * Returns the outcome to record. A success is accepted while one of the module's inputs is still
  * being rebuilt. It becomes a failure if the rebuilt input has already been recorded and differs,
- * because dependants would see inconsistent data. An effectful module always keeps its result,
- * since its effects have happened.
+ * because dependants would see inconsistent data. The same holds for a success in another image
+ * than the run's. An effectful module always keeps its result, since its effects have happened.
  */
 function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem): KeptOutcome {
   const kept = keptOutcome(module, item.outcome);
-  if (!kept.outcome.ok || module.run.remade === 0 || specOf(module).effectful) return kept;
+  if (!kept.outcome.ok || specOf(module).effectful) return kept;
+  const foreign = foreignImage(state, module, item.outcome.images);
+  if (foreign !== undefined) {
+    const message = clip(
+      sentence('imageChanged', { image: foreign.name }),
+      ERROR_MESSAGE_LENGTH_MAX,
+    );
+    return { outcome: ownFailure('INPUT_MISSING', message), valuesBytes: 0 };
+  }
+  if (module.run.remade === 0) return kept;
   const current = inputsHashOfModule(state, module);
   if (current === '' || item.inputsHash === current) return kept;
   return {
@@ -196,6 +215,7 @@ function failed(
   events: CellEvent[],
 ): void {
   const code = kept.outcome.error?.code ?? '';
+  if (code === REUSE_REQUESTED) return reuseOrRequeue(state, module, item, events);
   if (requeueCodes.has(code)) {
     // MODULE_FENCED confirms that the node lost contact with the leader, so do not undo a node loss
     // that was already counted.
@@ -222,6 +242,21 @@ function failed(
   failAttempt(state, module, item.fence, kept.outcome, jitter, false, events, values);
 }
 
+/** Ends a claim that never started, because the leader found a result for the module's images. */
+function reuseOrRequeue(
+  state: CellState,
+  module: ModuleRecord,
+  { fence, inputsHash, outcome }: ResultItem,
+  events: CellEvent[],
+): void {
+  undoLoss(state, module);
+  editModule(state, module).countedFence = fence;
+  const session = module.nodeId === '' ? undefined : sessionOf(state, module.nodeId);
+  const isCurrent = session !== undefined && inputsHash === inputsHashOfModule(state, module);
+  if (!isCurrent || !takeForImages(state, module, session, outcome.images ?? [], events))
+    requeueClaim(state, module, sentence('released'), events);
+}
+
 /**
  * Handles a result from an execution that was presumed lost. It is accepted only if it succeeded,
  * used the current inputs, and the module is not effectful. The newer claim is then cancelled.
@@ -237,6 +272,7 @@ function underEarlierFence(
   if (claim !== undefined && !item.outcome.ok) keepLateLog(state, module, item.fence, item.outcome);
   if (claim === undefined || !item.outcome.ok || once) return 'stale';
   if (item.inputsHash !== inputsHashOfModule(state, module)) return 'stale';
+  if (foreignImage(state, module, item.outcome.images) !== undefined) return 'stale';
   const kept = keptOutcome(module, item.outcome);
   if (!kept.outcome.ok) return 'stale';
   if (lacksCopies(state, module, item)) return 'needCopies';
@@ -271,8 +307,24 @@ function succeed(
   editModule(state, module).acceptedFence = item.fence;
   const { spec } = module.run;
   learnDuration(state, spec.name, specOf(module).name, kept.outcome.durationMs);
+  recordUse(state, module, item.outcome.images);
   rememberResult(state, module, item.outcome);
   const remark = clip(item.outcome.remark ?? '', ERROR_MESSAGE_LENGTH_MAX);
   endModule(state, module, 'succeeded', remark, events);
+  if (item.outcome.images !== undefined)
+    failIfMixed(state, module.run, item.outcome.images, events);
   maybeEndRun(state, module.run, events);
+}
+
+/** Fails a live run that has results from two different images for one of these names. */
+export function failIfMixed(
+  state: CellState,
+  run: RunRecord,
+  images: readonly ImagePin[],
+  events: CellEvent[],
+): void {
+  if (isRunFinal(run.phase) || (run.flow?.ending ?? null) !== null) return;
+  const mixed = images.find((image) => isMixed(run, image));
+  if (mixed === undefined || mutant(state.hooks, 'mixed-images-merged')) return;
+  failRun(state, run, sentence('imagesDiffer', { image: mixed.name }), events);
 }

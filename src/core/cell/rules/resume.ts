@@ -3,9 +3,11 @@
  * the modules whose definitions are unchanged. Their inputs are compared here once they are ready,
  * because a dependency that runs again may or may not produce the same outputs.
  */
+import type { ImagePin } from '../../../records/image-pin.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
+import { imagesUsedBy, isMixed, isSameName, usesImages } from '../images/pins.ts';
 import { contentText } from '../spec/files.ts';
 import type { ForeachSource } from '../spec/foreach-spec.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
@@ -37,8 +39,15 @@ function entryOf({ run, template }: ModuleRecord): ResumedModule | undefined {
   return entries.get(template);
 }
 
-/** @param module A ready module or item. */
-export function earlierResult(state: CellState, module: ModuleRecord): EarlierResult {
+/**
+ * @param module A ready module or item, or a claimed one that has not started.
+ * @param images The module's images, once they are known.
+ */
+export function earlierResult(
+  state: CellState,
+  module: ModuleRecord,
+  images?: readonly ImagePin[],
+): EarlierResult {
   const entry = entryOf(module);
   // A later generation exists because the files of the previous result were lost.
   if (entry === undefined || module.generation > 1) return undefined;
@@ -67,7 +76,19 @@ export function earlierResult(state: CellState, module: ModuleRecord): EarlierRe
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
   if (specOf(module).wait !== undefined)
     return isWhole && isSameWork && hasOnlyReusedNeeds(module, before) ? source : undefined;
-  return isWhole && (entry.forced || isSameWork) ? source : 'unusable';
+  if (!isWhole || !(entry.forced || isSameWork)) return 'unusable';
+  // A new image is no reason to repeat an effect, or to overrule the user.
+  if (entry.forced || specOf(module).effectful || !usesImages(specOf(module))) return source;
+  return images !== undefined && hadImages(source, images) ? source : undefined;
+}
+
+/** Whether a succeeded module is known to have run in exactly these images. */
+function hadImages({ run, template }: ModuleRecord, images: readonly ImagePin[]): boolean {
+  const used = imagesUsedBy(run, template);
+  return images.every(
+    (image) =>
+      !isMixed(run, image) && used.some((one) => isSameName(one, image) && one.id === image.id),
+  );
 }
 
 function hasOnlyReusedNeeds(module: ModuleRecord, before: RunRecord): boolean {

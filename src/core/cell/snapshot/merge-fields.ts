@@ -6,6 +6,7 @@ import { encodeOutcome, readOutcome } from '../spec/outcome-encoding.ts';
 import { textsOf } from '../spec/record-encoding.ts';
 import type { ForeignResult, RunRecord, Writable } from '../state/state.ts';
 import { readTable, encodeTable } from '../tables/snapshot.ts';
+import { encodePins, readPins } from '../images/encoding.ts';
 import { resultKey } from '../rules/foreign-results.ts';
 
 /**
@@ -13,11 +14,12 @@ import { resultKey } from '../rules/foreign-results.ts';
  * @returns undefined if all of them have their defaults, as in most runs.
  */
 export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
-  const { legacyKeyPrefix, turn, pauses, deferred, startedBy } = run;
+  const { legacyKeyPrefix, turn, pauses, deferred, startedBy, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
-  if (isPlain && startedBy === '') return undefined;
+  if (isPlain && startedBy === '' && images.length === 0) return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
   const fields = [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
+  if (images.length > 0) return [...fields, startedBy, encodePins(run)];
   return startedBy === '' ? fields : [...fields, startedBy];
 }
 
@@ -37,6 +39,7 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
   run.pauses = pauses === null ? null : readTable('pauses', pauses);
   const results = reader.list().map((item) => readResult(run, new EncodedReader(item, 'result')));
   if (reader.remaining > 0) run.startedBy = reader.text();
+  if (reader.remaining > 0) run.images = readPins(run, reader.list());
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
 }

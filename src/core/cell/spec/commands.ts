@@ -15,6 +15,7 @@ import {
   triggerWriteFields,
 } from '../../../records/automation/trigger.ts';
 import type { Capabilities } from '../../../records/capabilities.ts';
+import { imagePins } from '../../../records/image-pin.ts';
 import {
   added,
   choice,
@@ -367,5 +368,7 @@ export function commandShape(parts: CommandParts) {
     waits: struct({ now: time, runs: values(run, ITEMS_PER_ENTRY_MAX) }),
     /** Approves or rejects a module, or sends an event to a run. */
     answer: struct({ now: time, run, ...answerFields, write }),
+    /** Binds image names to images for the rest of a run. The first pin of a name wins. */
+    pin: struct({ now: time, run, images: imagePins }),
   });
 }

@@ -35,6 +35,21 @@ export const cellMutants = [
     breaks: 'An approval still counts after its inputs were rebuilt.',
   },
   {
+    name: 'cache-ignores-images',
+    rule: 'claims: images',
+    breaks: 'A cached result is reused after the tag of its image has moved.',
+  },
+  {
+    name: 'foreign-image-accepted',
+    rule: 'claims: images',
+    breaks: 'A result counts although it was made with an image that the run has not pinned.',
+  },
+  {
+    name: 'mixed-images-merged',
+    rule: 'claims: images',
+    breaks: 'A run continues after a merge with results from two images of one name.',
+  },
+  {
     name: 'missing-secret-accepted',
     rule: 'secrets',
     breaks: 'A run is accepted although a secret that it names does not exist.',

@@ -1,4 +1,5 @@
 /** The spec of a run and the results of its executions. Import them through `types.ts`. */
+import type { ImagePin } from '../../../records/image-pin.ts';
 import type { Json } from '../../../records/json.ts';
 import type { ModuleSpec } from '../../../records/module.ts';
 import type { RunRest } from '../../../records/run.ts';
@@ -221,6 +222,8 @@ export interface Outcome {
   readonly unread?: number;
   /** Identifies the versions of the secrets that the execution got, for its cache key. */
   readonly secretsVersion?: string;
+  /** The images that the execution used, ordered by name. The run's record keeps them. */
+  readonly images?: readonly ImagePin[];
 }
 
 /** The peak and the reserved memory of an execution, in bytes. Either both are set or neither. */

@@ -150,6 +150,10 @@ export const reasons = {
   approvedElsewhere: {
     stored: 'OUTPUT_LOST: {module} was approved for a result of {input} that a merge has discarded',
   },
+  imagesDiffer: {
+    stored:
+      'IMAGE_CONFLICT: {image} changed during a partition, and the two sides used different images',
+  },
   lostAfterApproval: {
     stored: 'OUTPUT_LOST: {loss}, and rebuilt outputs would bypass the approval {module}',
   },
@@ -192,6 +196,7 @@ export const errors = {
     stored: 'no result after its timeout of {timeoutMs} ms',
     shown: 'no result arrived within the timeout of {timeoutMs} ms',
   },
+  imageChanged: { stored: 'it ran in another image than the one that the run uses for {image}' },
   inputsChanged: {
     stored: 'what it takes was made again while it was executed, and is not the same',
     shown: 'its inputs were rebuilt while it was running, and have changed',

@@ -4,6 +4,7 @@
  * sessions are changed through `mutate.ts`, which marks the runs that the next snapshot must encode
  * again.
  */
+import type { ImagePin } from '../../../records/image-pin.ts';
 import { assert } from '../../lib/assert.ts';
 import type {
   CellId,
@@ -307,6 +308,12 @@ export interface ForeignResult extends Pick<
   readonly sameInputs: boolean;
 }
 
+/** An image that a run has pinned (`images/pins.ts`). */
+export interface PinnedImage extends ImagePin {
+  /** The positions in the spec of the modules that have a successful result from this image. */
+  readonly users: Set<number>;
+}
+
 /** The state of one run, live or finished. */
 export interface RunRecord {
   readonly number: RunNumber;
@@ -363,6 +370,11 @@ export interface RunRecord {
   readonly legacyKeyPrefix: RunId | '';
   /** The name of the actor who submitted the run, or '' if it is unknown. */
   readonly startedBy: string;
+  /**
+   * The container images that the run has resolved. A name occurs twice for one architecture only
+   * if both sides of a partition have results from different images; the first is in effect.
+   */
+  readonly images: readonly PinnedImage[];
   /**
    * The runs of a concurrency group are ordered by this value, then by run number. It is 0 unless a
    * merge has reordered the group.

@@ -4,6 +4,7 @@
  */
 import { isCached, platformText, unreadOfKey } from '../../cell/rules/cache.ts';
 import { ALL_UNREAD, ITEM_KEYS_LEVEL } from '../../cell/cache/scope.ts';
+import { imagesUsedBy, pinOf, usesImages } from '../../cell/images/pins.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
 import { itemParts, sharedParts, type CachePart } from '../../cell/cache/parts.ts';
@@ -201,6 +202,7 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   const changes = [
     ...described(counting.length > 0 || isExact ? counting : all, gitNote(run, module.run)),
     ...platformChange(state, module, earlier),
+    ...imageChanges(module, earlier),
   ];
   if (changes.length > 0) {
     const count = changes.length === 1 ? '1 change' : `${changes.length} changes`;
@@ -209,6 +211,8 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   }
   if (module.startedAt !== 0 && earlier.finishedAt > module.startedAt)
     return verdict('first', `not cached: run ${run.shortId} had not finished the same work`, run);
+  if (module.phase !== 'succeeded' && usesImages(specOf(module)))
+    return verdict('unknown', `only its images can have changed since run ${run.shortId}`, run);
   if (module.phase === 'ready' && earlier.cacheKey !== '')
     return verdict('unknown', `nothing has changed since run ${run.shortId}`, run);
   const { secrets } = specOf(module);
@@ -308,6 +312,13 @@ function described(found: readonly Difference[], commandNote: string): CacheChan
       return { kind, name, text, ...(isTree && { trees: [earlier, files] as const }) };
     });
   return found.some(isCommand) ? [command, ...others] : others;
+}
+
+/** Compares the images of the earlier result with those that this run has pinned so far. */
+function imageChanges(module: ModuleRecord, earlier: ModuleRecord): CacheChange[] {
+  return imagesUsedBy(earlier.run, earlier.template)
+    .filter((image) => (pinOf(module.run, image) ?? image).id !== image.id)
+    .map(({ name }) => ({ kind: 'setting', name: 'container', text: `image ${name} changed` }));
 }
 
 /** Compares the nodes' current platforms. A node that has left cannot be compared. */

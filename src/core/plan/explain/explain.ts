@@ -3,6 +3,7 @@
  * can or cannot take it. This code is pure. The caller supplies the time and any session state that
  * is not in the log.
  */
+import { usesImages } from '../../cell/images/pins.ts';
 import { moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
@@ -337,8 +338,9 @@ export class Explainer {
  * Returns the status text for a module that is still fetching. Its caches, if any, are looked up
  * and fetched after its inputs.
  */
-function fetchedText({ caches }: ModuleSpec): string {
-  return caches === undefined ? 'fetching inputs' : 'fetching inputs and caches';
+function fetchedText(spec: ModuleSpec): string {
+  const images = usesImages(spec) ? ['images'] : [];
+  return `fetching ${formatList([...images, 'inputs', ...(spec.caches ? ['caches'] : [])])}`;
 }
 
 /**

@@ -15,29 +15,41 @@ import { withoutSecretVariables } from '../../../pipeline/expressions/secret-ref
 
 export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
   return (execution) => {
-    const { env, spec, params, runId, runName, item } = execution;
+    const { spec } = execution;
     if (spec.caches === undefined) return [];
     const written = spec.caches.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
-    // Cache keys may refer to environment variables, so they are evaluated in the same call as
-    // `env`. Each key gets a placeholder name that no real variable can have.
     const named = written.flatMap((keys, cache) =>
       keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
     );
-    const texts = evaluate(
-      { ...withoutSecretVariables({ ...env, ...spec.env }), ...Object.fromEntries(named) },
-      {
-        params,
-        needs: needsOf(execution),
-        run: { id: runId, name: runName },
-        ...(execution.trigger && { trigger: execution.trigger }),
-        ...(item === undefined ? {} : { item: itemOf(item, spec) }),
-        hashFiles: (patterns) => hashFiles(execution, patterns),
-      },
-    );
+    const texts = evaluateTemplates(evaluate, execution, named);
     return written.map((keys, cache) =>
       keys.map((_text, at) => checkedKey(texts[nameOf(cache, at)]!)),
     );
   };
+}
+
+/**
+ * Evaluates templates before an execution starts. They may refer to environment variables, so they
+ * are evaluated in the same call as `env`.
+ * @param named Each template under a name that no real variable can have.
+ */
+export function evaluateTemplates(
+  evaluate: EvaluateEnv,
+  execution: Execution,
+  named: ReadonlyArray<readonly [string, string]>,
+): ReturnType<EvaluateEnv> {
+  const { env, spec, params, runId, runName, item } = execution;
+  return evaluate(
+    { ...withoutSecretVariables({ ...env, ...spec.env }), ...Object.fromEntries(named) },
+    {
+      params,
+      needs: needsOf(execution),
+      run: { id: runId, name: runName },
+      ...(execution.trigger && { trigger: execution.trigger }),
+      ...(item === undefined ? {} : { item: itemOf(item, spec) }),
+      hashFiles: (patterns) => hashFiles(execution, patterns),
+    },
+  );
 }
 
 /**

@@ -202,6 +202,10 @@ export const runViewSchema = z
       .record(z.string(), z.string())
       .exactOptional()
       .meta({ description: 'The original text of numeric parameters such as 3.10' }),
+    images: z
+      .array(z.strictObject({ name: z.string(), arch: z.string(), id: z.string() }))
+      .exactOptional()
+      .meta({ description: 'The container images that the run has pinned, by CPU architecture' }),
     moduleList: z.array(moduleView),
   })
   .meta({ id: 'Run' });
@@ -388,6 +392,7 @@ export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
     policy: run.policy,
     params: run.params,
     ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
+    ...(run.images && { images: run.images.map((image) => ({ ...image })) }),
     moduleList: new MappedList(run.moduleList, presentModule),
   };
 }

@@ -179,12 +179,14 @@ export function* runViewInSlices(
     yield undefined;
   }
   const { params, origin } = seen.spec;
+  const images = seen.images.map(({ name, arch, id }) => ({ name, arch, id }));
   const spelledParams = origin?.written ?? {};
   return {
     ...summary,
     policy: runPolicy(seen.spec),
     params,
     ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
+    ...(images.length > 0 && { images }),
     moduleList,
   };
 }

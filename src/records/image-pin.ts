@@ -1,0 +1,24 @@
+/** The container images that a run has resolved. See docs/internals/claims.md. */
+import { list, struct, text, type Infer } from './shape.ts';
+
+/**
+ * The different images that one run may use. An image counts once for each CPU architecture.
+ * @limit pipeline
+ */
+export const IMAGES_PER_RUN_MAX = 1000;
+/** The length of an image's full name, with its registry and its tag or digest. */
+export const PINNED_NAME_LENGTH_MAX = 1024;
+
+const imagePin = struct({
+  /** The full name, so that `node:22` and `docker.io/library/node:22` are one image. */
+  name: text(PINNED_NAME_LENGTH_MAX),
+  /** The CPU architecture of the nodes to which the pin applies. */
+  arch: text(200),
+  /** The image's ID (`ports/images.ts`). In messages, '' means that it is not known yet. */
+  id: text(200),
+});
+
+export const imagePins = list(imagePin, IMAGES_PER_RUN_MAX);
+
+/** Binds an image name to one image for the rest of a run. */
+export type ImagePin = Infer<typeof imagePin>;

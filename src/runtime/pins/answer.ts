@@ -1,0 +1,53 @@
+/** Answers workers' requests for the images of a claim, and proposes the pins that are missing. */
+import { pinOf } from '../../core/cell/images/pins.ts';
+import { hasReusableResult } from '../../core/cell/rules/reuse.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import type { WorkMessage } from '../../protocol/messages.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+
+type Request = Extract<WorkMessage, { type: 'pin' }>;
+type Answer = Pick<Extract<WorkMessage, { type: 'pinReply' }>, 'verdict' | 'images'>;
+
+/**
+ * Handles a `pin` message. The answer has only committed pins, so it holds under every later leader.
+ * The worker repeats a request that gets no answer.
+ */
+export function answerPinRequest(
+  context: NodeContext,
+  replica: Replica,
+  from: NodeId,
+  request: Request,
+): void {
+  const reply = (answer: Answer): void =>
+    void context.sendWork(from, { type: 'pinReply', id: request.id, ...answer });
+  const attempt = (mayPropose: boolean): void => {
+    const session = replica.state.sessions.get(request.session);
+    if (session?.nodeId !== from) return;
+    const module = session.claims.get(request.fence);
+    if (module === undefined) return reply({ verdict: 'ended', images: [] });
+    const { run } = module;
+    const offered = request.images.filter(
+      (image) => image.id !== '' && pinOf(run, image) === undefined,
+    );
+    if (offered.length > 0 && mayPropose)
+      return void replica.propose(
+        { type: 'pin', now: replica.stamp(), run: run.number, images: offered },
+        (answer) => {
+          if (answer?.reply.type === 'ok') attempt(false);
+          else if (answer?.reply.type === 'error' && answer.reply.code === 'LIMIT_EXCEEDED')
+            reply({ verdict: 'full', images: [] });
+        },
+      );
+    if (offered.length > 0) return;
+    const images = mutant(context.init, 'pin-ignored')
+      ? request.images
+      : request.images.map((image) => ({ ...image, id: pinOf(run, image)?.id ?? '' }));
+    const isReusable =
+      images.every(({ id }) => id !== '') &&
+      hasReusableResult(replica.state, module, session, images);
+    reply({ verdict: isReusable ? 'reusable' : 'run', images });
+  };
+  attempt(true);
+}
