@@ -56,6 +56,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   '--rootfs': 'it would replace the image',
   '--log-driver': 'the engine would keep a copy of the output in which secrets are not masked',
   '--entrypoint': 'write the command in `run`',
+  '--gpus': 'use `requires: { gpu: COUNT }`, so that no two modules get the same device',
   '--workdir': 'use `working-directory`',
 };
 

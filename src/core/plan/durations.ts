@@ -12,7 +12,18 @@ import { runToCompletion, type Slice } from '../lib/slice.ts';
 /** Assumed duration of a module when no module of its run has a known duration. */
 export const UNKNOWN_DURATION_MS = 1_000;
 
-export type Graph = readonly Pick<ModuleSpec, 'needs' | 'durationMs'>[];
+/** The time to start and remove one container, which a declared or learned duration includes. */
+const CONTAINER_START_MS = 1_000;
+
+type Containers = Pick<ModuleSpec, 'container' | 'serviceContainers'>;
+
+export type Graph = readonly (Pick<ModuleSpec, 'needs' | 'durationMs'> & Containers)[];
+
+/** Returns the estimate for a module whose duration is not known. */
+export function assumedDurationMs(module: Containers, averageMs = UNKNOWN_DURATION_MS): number {
+  const containers = (module.container ? 1 : 0) + (module.serviceContainers?.length ?? 0);
+  return averageMs + containers * CONTAINER_START_MS;
+}
 
 /** Number of modules processed between checks of the slice budget. */
 const CHUNK = 1_000;
@@ -80,7 +91,7 @@ function* durationsInSlices(
   if (known < modules.length) {
     for (let i = 0; i < modules.length; i++) {
       if (i % CHUNK === 0 && slice.spent(Math.min(CHUNK, modules.length - i))) yield undefined;
-      if (durations[i] === -1) durations[i] = averageMs;
+      if (durations[i] === -1) durations[i] = assumedDurationMs(modules[i]!, averageMs);
     }
   }
   return { eachMs: durations, averageMs };

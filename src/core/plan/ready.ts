@@ -14,7 +14,8 @@ import { assert } from '../lib/assert.ts';
 import { Heap } from '../lib/heap.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
-import { knownDurationMs, UNKNOWN_DURATION_MS } from './durations.ts';
+import { specOf } from '../cell/state/accessors.ts';
+import { assumedDurationMs, knownDurationMs } from './durations.ts';
 import type { PendingResults } from './pending-results.ts';
 import { INPUTS_RECHECK_MS } from './limits.ts';
 import { plannedRun, Queues, shareOf, type Bucket, type PlannedRun, type Queue } from './queues.ts';
@@ -295,8 +296,7 @@ export class ReadyModules {
   expectedMs(state: CellState, module: ModuleRecord): number {
     return (
       knownDurationMs(state, module) ??
-      this.runs.get(module.run.number)?.averageMs ??
-      UNKNOWN_DURATION_MS
+      assumedDurationMs(specOf(module), this.runs.get(module.run.number)?.averageMs)
     );
   }
 

@@ -6,9 +6,13 @@ import { fieldsOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { conditionText } from '../../core/cell/state/conditions.ts';
 import { results } from '../../core/cell/state/dependency-results.ts';
+import { scriptOf } from '../../records/actions.ts';
 import { quote } from '../text/problems.ts';
 
 const DOUBTS_MAX = 10;
+/** Matches `docker run` or `podman run` at the start of a command. */
+const STARTS_CONTAINER =
+  /(?:^|[;&|(]|\b(?:exec|sudo|then|do) )[ \t]{0,80}(docker|podman) (?:container )?run\b/m;
 const comparedEnd =
   /\bneeds(?:\.[\w*-]+|\[[^\]]*\])\.(?:result|outcome)\s*(?:[=!]=|,)\s*'([^']*)'/g;
 
@@ -41,6 +45,13 @@ function* doubtsOfModule(module: ModuleSpec, modules: RunSpec['modules']): Gener
     if (isCompared && !results.some((result) => result.includes(word.toLowerCase())))
       yield `\`if\`: ${quote(word)} is not a module result; the possible results are ${results.join(', ')}`;
   }
+  const ofServices = Object.entries(module.env).filter(([name]) =>
+    /^SKEIN_SERVICE_\d+$/.test(name),
+  );
+  const scripts = [scriptOf(module.action) ?? '', ...ofServices.map(([, script]) => script)];
+  const engine = STARTS_CONTAINER.exec(scripts.join('\n'))?.[1];
+  if (engine !== undefined)
+    yield `a container started with \`${engine} run\` keeps running if the module or its node is killed; use \`container: IMAGE\``;
   const { attempts, only, never } = module.retry;
   if (attempts === 1 && (only ?? never) !== undefined)
     yield '`retry` sets `only` or `never` but allows just one attempt; add `attempts: 3`';

@@ -28,9 +28,10 @@ export interface Driver<Action extends ModuleAction = ModuleAction> {
    * executions whose SKEIN_EXECUTION value begins with `markPrefix`. Processes with such a value
    * are killed separately. The node calls this method at startup and after the supervisor has died,
    * and the supervisor calls it on exit.
+   * @param workDir The node's work directory, in which the driver may keep records.
    * @returns Whether nothing is left running.
    */
-  sweep?(markPrefix: string): Promise<boolean>;
+  sweep?(markPrefix: string, workDir: string): Promise<boolean>;
 }
 
 /** The services that the node offers to a runner. */
@@ -67,6 +68,8 @@ export interface Task<Action extends ModuleAction = ModuleAction> {
   readonly action: Action;
   /** The `env` of the pipeline and the module, with expressions evaluated. */
   readonly env: Readonly<Record<string, string>>;
+  /** Evaluates a text whose expressions may read the module's `env`. Throws if that fails. */
+  readonly evaluate: (template: string) => string;
   /** Returns the results of the module's dependencies, as functions receive them. */
   readonly needs: () => ModuleContext['needs'];
   /** Returns the values that expressions read, for a driver that evaluates some of them later. */

@@ -25,9 +25,11 @@ export function forEachDriver<T>(
 }
 
 /** Runs every driver's `sweep`, and returns whether all of them succeeded. Never rejects. */
-export async function sweepDrivers(markPrefix: string): Promise<boolean> {
+export async function sweepDrivers(markPrefix: string, workDir: string): Promise<boolean> {
   const results = await Promise.allSettled(
-    Object.values(drivers).map(async (driver) => (await driver.sweep?.(markPrefix)) ?? true),
+    Object.values(drivers).map(
+      async (driver) => (await driver.sweep?.(markPrefix, workDir)) ?? true,
+    ),
   );
   return results.every((result) => result.status === 'fulfilled' && result.value);
 }

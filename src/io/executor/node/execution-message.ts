@@ -31,6 +31,18 @@ export function environmentOf(
   return evaluate(own, expressionContextOf(execution, folderOf));
 }
 
+/** Evaluates one text whose expressions may read the `env` of the pipeline and the module. */
+export function evaluateText(
+  template: string,
+  execution: Execution,
+  evaluate: EvaluateEnv | undefined,
+  folderOf: () => string,
+): string {
+  if (evaluate === undefined || !template.includes('${{')) return template;
+  const variables = { ...execution.env, ...execution.spec.env, SKEIN_TEXT: template };
+  return evaluate(variables, expressionContextOf(execution, folderOf))['SKEIN_TEXT']!;
+}
+
 /** Returns the values that the expressions of an execution can read. */
 export function expressionContextOf(
   execution: Execution,

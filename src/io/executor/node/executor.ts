@@ -13,6 +13,7 @@ import type { Fence } from '../../../core/lib/ids.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Execution, Executor, LogPiece, Progress } from '../../../ports/executor.ts';
 import { kindOf } from '../../../records/actions.ts';
+import { forgetEngine } from '../../containers/engine.ts';
 import type { Runner, TaskResult } from '../drivers/driver.ts';
 import { drivers, forEachDriver } from '../drivers/registry.ts';
 import type { ExecutorInit } from './executor-init.ts';
@@ -26,6 +27,7 @@ import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
 import {
   environmentOf,
+  evaluateText,
   expressionContextOf,
   lostFilesOf,
   needsOf,
@@ -104,6 +106,8 @@ class NodeExecutor implements ProcessExecutor {
       mask,
       done: (outcome) => {
         const whole = withRemark(outcome, active.remark);
+        // The engine may have died, in which case the node must stop advertising it.
+        if (outcome.error?.code === 'NODE_EXHAUSTED') forgetEngine();
         done(mask === undefined ? whole : hideSecrets(whole, mask));
       },
       remark: '',
@@ -156,9 +160,8 @@ class NodeExecutor implements ProcessExecutor {
           `"${kind.describe(action)}" cannot be killed, so it may not be effectful or hold a mutex or limit; use run: or uses: instead`,
         );
       if (isSupervised(active) && this.#supervised.park(active)) return;
-      const env = environmentOf(execution, this.#init.evaluate, () =>
-        this.#supervised.folderOf(active.id),
-      );
+      const folderOf = (): string => this.#supervised.folderOf(active.id);
+      const env = environmentOf(execution, this.#init.evaluate, folderOf);
       active.outputs = outputsOf(execution, this.#init.evaluate);
       active.remark = [
         ...lostFilesOf(execution),
@@ -173,8 +176,8 @@ class NodeExecutor implements ProcessExecutor {
         env,
         mask: active.mask,
         needs: () => needsOf(execution),
-        expressionContext: () =>
-          expressionContextOf(execution, () => this.#supervised.folderOf(active.id)),
+        evaluate: (template) => evaluateText(template, execution, this.#init.evaluate, folderOf),
+        expressionContext: () => expressionContextOf(execution, folderOf),
         startJob: (request) => this.#supervised.start(active, request),
         end: (result) => this.#end(active, result),
       });

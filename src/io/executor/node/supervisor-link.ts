@@ -102,7 +102,7 @@ export class SupervisorLink {
       known: new Map<number, string>(),
     };
     const killed = await this.#killer.kill(query);
-    const clean = (await sweepDrivers(`${scope}/`)) && killed;
+    const clean = (await sweepDrivers(`${scope}/`, workDir)) && killed;
     if (query.known.size > 0)
       notify({
         level: 'warn',
@@ -263,7 +263,7 @@ export class SupervisorLink {
     const own = `${this.#scope}/${this.#boot}-`;
     void this.#killer
       .kill({ groups: new Set(), owns: (mark) => mark.startsWith(own), known: new Map() })
-      .then(() => sweepDrivers(own))
+      .then(() => sweepDrivers(own, this.#init.workDir))
       .then(() => {
         this.#state = 'idle';
         if (this.#onStopped.length > 0) this.#stopped();

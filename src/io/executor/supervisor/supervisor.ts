@@ -163,7 +163,7 @@ class Supervisor {
     const own = `${this.#init.scope}/${this.#init.boot}-`;
     const groups = processGroupsOf(this.#jobs);
     await this.#killer.kill({ groups, owns: (mark) => mark.startsWith(own), known: new Map() });
-    await sweepDrivers(own);
+    await sweepDrivers(own, this.#init.workDir);
     try {
       if (tidy) await this.#tools.stablePaths?.clear();
       if (tidy) await removeTree(this.#tools.folder);

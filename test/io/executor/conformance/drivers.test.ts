@@ -75,7 +75,7 @@ function commonCases(killable: boolean): Case[] {
       'a timeout asks the execution to stop, and ends one that ignores the request',
       async (t, fixture) => {
         const { start, run } = await lab(t, fixture, GRACE_MS);
-        const timeoutMs = killable ? 1_500 : 100;
+        const timeoutMs = (killable ? 1_500 : 100) + (fixture.engineMs ?? 0);
         const [cooperative, stubborn] = await Promise.all([
           start('cooperative', { timeoutMs, graceMs: ENDLESS_GRACE_MS }),
           start('stubborn', { timeoutMs }),
@@ -124,9 +124,12 @@ function commonCases(killable: boolean): Case[] {
           assert.ok(all.every(lives));
           node.child.kill('SIGKILL');
           const from = performance.now();
+          // The supervisor of a container waits until the engine has removed it.
+          const prompt = fixture.engineMs ? [...node.plain, ...node.effectful] : all;
+          await until(() => !prompt.some(lives), 20_000);
+          ms = performance.now() - from;
           await until(() => !all.some(lives), 20_000);
           assert.deepEqual(all.filter(lives), []);
-          ms = performance.now() - from;
         }
         assert.ok(ms < 1_000, `${ms} ms`);
       },
@@ -145,7 +148,10 @@ function killableCases(): Case[] {
         executor.cancel(running.fence, 'grace', 'MODULE_CANCELLED');
         assert.equal((await running.ended).error?.code, 'MODULE_CANCELLED');
         const tookMs = performance.now() - from;
-        assert.ok(tookMs >= GRACE_MS - 10 && tookMs < 3_000, `${tookMs} ms`);
+        assert.ok(
+          tookMs >= GRACE_MS - 10 && tookMs < 3_000 + (fixture.engineMs ?? 0),
+          `${tookMs} ms`,
+        );
         assert.deepEqual(running.living(), []);
       },
     ],
@@ -178,6 +184,8 @@ function killableCases(): Case[] {
         child.kill('SIGKILL');
         process.kill(supervisor, 'SIGKILL');
         assert.ok(await until(() => !lives(supervisor)));
+        // A container needs no next start, because it ends with its supervisor.
+        if (fixture.engineMs) return assert.ok(await until(() => !plain.some(lives)));
         assert.ok(plain.every(lives));
         const { executor, notes } = bench(t, { workDir });
         await executor.warmUp();
@@ -247,7 +255,11 @@ async function lab(t: TestContext, fixture: Fixture, graceMs: number, warmUp = f
       outcomes.push(outcome);
       resolve(outcome);
     });
-    const pids = await waitForPids(env.PIDS, behaviour === 'stubborn' ? fixture.processes : 1);
+    const pids = await waitForPids(
+      env.PIDS,
+      behaviour === 'stubborn' ? fixture.processes : 1,
+      fixture,
+    );
     return {
       fence: execution.fence,
       ended,
@@ -288,7 +300,7 @@ async function startNode(
   const supervisor = messages[0]?.supervisor;
   assert.ok(supervisor !== undefined);
   const [plain = [], effectful = []] = await Promise.all(
-    files.map((file) => waitForPids(file, fixture.processes)),
+    files.map((file) => waitForPids(file, fixture.processes, fixture)),
   );
   return { child, supervisor, workDir, messages, plain, effectful };
 }
@@ -299,8 +311,8 @@ function emptyFile(t: TestContext): string {
   return file;
 }
 
-async function waitForPids(file: string, count: number): Promise<number[]> {
+async function waitForPids(file: string, count: number, fixture: Fixture): Promise<number[]> {
   const read = (): number[] => readFileSync(file, 'utf8').split('\n').slice(0, -1).map(Number);
   assert.ok(await until(() => read().length >= count, 20_000), 'the action did not start');
-  return read();
+  return read().map((pid) => fixture.outerPid?.(pid, file) ?? pid);
 }

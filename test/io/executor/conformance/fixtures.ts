@@ -1,9 +1,13 @@
 /** The actions with which the conformance suite exercises each driver. A new kind of action needs an entry here. */
-import { appendFileSync, writeFileSync } from 'node:fs';
+import assert from 'node:assert/strict';
+import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import type { ProcessExecutor } from '../../../../src/io/executor/node/executor.ts';
+import { textOf } from '../../../../src/io/process-limits.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import type { ModuleFunction } from '../../../../src/ports/module-function.ts';
 import type { ModuleAction } from '../../../../src/records/module.ts';
+import { boxEngine, TEST_IMAGE } from '../../../hosts/support/engine-box.ts';
 import {
   bundled,
   command,
@@ -31,6 +35,10 @@ export interface Fixture {
   execution(behaviour: Behaviour, options?: ExecutionOptions): Execution;
   /** Returns the text that `cooperative` writes when it is stopped with this error code. */
   stopNotice(code: string): string;
+  /** The time to add to a limit that includes the start or the removal of a container. */
+  readonly engineMs?: number;
+  /** Translates a line of the file $PIDS, for a process in a process namespace of its own. */
+  outerPid?(pid: number, pidsFile: string): number;
   /** Runs before the first execution. */
   prepare?(executor: ProcessExecutor): Promise<unknown>;
 }
@@ -105,6 +113,31 @@ const shell: Fixture = {
   stopNotice: () => 'SIGTERM',
 };
 
+const sequence: Fixture = {
+  ...shell,
+  name: 'steps',
+  execution: (behaviour, options) => steps(['true', scripts[behaviour], 'true'], options),
+};
+
+/** Returns the fixture in a container, if there is an engine. `containers.e2e.ts` provides one. */
+function inContainer(fixture: Fixture): Fixture[] {
+  if (boxEngine === undefined) return [];
+  const container = { image: TEST_IMAGE, options: [], volumes: [`${tmpdir()}:${tmpdir()}`] };
+  const outerPid = (pid: number, pidsFile: string): number =>
+    Number(
+      readdirSync('/proc').find(
+        (entry) =>
+          new RegExp(`^NSpid:\\t\\d+\\t${pid}$`, 'm').test(textOf(`/proc/${entry}/status`)) &&
+          textOf(`/proc/${entry}/environ`).includes(`PIDS=${pidsFile}\0`),
+      ) ?? assert.fail(`process ${pid} of the container was not found`),
+    );
+  const execution: Fixture['execution'] = (behaviour, options) =>
+    fixture.execution(behaviour, { ...options, spec: { ...options?.spec, container } });
+  return [
+    { ...fixture, name: `${fixture.name} in a container`, engineMs: 6_000, outerPid, execution },
+  ];
+}
+
 export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>> = {
   run: [
     shell,
@@ -114,14 +147,9 @@ export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>
       skip: hasLaunchers ? false : 'needs launchers',
       prepare: (executor) => withLaunchers(executor, 2),
     },
+    ...inContainer(shell),
   ],
-  steps: [
-    {
-      ...shell,
-      name: 'steps',
-      execution: (behaviour, options) => steps(['true', scripts[behaviour], 'true'], options),
-    },
-  ],
+  steps: [sequence, ...inContainer(sequence)],
   bundle: [
     {
       name: 'bundled function',

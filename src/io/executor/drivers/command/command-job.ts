@@ -13,10 +13,13 @@
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assert, unreachable } from '../../../../core/lib/assert.ts';
-import { isSkeinError, type ErrorCode } from '../../../../errors.ts';
+import { isSkeinError, type ErrorCode, type SkeinError } from '../../../../errors.ts';
 import type { ServiceSpec } from '../../../../records/stored-services.ts';
-import { startCommand, type CommandProcess, type CommandTools } from './command-process.ts';
+import { Container, hostNetwork } from '../container/container.ts';
+import type { ContainersHead } from '../container/request.ts';
+import type { CommandProcess, CommandTools } from './command-process.ts';
 import { verdictOn, verdictOnService, type Verdict } from './command-verdict.ts';
+import { startShell, type Enclosure, type ShellInit } from './enclosure.ts';
 import { Services } from './services/services.ts';
 import { endWithLog, stopMessage } from '../job.ts';
 import type { Job } from '../job.ts';
@@ -40,16 +43,14 @@ const GROUP_POLL_MAX_MS = 250;
 const BRIEF_MS = 100;
 
 /** Head of a command's `start` message. The body is written to SKEIN_PARAMS_FILE unchanged. */
-export interface RunHead extends JobHead {
+export interface RunHead extends JobHead, ContainersHead {
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;
   readonly services?: readonly ServiceSpec[];
 }
 
-/** Starts the process of a job, like `startCommand`. */
-type StartProcess = (
-  init: Parameters<typeof startCommand>[0] & { readonly log: OutputLog },
-) => CommandProcess | undefined;
+/** Starts the process of a job, like `startShell`. */
+type StartProcess = (init: ShellInit & { readonly log: OutputLog }) => CommandProcess | undefined;
 
 /**
  * The states of a command. `code` is the reason it is being stopped, or '' if it exited by itself.
@@ -73,6 +74,7 @@ export class CommandJob implements Job {
   readonly #log: OutputLog;
   readonly #files: JobFiles;
   readonly #services: Services | undefined;
+  readonly #enclosure: Enclosure | undefined;
   readonly #startedAt = performance.now();
   /**
    * When the command started, as returned by `SupervisorDirectory.ensure`. It is used to detect
@@ -84,7 +86,7 @@ export class CommandJob implements Job {
   #timers: NodeJS.Timeout[] = [];
   #timeout: NodeJS.Timeout | undefined;
 
-  constructor(id: number, head: RunHead, tools: CommandTools, start: StartProcess = startCommand) {
+  constructor(id: number, head: RunHead, tools: CommandTools, start: StartProcess = startShell) {
     this.id = id;
     this.#startProcess = start;
     this.exclusive = head.exclusive;
@@ -98,7 +100,27 @@ export class CommandJob implements Job {
     );
     this.#files = new JobFiles(id, head, tools);
     const { services: specs, graceMs = tools.init.graceMs } = head;
-    this.#services = specs && new Services({ id, specs, graceMs, log: this.#log, tools });
+    this.#services = specs && new Services({ id, head, specs, graceMs, log: this.#log, tools });
+    this.#enclosure = this.#createEnclosure();
+  }
+
+  #createEnclosure(): Enclosure | undefined {
+    const { container: request, gpus, effectful } = this.#head;
+    if (request === undefined) return undefined;
+    return new Container({
+      request,
+      mark: this.#mark,
+      sharesFiles: true,
+      network: () => hostNetwork(request, this.#services?.hosts ?? []),
+      gpus,
+      isEffectful: effectful,
+      tools: this.#tools,
+    });
+  }
+
+  get #mark(): string {
+    const { scope, boot } = this.#tools.init;
+    return `${scope}/${boot}-${this.id}`;
   }
 
   get otherGroups(): readonly number[] {
@@ -137,17 +159,29 @@ export class CommandJob implements Job {
     try {
       this.#madeAt = this.#tools.root.ensure();
       const folder = this.#files.make(params);
-      if (this.#files.hasBeforeStart || this.#services !== undefined) void this.#place(folder);
+      if (this.#files.hasBeforeStart || this.#hasCompanions) void this.#place(folder);
       else this.#run(folder, {});
     } catch (error) {
       this.#onStartFailed(error);
     }
   }
 
+  /** Whether the job has services or an enclosure, which take time to start and to stop. */
+  get #hasCompanions(): boolean {
+    return this.#services !== undefined || this.#enclosure !== undefined;
+  }
+
+  /** Ends the enclosure and then the services. It may be called repeatedly. */
+  async #stopCompanions(): Promise<void> {
+    if (this.#enclosure !== undefined) await this.#enclosure.close();
+    await this.#services?.stop();
+  }
+
   async #place(folder: ExecutionDirectory): Promise<void> {
     try {
       const variables = await this.#files.beforeStart(this.#log);
       const ports = await this.#services?.start(folder, { ...this.#head.env, ...variables });
+      if (this.#state.name === 'preparing') await this.#enclosure?.open(folder);
       if (this.#state.name === 'preparing') this.#run(folder, { ...variables, ...ports });
     } catch (error) {
       if (isSkeinError(error, 'MODULE_SERVICE')) await this.#onServiceFailed(error.message);
@@ -176,12 +210,12 @@ export class CommandJob implements Job {
    * @param places The environment variables that the hooks returned.
    */
   #run(folder: ExecutionDirectory, places: Readonly<Record<string, string>>): void {
-    const { scope, boot } = this.#tools.init;
     const process = this.#startProcess({
       command: this.#head.command,
       folder,
       env: { ...this.#head.env, ...places },
-      mark: `${scope}/${boot}-${this.id}`,
+      mark: this.#mark,
+      enclosure: this.#enclosure,
       log: this.#log,
       tools: this.#tools,
       onStartFailed: (error) => this.#onStartFailed(error),
@@ -240,7 +274,7 @@ export class CommandJob implements Job {
    */
   async #kill(process: CommandProcess, code: ErrorCode): Promise<void> {
     this.#become({ name: 'killing', process, code }, 'running', 'stopping');
-    await process.killTree();
+    await Promise.all([process.killTree(), this.#enclosure?.close()]);
     if (!process.running) return this.#linger(process, code);
     this.#become({ name: 'killed', process, code }, 'killing');
     const { message } = this.#stopped(code);
@@ -305,7 +339,7 @@ export class CommandJob implements Job {
    */
   async #settleLate(process: CommandProcess): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
-    await this.#services?.stop();
+    await this.#stopCompanions();
     const taken = await this.#files.afterFailure();
     this.#end({ ...this.#stopped('MODULE_TIMEOUT'), taken });
   }
@@ -315,19 +349,26 @@ export class CommandJob implements Job {
     this.#become({ name: 'settling', process }, 'lingering');
     // A module ends with its command, so kill any background processes that it left.
     process.killGroup();
-    if (this.#services !== undefined) await this.#services.stop();
+    if (this.#hasCompanions) await this.#stopCompanions();
     const verdict = await verdictOn({
       exit: process.exit,
       memory: process.memory,
       head: this.#head,
       files: this.#files,
       printed: () => this.#tailOf(process),
-      error: process.failedStep?.error,
+      error: this.#engineFailure(process) ?? process.failedStep?.error,
       madeAt: this.#madeAt,
       startedAt: this.#startedAt,
       tools: this.#tools,
     });
     this.#end(verdict);
+  }
+
+  /** Returns the error for a command that failed after the node's container engine had died. */
+  #engineFailure({ exit }: CommandProcess): SkeinError | undefined {
+    if (exit.code === 0 || this.#head.effectful) return undefined;
+    const losses = [this.#enclosure?.loss, ...(this.#services?.losses ?? [])];
+    return losses.find((loss) => loss?.code === 'NODE_EXHAUSTED');
   }
 
   /** Ends the job, and reports its result once its services have stopped. */
@@ -336,20 +377,22 @@ export class CommandJob implements Job {
     this.#become({ name: 'ended' }, 'new', 'preparing', 'killed', 'lingering', 'settling');
     clearTimeout(this.#timeout);
     process?.close();
-    if (this.#services === undefined) this.#report(process, verdict);
-    else void this.#services.stop().then(() => this.#report(process, verdict));
+    if (!this.#hasCompanions) this.#report(process, verdict);
+    else void this.#stopCompanions().then(() => this.#report(process, verdict));
   }
 
   #report(process: CommandProcess | undefined, verdict: Verdict): void {
     const { code, message, values, taken } = verdict;
     const began = process !== undefined && process.exit.error === undefined;
+    // A requeue with a tail counts against the module, which has not even started here.
+    const isBlameless = process === undefined && code === 'NODE_EXHAUSTED' && this.#hasCompanions;
     const head: EndHead = {
       code,
       message,
       ...(code === '' || !process?.failedStep?.name ? {} : { step: process.failedStep.name }),
       exitCode: process?.exit.code ?? null,
       durationMs: performance.now() - this.#startedAt,
-      tail: tailAtEnd(this.#tailOf(process), code, message, began),
+      tail: isBlameless ? '' : tailAtEnd(this.#tailOf(process), code, message, began),
       ...memoryOf({ peak: (process?.memory.peak ?? 0) + (this.#services?.memoryPeak ?? 0) }),
       ...this.#files.keepIfFailed(code),
     };
@@ -358,7 +401,7 @@ export class CommandJob implements Job {
     // Dependents that run after a failure get the values that the command had set by then.
     const body = values ?? (began ? valuesAfterFailure(this.#files.output) : '{}');
     endWithLog(this.id, this.#log, JSON.stringify(head), body, this.#tools.onEnd, taken);
-    const isBrief = code === '' && head.durationMs < BRIEF_MS && this.#services === undefined;
+    const isBrief = code === '' && head.durationMs < BRIEF_MS && !this.#hasCompanions;
     this.#files.end(isBrief && process?.exit.isAlone === true && process.outputEnded);
   }
 

@@ -63,10 +63,14 @@ export interface CommandInit {
 /**
  * Starts the shell. Returns undefined if that fails, and calls `onStartFailed` with the reason.
  * Throws file-system errors and the errors of `spawn`.
+ * @param wrap Changes how the shell is started, for an enclosure (`enclosure.ts`).
  */
-export function startCommand(init: CommandInit): ShellProcess | undefined {
+export function startCommand(
+  init: CommandInit,
+  wrap = (start: Start): Start => start,
+): ShellProcess | undefined {
   const { log, tools } = init;
-  const start = startOf(init);
+  const start = wrap(startOf(init));
   const pipe: OutputPipe = new OutputPipe(
     tools.pipes,
     (bytes) => {
@@ -87,12 +91,12 @@ export function startCommand(init: CommandInit): ShellProcess | undefined {
   return process;
 }
 
-type Start = Omit<LaunchRequest, 'output'>;
+export type Start = Omit<LaunchRequest, 'output'>;
 
 /**
  * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
  */
-function startOf({ command, folder, env, mark, log, tools }: CommandInit): Start {
+export function startOf({ command, folder, env, mark, log, tools }: CommandInit): Start {
   const { shell } = tools;
   if (shell === undefined) throw new Error(NO_SHELL);
   const { openFiles, env: nodeEnv } = tools.init;

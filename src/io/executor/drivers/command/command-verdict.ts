@@ -71,7 +71,8 @@ async function withFiles(command: Circumstances, verdict: Verdict): Promise<Verd
 
 async function outcomeOf(command: EndedCommand): Promise<Verdict> {
   const { code, signal } = command.exit;
-  if (command.error?.code.startsWith('NODE_') === true) return command.error;
+  if (command.error?.code.startsWith('NODE_') === true)
+    return { code: command.error.code, message: command.error.message };
   if (command.error !== undefined)
     return failure(command, command.error.code, command.error.message);
   if (code === 0) return success(command);

@@ -2,6 +2,9 @@
 import type { Execution } from '../../../../ports/executor.ts';
 import { decodeServices } from '../../../../records/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
+import { closeContainers } from '../container/container.ts';
+import { sweepContainers } from '../container/leftovers.ts';
+import { requestContainers } from '../container/request.ts';
 import type { ActionOf, Driver } from '../driver.ts';
 import type { JobTools } from '../job.ts';
 import { CommandJob, type RunHead } from './command-job.ts';
@@ -12,12 +15,15 @@ import { findPerl, findShell } from './shell.ts';
 
 export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({
-    start({ execution, action, env, startJob }) {
-      const { command, services, env: own } = decodeServices({ command: action.command, env });
+    start(task) {
+      const { execution, action, env, startJob } = task;
+      const { command, services, env: all } = decodeServices({ command: action.command, env });
+      const { env: own, ...containers } = requestContainers(task, services, all);
       const head: Omit<RunHead, keyof JobHead> = {
         command,
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
+        ...containers,
       };
       return startJob({ head, body: JSON.stringify(execution.params) });
     },
@@ -25,8 +31,14 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
 
   createJobFactory(shared) {
     const tools = commandToolsOf(shared);
-    return { create: (id, head) => new CommandJob(id, head as RunHead, tools) };
+    return {
+      create: (id, head) => new CommandJob(id, head as RunHead, tools),
+      stop: closeContainers,
+    };
   },
+
+  // This covers the containers of modules with steps, too.
+  sweep: sweepContainers,
 };
 
 const toolsBySupervisor = new WeakMap<JobTools, CommandTools>();

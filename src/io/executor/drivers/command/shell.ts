@@ -27,6 +27,8 @@ const scripts = {
   sh: 'REPLY=$1; set --; . "$REPLY"',
 } as const;
 
+const flags = { bash: ['--noprofile', '--norc', '-eo', 'pipefail'], sh: ['-e'] } as const;
+
 /** Longer commands are always read from a file, because Linux limits one argument to 128 KiB. */
 const PLAIN_LENGTH_MAX = 4096;
 /**
@@ -46,6 +48,10 @@ const builtins: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
+export function shellAt(name: Shell['name'], path: string): Shell {
+  return { name, path, arguments: flags[name] };
+}
+
 /** Returns bash or, failing that, sh. Returns undefined if neither is found. */
 export function findShell(
   path: string,
@@ -56,18 +62,15 @@ export function findShell(
   const folders = isWindows
     ? windowsShellFolders(listed, env, canRun)
     : [...listed, '/bin', '/usr/bin'];
-  for (const [name, flags] of [
-    ['bash', ['--noprofile', '--norc', '-eo', 'pipefail']],
-    ['sh', ['-e']],
-  ] as const) {
+  for (const name of ['bash', 'sh'] as const) {
     for (const folder of folders) {
       const file = isWindows ? win32.join(folder, `${name}.exe`) : posix.join(folder, name);
       if (!canRun(file)) continue;
-      if (!isWindows) return { name, path: file, arguments: flags };
+      if (!isWindows) return shellAt(name, file);
       const ps = ['ps.exe', '../usr/bin/ps.exe']
         .map((each) => win32.join(folder, each))
         .find(canRun);
-      return { name, path: file, arguments: flags, ps };
+      return { ...shellAt(name, file), ps };
     }
   }
   return undefined;

@@ -6,17 +6,21 @@ import { decodeServices } from '../../../../records/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import { CommandJob } from '../command/command-job.ts';
 import { commandEnvironment, commandToolsOf } from '../command/driver.ts';
+import { requestContainers } from '../container/request.ts';
 import type { ActionOf, Driver } from '../driver.ts';
 import { StepSequence, type StepsHead } from './step-sequence.ts';
 
 export const stepsDriver: Driver<ActionOf<'steps'>> = {
   createRunner: ({ nodeName }) => ({
-    start({ execution, action, env, expressionContext, startJob }) {
-      const { services, env: own } = decodeServices({ command: action.services, env });
+    start(task) {
+      const { execution, action, env, expressionContext, startJob } = task;
+      const { services, env: all } = decodeServices({ command: action.services, env });
+      const { env: own, ...containers } = requestContainers(task, services, all);
       const head: Omit<StepsHead, keyof JobHead> = {
         command: '',
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
+        ...containers,
         action,
         context: expressionContext(),
       };

@@ -3,19 +3,15 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
 import { Tail } from '../../shared/tail.ts';
-import {
-  startCommand,
-  type CommandInit,
-  type CommandTools,
-  type ShellProcess,
-} from '../command/command-process.ts';
+import type { CommandProcess, CommandTools } from '../command/command-process.ts';
+import { startShell, type ShellInit } from '../command/enclosure.ts';
 
 /** The interval at which a step that was sent SIGTERM is checked for remaining processes. */
 const STOP_POLL_MS = 50;
 /** The interval at which a finished step is checked for remaining background processes. */
 const BACKGROUND_POLL_MS = 1_000;
 
-export interface StepProcessInit extends Omit<CommandInit, 'onStartFailed' | 'onExit'> {
+export interface StepProcessInit extends Omit<ShellInit, 'onStartFailed' | 'onExit'> {
   readonly tools: CommandTools;
 }
 
@@ -23,7 +19,7 @@ export class StepProcess {
   /** The end of this step's own output. */
   readonly tail = new Tail();
   /** Undefined if the shell could not be created. */
-  readonly shell: ShellProcess | undefined;
+  readonly shell: CommandProcess | undefined;
   readonly #init: StepProcessInit;
   readonly #exited = Promise.withResolvers<void>();
   readonly #outputEnded = Promise.withResolvers<void>();
@@ -37,7 +33,7 @@ export class StepProcess {
   constructor(init: StepProcessInit) {
     this.#init = init;
     const { log } = init;
-    this.shell = startCommand({
+    this.shell = startShell({
       ...init,
       sharesMark: true,
       log: {
@@ -55,7 +51,7 @@ export class StepProcess {
         init.onOutputEnd();
       },
     });
-    if (this.shell !== undefined) init.tools.launchers.keep(this.shell.pid);
+    if (this.shell?.pid !== undefined) init.tools.launchers.keep(this.shell.pid);
   }
 
   get hasTimedOut(): boolean {
@@ -66,7 +62,7 @@ export class StepProcess {
    * The shell, as long as its process group may have members. The ID of an empty group can be given
    * to another module's process, so it must not be signalled any more.
    */
-  get liveShell(): ShellProcess | undefined {
+  get liveShell(): CommandProcess | undefined {
     return this.#isGroupGone ? undefined : this.shell;
   }
 
@@ -104,7 +100,7 @@ export class StepProcess {
     this.#stopped ??= this.#stop(shell!);
   }
 
-  async #stop(shell: ShellProcess): Promise<void> {
+  async #stop(shell: CommandProcess): Promise<void> {
     if (process.platform !== 'win32') shell.terminate();
     while ((shell.running || shell.groupLives) && performance.now() < this.#killAt)
       await delay(STOP_POLL_MS);
@@ -123,10 +119,10 @@ export class StepProcess {
     clearInterval(this.#poll);
     if (this.shell === undefined) return;
     this.shell.close();
-    this.#init.tools.launchers.release(this.shell.pid);
+    if (this.shell.pid !== undefined) this.#init.tools.launchers.release(this.shell.pid);
   }
 
-  #watchGroup(shell: ShellProcess): void {
+  #watchGroup(shell: CommandProcess): void {
     this.#poll = setInterval(() => {
       this.#isGroupGone ||= !shell.groupLives;
       if (this.#isGroupGone) clearInterval(this.#poll);

@@ -14,13 +14,8 @@ import type { ModuleExpressionContext } from '../../shared/environment.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
 import type { RunHead } from '../command/command-job.ts';
-import type {
-  CommandInit,
-  CommandProcess,
-  CommandTools,
-  ShellProcess,
-  StepFailure,
-} from '../command/command-process.ts';
+import type { CommandProcess, CommandTools, StepFailure } from '../command/command-process.ts';
+import type { ShellInit } from '../command/enclosure.ts';
 import type { CommandEnd } from '../command/launcher.ts';
 import { treeOf } from '../job.ts';
 import {
@@ -39,7 +34,7 @@ export interface StepsHead extends RunHead {
   readonly context: ModuleExpressionContext;
 }
 
-type SequenceInit = CommandInit & {
+type SequenceInit = ShellInit & {
   readonly log: OutputLog;
   /** Adds a note to the module's result. */
   readonly onRemark: (remark: string) => void;
@@ -69,7 +64,7 @@ export class StepSequence implements CommandProcess {
   #status: 'success' | 'failure' | 'cancelled' = 'success';
   /** Stops the running step unless its `if` still holds. It is set only while a step runs. */
   #interrupt: (() => Promise<void>) | undefined;
-  #failed: (StepFailure & { readonly shell: ShellProcess | undefined }) | undefined;
+  #failed: (StepFailure & { readonly shell: CommandProcess | undefined }) | undefined;
   #running = true;
   #closed = false;
 
@@ -83,7 +78,7 @@ export class StepSequence implements CommandProcess {
   }
 
   get groups(): readonly number[] {
-    return this.#liveShells.map(({ pid }) => pid);
+    return this.#liveShells.flatMap(({ pid }) => pid ?? []);
   }
 
   get running(): boolean {
@@ -116,7 +111,7 @@ export class StepSequence implements CommandProcess {
     return this.#liveShells.some((shell) => shell.groupLives);
   }
 
-  get #liveShells(): ShellProcess[] {
+  get #liveShells(): CommandProcess[] {
     return this.#processes.flatMap(({ liveShell }) => liveShell ?? []);
   }
 
@@ -158,7 +153,7 @@ export class StepSequence implements CommandProcess {
       const state = new StepState({
         context,
         env,
-        nodePath: this.#tools.init.env['PATH'] ?? '',
+        nodePath: this.#init.enclosure?.inside?.path ?? this.#tools.init.env['PATH'] ?? '',
         work: folder.work,
         signal: this.#killed.signal,
         status: () => this.#status,

@@ -31,7 +31,7 @@ export interface StepStateInit {
   readonly context: ModuleExpressionContext;
   /** The module's environment variables. */
   readonly env: Texts;
-  /** The node's `PATH`. */
+  /** The `PATH` of the node, or of the module's container. */
   readonly nodePath: string;
   readonly work: string;
   /** Aborts the hashing of files. */

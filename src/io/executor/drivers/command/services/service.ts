@@ -5,13 +5,18 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ServiceSpec } from '../../../../../records/stored-services.ts';
 import type { OutputLog } from '../../../process/output-log.ts';
 import { Tail } from '../../../shared/tail.ts';
+import type { Enclosure } from '../enclosure.ts';
 import type { CommandEnd } from '../launcher.ts';
+import { EnclosedProcess } from './enclosed-process.ts';
 import { acceptsConnections } from './ports.ts';
 import { ServiceProcess, type ServiceProcessInit } from './service-process.ts';
 
 /** The readiness check is repeated after this delay, which doubles up to the maximum. */
 const CHECK_MS = 10;
 const CHECK_MAX_MS = 200;
+/** A check inside an enclosure costs far more processor time, so it starts with this delay. */
+const ENCLOSED_CHECK_MS = 100;
+const ENCLOSED_CHECK_MAX_MS = 800;
 /** The number of lines from the end of a service's log that are shown when it fails. */
 const LAST_LINES = 10;
 
@@ -19,6 +24,8 @@ export interface ServiceInit extends Pick<ServiceProcessInit, 'folder' | 'env' |
   readonly spec: ServiceSpec;
   readonly port: number | undefined;
   readonly log: OutputLog;
+  /** The opened enclosure of the service and its readiness checks. */
+  readonly enclosure: Enclosure | undefined;
   /** Called if the service fails after it was ready and before it is stopped. */
   readonly onDied: (failure: ServiceFailure) => void;
 }
@@ -32,11 +39,11 @@ export interface ServiceFailure {
 
 export class Service {
   readonly #init: ServiceInit;
-  readonly #process: ServiceProcess;
+  readonly #process: ServiceProcess | EnclosedProcess;
   /** Aborted once the service is no longer awaited. */
   readonly #waiting = new AbortController();
   /** The latest readiness check, and its output. */
-  #check: ServiceProcess | undefined;
+  #check: ServiceProcess | EnclosedProcess | undefined;
   #checkOutput = new Tail();
   #end: CommandEnd | undefined;
   #isStopping = false;
@@ -45,7 +52,12 @@ export class Service {
 
   constructor(init: ServiceInit) {
     this.#init = init;
-    this.#process = new ServiceProcess({ ...init, command: init.spec.run, adoptsDaemons: true });
+    this.#process = this.#createProcess({ ...init, command: init.spec.run, adoptsDaemons: true });
+  }
+
+  #createProcess(init: ServiceProcessInit): ServiceProcess | EnclosedProcess {
+    const { enclosure } = this.#init;
+    return enclosure ? new EnclosedProcess({ ...init, enclosure }) : new ServiceProcess(init);
   }
 
   get groups(): readonly number[] {
@@ -102,7 +114,10 @@ export class Service {
   }
 
   async #ready(signal: AbortSignal): Promise<'ready' | 'stopped'> {
-    for (let waitMs = CHECK_MS; !signal.aborted; waitMs = Math.min(2 * waitMs, CHECK_MAX_MS)) {
+    const [firstMs, maxMs] = this.#init.enclosure
+      ? [ENCLOSED_CHECK_MS, ENCLOSED_CHECK_MAX_MS]
+      : [CHECK_MS, CHECK_MAX_MS];
+    for (let waitMs = firstMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxMs)) {
       if (await this.#isReady()) return 'ready';
       await pause(waitMs);
     }
@@ -110,12 +125,15 @@ export class Service {
   }
 
   async #isReady(): Promise<boolean> {
-    const { spec, port, folder, mark, tools } = this.#init;
+    const { spec, port, folder, mark, tools, enclosure } = this.#init;
     if (spec.ready === '') return port === undefined || (await acceptsConnections(port));
     const output = new Tail();
     // As in an `if`, only the last command of the check decides.
-    const lenient = tools.shell?.name === 'bash' ? 'set +e +o pipefail; ' : 'set +e; ';
-    const check = new ServiceProcess({
+    const lenient =
+      (enclosure?.inside?.shell ?? tools.shell?.name) === 'bash'
+        ? 'set +e +o pipefail; '
+        : 'set +e; ';
+    const check = this.#createProcess({
       ...this.#init,
       command: lenient + spec.ready,
       folder: { ...folder, path: join(folder.path, 'ready') },
@@ -164,7 +182,8 @@ export class Service {
   }
 }
 
-function endText({ code, signal }: CommandEnd): string {
+function endText({ code, signal, error }: CommandEnd): string {
+  if (error !== undefined) return 'lost its container';
   if (signal !== null) return `was ended by ${signal}`;
   // A shell reports a signal that ended its command as 128 plus the signal's number.
   const name = Object.entries(constants.signals).find(([, each]) => each + 128 === code)?.[0];

@@ -7,8 +7,11 @@ import { SkeinError } from '../../../../../errors.ts';
 import type { ServiceSpec } from '../../../../../records/stored-services.ts';
 import type { Variables } from '../../../hooks/hook.ts';
 import { logSizes, OutputLog } from '../../../process/output-log.ts';
+import type { JobHead } from '../../../shared/messages.ts';
 import { clipText } from '../../../shared/tail.ts';
 import type { ExecutionDirectory } from '../../../workdir/working-directory.ts';
+import type { ContainersHead } from '../../container/request.ts';
+import { ServiceContainer } from '../../container/service-container.ts';
 import type { CommandTools } from '../command-process.ts';
 import { reservePort, type ReservedPort } from './ports.ts';
 import { Service, type ServiceFailure } from './service.ts';
@@ -23,6 +26,7 @@ const DEATH_LINE_BYTES_MAX = 200;
 export interface ServicesInit {
   /** The ID of the job. */
   readonly id: number;
+  readonly head: ContainersHead & Pick<JobHead, 'gpus'>;
   readonly specs: readonly ServiceSpec[];
   /** The time that each service has to exit after SIGTERM. */
   readonly graceMs: number;
@@ -35,6 +39,7 @@ export class Services {
   readonly #init: ServicesInit;
   readonly #logs: readonly OutputLog[];
   readonly #started: Service[] = [];
+  readonly #containers: ServiceContainer[] = [];
   readonly #ports: ReservedPort[] = [];
   /** The name of the service that is not ready yet, or ''. */
   #awaited = '';
@@ -57,6 +62,16 @@ export class Services {
   /** The process groups of the services and their readiness checks. */
   get groups(): readonly number[] {
     return this.#started.flatMap(({ groups }) => groups);
+  }
+
+  /** The `--add-host` options under which a container finds the services by name. */
+  get hosts(): readonly string[] {
+    return this.#containers.flatMap(({ hosts }) => hosts);
+  }
+
+  /** The errors of the containers that ended by themselves. They are known after `stop`. */
+  get losses(): readonly SkeinError[] {
+    return this.#containers.flatMap(({ container }) => container.loss ?? []);
   }
 
   /** The sum of the services' peak memory use, in bytes. */
@@ -83,13 +98,18 @@ export class Services {
         this.#ports.push(port);
         ports[spec.port] = String(port.number);
       }
+      // The mark differs from the command's, so that killing the command spares its services.
+      const mark = `${tools.init.scope}/${tools.init.boot}-${id}-service${at}`;
+      const enclosed = this.#createContainer(at, mark, port?.number);
+      const start = { spec, env: { ...env, ...ports } };
+      const inside = enclosed && (await enclosed.open(folder, start.env));
+      if (this.#stopping !== undefined) break;
       const service = new Service({
-        spec,
+        ...(inside ?? start),
+        enclosure: enclosed?.container,
         port: port?.number,
         folder: { ...folder, path: join(folder.path, `service${at}`) },
-        env: { ...env, ...ports },
-        // The mark differs from the command's, so that killing the command spares its services.
-        mark: `${tools.init.scope}/${tools.init.boot}-${id}-service${at}`,
+        mark,
         log: this.#logs[at]!,
         tools,
         onDied: (failure) => this.#onDied(name, failure),
@@ -98,6 +118,25 @@ export class Services {
       await this.#await(spec, service);
     }
     return ports;
+  }
+
+  #createContainer(at: number, mark: string, port?: number): ServiceContainer | undefined {
+    const { head, specs, tools } = this.#init;
+    const request = head.serviceContainers?.find(({ service }) => service === at);
+    if (request === undefined) return undefined;
+    const { hosts } = this;
+    const spec = specs[at]!;
+    const created = new ServiceContainer({
+      request,
+      spec,
+      port,
+      mark,
+      hosts,
+      gpus: head.gpus,
+      tools,
+    });
+    this.#containers.push(created);
+    return created;
   }
 
   async #await({ name, readyMs }: ServiceSpec, service: Service): Promise<void> {
@@ -139,6 +178,7 @@ export class Services {
     const name = this.#awaited;
     if (name !== '') tools.onService(id, { name, remark: `service ${name} was not ready yet` });
     for (const service of this.#started.toReversed()) await service.stop(graceMs);
+    await Promise.all(this.#containers.map(({ container }) => container.close()));
     for (const port of this.#ports) port.release();
     for (const [at, log] of this.#logs.entries()) {
       const ended = (await log.finish()) ?? { text: log.tail.text() };
@@ -149,6 +189,7 @@ export class Services {
   /** Kills all services at once, even while they are being stopped. */
   kill(): void {
     for (const service of this.#started) service.kill();
+    for (const { container } of this.#containers) void container.close();
     void this.stop();
   }
 }
