@@ -33,7 +33,7 @@ test('the main pages exist, and each code block has a known language', () => {
     'docs/pipelines/migrating.md',
   ])
     assert.ok(files.includes(file), file);
-  const languages = new Set(['sh', 'console', 'text', 'yaml', 'ts', 'json', 'mermaid']);
+  const languages = new Set(['sh', 'console', 'text', 'yaml', 'ts', 'json', 'mermaid', 'python']);
   for (const { file, blocks } of pages)
     for (const { language, line } of blocks)
       assert.ok(

@@ -141,9 +141,28 @@ async function redisCounter(cluster: Cluster, step: Step): Promise<void> {
   });
 }
 
+async function primes(cluster: Cluster, step: Step): Promise<void> {
+  const example = copyExample(cluster, 'primes');
+  const report = async (out: string): Promise<string> => {
+    const cwd = join(cluster.root, out);
+    await skein(cluster, 'run', example, '--out', cwd);
+    return readFileSync(join(cwd, globSync('**/report.txt', { cwd })[0]!), 'utf8');
+  };
+
+  await step('the functions count the primes below a million', async () => {
+    assert.equal(await report('first'), '78498 primes below 1000000\n');
+  });
+
+  await step('an edit of the imported file takes effect while its processes are warm', async () => {
+    writeFileSync(join(example, 'sieve.py'), 'def count_primes(start, end): return 1\n');
+    assert.equal(await report('second'), '8 primes below 1000000\n');
+  });
+}
+
 const examples = [
   { name: 'video-tree', check: videoTree, programs: ['ffmpeg', 'ffprobe'] },
   { name: 'sweep', check: sweep, programs: ['python3'] },
+  { name: 'primes', check: primes, programs: ['python3'] },
   {
     name: 'redis-counter',
     check: redisCounter,

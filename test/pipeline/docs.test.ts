@@ -29,7 +29,7 @@ const blocks = Array.from(
   ([, language = '', text = '']) => ({ language, text }),
 );
 const files = blocks
-  .filter(({ language }) => language === 'yaml' || language === 'ts')
+  .filter(({ language, text }) => /^(?:yaml|ts)$/.test(language) || /^# \w+\.py\n/.test(text))
   .map(({ text }) => ({ name: /^(?:#|\/\/) (\S+)\n/.exec(text)?.[1] ?? '', text }));
 /** Example files that are invalid on purpose. The console block after each shows the error. */
 const faulty = new Set(['forgotten.yaml', 'quotes.yaml', 'typo.yaml', 'wrong.yaml']);
@@ -60,7 +60,7 @@ function execute(program: string, args: readonly string[], cwd: string): Promise
 }
 
 test('every example file has a unique name', () => {
-  for (const { name, text } of files) assert.match(name, /^[\w-]+\.(yaml|ts)$/, text);
+  for (const { name, text } of files) assert.match(name, /^[\w-]+\.(yaml|ts|py)$/, text);
   assert.equal(new Set(files.map(({ name }) => name)).size, files.length);
   assert.ok(files.length >= 10 && blocks.length - files.length >= 5);
 });

@@ -19,8 +19,12 @@ import { containersOf } from '../../records/container.ts';
  * If the module uses a newer Skein feature, adds the matching built-in tool to its
  * `requires.tools`. Older nodes lack that tool, so they are not assigned a module that they would
  * run incorrectly.
+ * @param uvBundles The Python bundles whose dependencies uv must install.
  */
-export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
+export function withBuiltinTools(
+  module: ModuleSpec,
+  uvBundles: readonly string[] = [],
+): ModuleSpec {
   const { requires, foreach, files } = module;
   const own = {
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
@@ -31,6 +35,7 @@ export function withBuiltinTools(module: ModuleSpec): ModuleSpec {
     ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
     ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*', python3: '>=3.9' } : {}),
+    ...(module.action.type === 'python' && uvBundles.includes(module.action.bundle) && { uv: '*' }),
     ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
   };
   if (Object.keys(own).length === 0) return module;

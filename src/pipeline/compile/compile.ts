@@ -30,6 +30,7 @@ import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { WorkLimit } from '../work-limit.ts';
+import { bundlesNeedingUv } from '../python/script-block.ts';
 import { withBuiltinTools } from './builtin-tools.ts';
 import { withItemFiles } from './item-files.ts';
 import { cacheHintsOf } from './cache-hints.ts';
@@ -168,6 +169,7 @@ async function compileWith(
     earlier: kept?.cacheHints,
     place: files.place,
   });
+  const uvBundles = bundled ? bundlesNeedingUv(bundled, bundles) : beside?.uvBundles;
   const items = selectedItems(expanded, only);
   const spec: RunSpec = {
     name: expanded.name,
@@ -183,7 +185,7 @@ async function compileWith(
         paths,
       )
         .map(secretsLister(expanded.env))
-        .map((module) => withoutExecution(withBuiltinTools(module))),
+        .map((module) => withoutExecution(withBuiltinTools(module, uvBundles))),
     ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),

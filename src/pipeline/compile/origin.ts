@@ -18,6 +18,8 @@ import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 
 /** The bundles and source files from the pipeline's directory that were submitted with a run. */
 export interface AttachedFiles {
+  /** The Python bundles that need uv. Their text may not be at hand when the run is repeated. */
+  readonly uvBundles?: readonly string[];
   /** The bundles, by their path as written in `uses`. */
   readonly bundles: Readonly<Record<string, AttachedBundle>>;
   /** The source files, by parameter name. See `core/cell/spec/source.ts`. */
@@ -98,7 +100,11 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
   const hints = modules.flatMap(({ name, cacheHints }) =>
     cacheHints === undefined ? [] : [[name, cacheHints] as const],
   );
+  const uvBundles = modules.flatMap(({ action, requires }) =>
+    action.type === 'python' && 'uv' in requires.tools ? [action.bundle] : [],
+  );
   return {
+    ...(uvBundles.length > 0 && { uvBundles: [...new Set(uvBundles)] }),
     bundles: Object.fromEntries(used),
     sources: Object.fromEntries(sources),
     ...(git && { git }),

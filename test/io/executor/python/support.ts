@@ -1,6 +1,9 @@
 /** Builds executions of Python functions. */
+import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import type { TestContext } from 'node:test';
+import type { Outcome } from '../../../../src/core/cell/spec/types.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import { execution, type ExecutionOptions } from '../harness.ts';
 
@@ -23,4 +26,17 @@ export function python(
     { type: 'python', bundle: hash, export: name, sourceName: `./${entry}` },
     { bundle: (asked) => (asked === hash ? bundle : undefined), ...options },
   );
+}
+
+/** Sets the PATH that a new executor sees, until the test ends. */
+export function usePath(t: TestContext, path: string): void {
+  const before = process.env['PATH'];
+  process.env['PATH'] = path;
+  t.after(() => void (process.env['PATH'] = before));
+}
+
+/** Returns the outputs of an execution that must have succeeded. */
+export function outputsOf({ error, tail, values }: Outcome): Outcome['values'] {
+  assert.equal(error, null, `${error?.message}\n${tail}`);
+  return values;
 }
