@@ -108,11 +108,14 @@ class Bundler {
     const depth = this.#inRoot(file).split('/').length - 1;
     // Python refuses a relative import that leaves the outermost package.
     if (level > depth) return;
-    const base = level === 0 ? this.#root : path.resolve(file, '../'.repeat(level));
-    const directory = await this.#resolve(base, module);
-    if (directory === undefined || directory === this.#root) return;
-    for (const name of names)
-      await (name === '*' ? this.#addPackage(directory) : this.#resolve(directory, [name]));
+    // The function's own directory is on `sys.path` even if it is a package.
+    const absolute = new Set([this.#root, path.dirname(this.#entry)]);
+    for (const base of level === 0 ? absolute : [path.resolve(file, '../'.repeat(level))]) {
+      const directory = await this.#resolve(base, module);
+      if (directory === undefined || directory === this.#root) continue;
+      for (const name of names)
+        await (name === '*' ? this.#addPackage(directory) : this.#resolve(directory, [name]));
+    }
   }
 
   /**

@@ -2,13 +2,40 @@
 
 from __future__ import annotations
 
+from ._artifacts import Artifact
 from ._client import Client
-from ._errors import ApiError, ConfigurationError, SkeinError, UnreachableError
+from ._errors import (
+    ApiError,
+    ConfigurationError,
+    InvalidPipelineError,
+    LocalFileError,
+    NotFoundError,
+    ResultError,
+    RunFailedError,
+    SkeinError,
+    UnauthorizedError,
+    UnreachableError,
+    UntrustedError,
+)
+from ._events import WaitTimeoutError
+from ._logs import LogLine
+from ._run import Run
 
 __all__ = [
     "ApiError",
+    "Artifact",
     "Client",
     "ConfigurationError",
+    "InvalidPipelineError",
+    "LocalFileError",
+    "LogLine",
+    "NotFoundError",
+    "ResultError",
+    "Run",
+    "RunFailedError",
     "SkeinError",
+    "UnauthorizedError",
     "UnreachableError",
+    "UntrustedError",
+    "WaitTimeoutError",
 ]

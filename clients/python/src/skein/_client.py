@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from ._endpoints import Connector, Endpoint, endpoint_of_url, listed_values
-from ._transport import Transport
+from ._run import Run
+from ._submission import Submission
+from ._transport import Transport, api_path, new_request_key
 
 
 class Client:
@@ -21,6 +23,7 @@ class Client:
         tls_fingerprint: The SHA-256 fingerprints of the certificates to accept. Default:
             SKEIN_TLS_FINGERPRINT, or else any certificate from a trusted authority.
         retry_for: How many seconds to keep trying while no node responds or there is no leader.
+        discover: Whether to fail over to the other nodes that the cluster reports.
     """
 
     def __init__(
@@ -31,11 +34,52 @@ class Client:
         token: str | None = None,
         tls_fingerprint: str | Sequence[str] | None = None,
         retry_for: float = 60.0,
+        discover: bool = True,
     ) -> None:
         named = [] if data_dir is None else [Endpoint(Path(os.path.abspath(data_dir)))]
         if api is not None or data_dir is None:
             named += [endpoint_of_url(url) for url in listed_values(api, "SKEIN_API")]
-        self.transport = Transport(named, Connector(token, tls_fingerprint), retry_for)
+        self.transport = Transport(named, Connector(token, tls_fingerprint), retry_for, discover)
+
+    def submit(
+        self,
+        pipeline: str | os.PathLike[str] | Mapping[str, Any],
+        params: Mapping[str, Any] | None = None,
+        *,
+        directory: str | os.PathLike[str] | None = None,
+        root: str | os.PathLike[str] | None = None,
+        priority: int | None = None,
+        max_parallel: int | None = None,
+        keep_failed: bool = False,
+        request_key: str | None = None,
+    ) -> Run:
+        """Starts a run exactly once, with the Python files and source files that it needs.
+
+        Args:
+            pipeline: The path of a YAML or JSON file or of its directory, its text, or a dict.
+            params: The values of its parameters. Those of type `file` and `files` take paths.
+            directory: What the pipeline's paths are relative to. Default: the directory of its
+                file, or else the current directory.
+            root: The pipeline can make this client send only files below this directory. Default:
+                the git checkout around `directory`, or else `directory`.
+            priority: Overrides the pipeline's priority.
+            max_parallel: Overrides the pipeline's limit on modules that run at once.
+            keep_failed: Keeps the working directories of failed modules on their nodes.
+            request_key: Submitting again with the same key returns the first run.
+        """
+        options = {
+            "priority": priority,
+            "maxParallel": max_parallel,
+            "keepFailed": keep_failed or None,
+        }
+        submission = Submission(self.transport, pipeline, params or {}, directory, root)
+        given = {name: value for name, value in options.items() if value is not None}
+        return Run(self.transport, submission.send(given, request_key or new_request_key()))
+
+    def get_run(self, run: str) -> Run:
+        """Returns an earlier run by its ID, a unique prefix of it, or "latest"."""
+        found = self.request("GET", api_path("runs", run, "results", consistency="strong"))
+        return Run(self.transport, found["runId"])
 
     def request(
         self,

@@ -10,11 +10,12 @@ import socket
 import ssl
 import urllib.parse
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Any
 
 from ._errors import ConfigurationError, UntrustedError
-from ._local import connect_to_data_dir, local_token
+from ._local import connect_to_data_dir, is_loopback, local_token
 
 _CONNECT_SECONDS = 5.0
 
@@ -29,6 +30,8 @@ class Endpoint:
     port: int = 80
     #: The path before `/api`, if a proxy adds one.
     prefix: str = ""
+    #: For an address that the cluster reported, the node that must respond there.
+    node_id: str = field(default="", compare=False)
 
     def __str__(self) -> str:
         if self.data_dir is not None:
@@ -80,6 +83,36 @@ class Connection(http.client.HTTPConnection):
         self.connected = connected
 
 
+def _check_identity(connection: Connection) -> None:
+    """Keeps the token and the request from a server that merely has a former address of the node."""
+    try:
+        connection.request("GET", "/livez")
+        response = connection.getresponse()
+        response.read(1024)
+        if response.getheader("X-Skein-Node") != connection.endpoint.node_id:
+            raise ConnectionError("another server is listening there")
+    except (OSError, http.client.HTTPException) as error:
+        connection.close()
+        raise ConnectionError(str(error)) from error
+
+
+def _is_local(endpoint: Endpoint) -> bool:
+    return endpoint.data_dir is not None or is_loopback(endpoint.host)
+
+
+def endpoints_of_nodes(nodes: Sequence[Any], given: Sequence[Endpoint]) -> list[Endpoint]:
+    """Returns the addresses in a list of nodes that are no less secure than the given ones."""
+    is_here = not given or any(_is_local(each) for each in given)
+    allows_plain = any(each.scheme == "http" and not _is_local(each) for each in given)
+    found = []
+    for node in sorted(nodes, key=lambda node: node["state"] != "alive"):
+        for url in node["capabilities"].get("httpUrls", []):
+            endpoint = replace(endpoint_of_url(url), node_id=node["nodeId"])
+            if is_here if _is_local(endpoint) else endpoint.scheme == "https" or allows_plain:
+                found.append(endpoint)
+    return found
+
+
 class Connector:
     """Opens connections. Nothing is sent to a server until its certificate has been accepted."""
 
@@ -101,7 +134,10 @@ class Connector:
         connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if endpoint.scheme == "https":
             connected = self._secure(connected, endpoint.host)
-        return Connection(endpoint, connected, token)
+        connection = Connection(endpoint, connected, token)
+        if endpoint.node_id:
+            _check_identity(connection)
+        return connection
 
     def _secure(self, connected: socket.socket, host: str) -> ssl.SSLSocket:
         context = ssl.create_default_context()

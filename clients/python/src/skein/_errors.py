@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 
@@ -26,6 +26,29 @@ class UnreachableError(SkeinError, ConnectionError):
 
 class UntrustedError(UnreachableError):
     """The node's certificate was refused, so nothing was sent to it."""
+
+
+class LocalFileError(SkeinError):
+    """A file that the pipeline needs cannot be sent. No run was started."""
+
+
+class ResultError(SkeinError):
+    """An output value, log or artifact is not available, or arrived damaged."""
+
+
+class RunFailedError(SkeinError):
+    """A run failed or was cancelled. `failures` has its failed modules, as the API describes them."""
+
+    def __init__(
+        self, message: str, run_id: str, phase: str, failures: Sequence[Mapping[str, Any]]
+    ) -> None:
+        super().__init__(message, run_id, phase, failures)
+        self.run_id = run_id
+        self.phase = phase
+        self.failures = failures
+
+    def __str__(self) -> str:
+        return str(self.args[0])
 
 
 class ApiError(SkeinError):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import time
 from collections.abc import Generator, Iterator
 from typing import Any, NamedTuple
@@ -69,14 +70,12 @@ def stream_events(
     while True:
         headers = {"Accept": "text/event-stream", "Last-Event-ID": after}
         request = Request("GET", path, headers=headers, timeout=_seconds_until(deadline))
+        request.deadline = deadline or math.inf
         try:
             with transport.open(request) as response:
                 try:
                     for event in _parse_events(_stream_lines(response, deadline)):
                         lost_at, after = None, event.id or after
-                        if event.name == "final":
-                            # Reading to the end lets the connection be reused.
-                            response.read()
                         yield event
                         if event.name == "final":
                             return

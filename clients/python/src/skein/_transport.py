@@ -5,7 +5,9 @@ from __future__ import annotations
 import contextlib
 import http.client
 import json
+import math
 import os
+import ssl
 import threading
 import time
 import urllib.parse
@@ -14,7 +16,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from ._endpoints import Connection, Connector, Endpoint
+from ._endpoints import Connection, Connector, Endpoint, endpoints_of_nodes
 from ._errors import ApiError, SkeinError, UnreachableError, UntrustedError, error_of_problem
 from ._local import known_data_dirs
 
@@ -26,6 +28,9 @@ _WRITE_SECONDS = 35.0
 RETRY_SECONDS = 0.25
 _IDLE_CONNECTIONS_MAX = 16
 _ENDPOINTS_MAX = 64
+#: The list of nodes is requested at most this often, and only along with other requests.
+_LEARN_EVERY_SECONDS = 30.0
+_LEARN_SECONDS = 3.0
 _TRANSIENT_CODES = ("NO_LEADER", "NO_QUORUM", "CELL_CLOSED", "NODE_STOPPING", "VERSION_MISMATCH")
 
 
@@ -57,6 +62,8 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     #: How long the node may stay silent, in seconds.
     timeout: float | None = None
+    #: The time of `time.monotonic()` after which the request is not repeated.
+    deadline: float = math.inf
 
 
 class Response:
@@ -133,7 +140,9 @@ class Transport:
     others, until one responds or `retry_for` seconds have passed since the first failure.
     """
 
-    def __init__(self, named: Sequence[Endpoint], connector: Connector, retry_for: float) -> None:
+    def __init__(
+        self, named: Sequence[Endpoint], connector: Connector, retry_for: float, discover: bool
+    ) -> None:
         self.retry_for = retry_for
         #: Other nodes of the cluster, which are tried after the named or local ones.
         self.learned: list[Endpoint] = []
@@ -145,6 +154,7 @@ class Transport:
         self._failed_at: dict[Endpoint, float] = {}
         self._lock = threading.Lock()
         self._pid = os.getpid()
+        self._learn_at = -math.inf if discover else math.inf
 
     def request(
         self,
@@ -212,9 +222,14 @@ class Transport:
             failures: dict[Endpoint, Exception] = {}
             for endpoint in self._endpoints():
                 try:
-                    return read(self._send(endpoint, request))
+                    response = self._send(endpoint, request)
+                    self._learn_from(endpoint)
+                    return read(response)
                 except ApiError as error:
-                    if not _is_transient(error):
+                    # A node's own token, unlike one of the cluster, is unknown to other hosts.
+                    if endpoint.node_id and error.status == 401:
+                        self.learned = [each for each in self.learned if each != endpoint]
+                    elif not _is_transient(error):
                         raise
                     failures[endpoint], was_sent = error, True
                 except _NotConnected as error:
@@ -222,12 +237,24 @@ class Transport:
                 except BrokenConnection as error:
                     failures[endpoint], was_sent = error, True
                 self.report_failure(endpoint)
-            deadline = deadline or time.monotonic() + self.retry_for
+                if time.monotonic() >= request.deadline:
+                    break
+            deadline = deadline or min(request.deadline, time.monotonic() + self.retry_for)
             # If no node has ever responded, the address is probably wrong, so waiting is useless.
             if time.monotonic() >= deadline or (self.current is None and not was_sent):
                 key = request.headers.get("Idempotency-Key") if was_sent else None
                 raise _unreachable(failures, key)
             time.sleep(RETRY_SECONDS)
+
+    def _learn_from(self, endpoint: Endpoint) -> None:
+        if time.monotonic() < self._learn_at:
+            return
+        self._learn_at = time.monotonic() + _LEARN_EVERY_SECONDS
+        request = Request("GET", api_path("nodes"), timeout=_LEARN_SECONDS)
+        # The request in progress must not fail because of this one.
+        with contextlib.suppress(SkeinError, BrokenConnection, KeyError, TypeError):
+            with self._send(endpoint, request) as response:
+                self.learned = endpoints_of_nodes(response.json()["nodes"], self._named)
 
     def _send(self, endpoint: Endpoint, request: Request) -> Response:
         kept = self._take_idle(endpoint)
@@ -236,7 +263,7 @@ class Transport:
                 return self._send_on(kept, request)
             except BrokenConnection as error:
                 # The node may only have closed a connection that was idle for long.
-                if not isinstance(error.__cause__, ConnectionError):
+                if not isinstance(error.__cause__, (ConnectionError, ssl.SSLError)):
                     raise
         try:
             connection = self._connector.connect(endpoint)
@@ -308,7 +335,7 @@ def _unreachable(failures: Mapping[Endpoint, Exception], request_key: str | None
     if request_key is not None:
         text += f" The write may have been applied; repeat it with request_key={request_key!r}."
     elif not failures:
-        text += " Start one with `skein start`, or set SKEIN_API to the URL of a node."
+        text += " Start one with `skein`, or set SKEIN_API to the URL of a node."
     is_untrusted = any(isinstance(each.__cause__, UntrustedError) for each in failures.values())
     error = (UntrustedError if is_untrusted else UnreachableError)(text)
     error.request_key = request_key

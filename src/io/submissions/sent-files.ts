@@ -1,0 +1,132 @@
+/** Turns the files that arrived with a pipeline's text into its bundles and source files. */
+import { sourceParam } from '../../core/cell/spec/source.ts';
+import type { Json } from '../../core/cell/spec/types.ts';
+import { SkeinError } from '../../errors.ts';
+import type { SentFiles } from '../../pipeline/compile/compile.ts';
+import { fileActionOf } from '../../pipeline/fields/module/action/action.ts';
+import { bundleFiles } from '../../pipeline/files/function-files.ts';
+import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
+import { sourceTree } from '../../pipeline/files/source-tree.ts';
+import { putTree } from '../../pipeline/files/submit-files.ts';
+import { SOURCE_BYTES_MAX, SOURCE_DIRECTORIES_MAX } from '../../pipeline/limits.ts';
+import type { Pipeline } from '../../pipeline/model.ts';
+import { isFileType, readGivenFiles } from '../../pipeline/params/given-files.ts';
+import { resolveParams } from '../../pipeline/params/resolve.ts';
+import { isPythonPath } from '../../pipeline/python/python-files.ts';
+import { Problems, quote, type Span } from '../../pipeline/text/problems.ts';
+import { sizeText } from '../../core/lib/size-text.ts';
+import { inParallel } from '../in-parallel.ts';
+import { SentPythonFiles, type LocalFiles } from './local-files.ts';
+
+/** The node has not read the source files, so their code may read anything about the run. */
+const unreadSource = {
+  reads: ['params', 'index', 'name', 'list'],
+  pipelineFile: '',
+  sourceDigest: '',
+  itemDigests: '',
+  listParams: [],
+} as const;
+
+/** @throws SkeinError FILES_NEEDED, PIPELINE_INVALID, PARAM_INVALID, BUNDLE_FAILED, BLOB_… */
+export async function sentFilesOf(
+  pipeline: Pipeline,
+  given: Readonly<Record<string, Json>>,
+  local: LocalFiles,
+  place: BlobPlace,
+): Promise<SentFiles> {
+  refuseOtherFiles(pipeline);
+  const params = paramsWithPaths(pipeline, given);
+  const withSource = pipeline.modules.filter(({ source }) => source !== null);
+  const files = new SentPythonFiles(local);
+  const bundling = bundleFiles(pipeline, { sent: { files, directory: files.directory } });
+  // An error means nothing while files are missing.
+  const [bundled] = await Promise.allSettled([bundling]);
+  const python = { listings: [...files.neededListings], files: [...files.neededFiles] };
+  // Large files are requested last, so that they are not uploaded for an invalid pipeline.
+  if (python.listings.length + python.files.length > 0) throw needed(python);
+  if (bundled.status === 'rejected') throw bundled.reason;
+  const lacksSource = withSource.length > 0 && local.source === undefined;
+  if (lacksSource || params.length > 0)
+    throw needed({ params, ...(lacksSource && { source: pipeline.source }) });
+  return {
+    bundles: bundled.value,
+    sources: local.source === undefined ? {} : await sourcesOf(pipeline, local.source, place),
+    cacheHints: Object.fromEntries(withSource.map(({ name }) => [name, unreadSource])),
+  };
+}
+
+function needed(needs: object): SkeinError {
+  return new SkeinError('FILES_NEEDED', 'The pipeline needs files that the request does not have', {
+    needs,
+    hint: 'Repeat the request with what `needs` lists.',
+  });
+}
+
+function refuse({ origin }: Pipeline, span: Span, message: string, hint?: string): void {
+  const problems = new Problems(origin.file, origin.text);
+  problems.add(span, message, { hint });
+  problems.throwIfAny();
+}
+
+function refuseOtherFiles(pipeline: Pipeline): void {
+  const { modules, gitDepth, origin } = pipeline;
+  const hint = 'submit the pipeline with `skein run FILE`';
+  if (gitDepth !== undefined)
+    refuse(pipeline, origin.sourceSpan, '`source` with `git` cannot be sent by this client', hint);
+  for (const { name, action } of modules) {
+    const file = fileActionOf(action)?.file;
+    if (file === undefined || isPythonPath(file)) continue;
+    const message = `module ${quote(name)}: ${quote(file)} cannot be sent by this client, because it is not a Python file`;
+    refuse(pipeline, origin.actionSpans.get(name) ?? origin.sourceSpan, message, hint);
+  }
+}
+
+/** Returns the file parameters whose values are still paths on the client. */
+function paramsWithPaths(pipeline: Pipeline, given: Readonly<Record<string, Json>>): object[] {
+  const values = resolveParams(pipeline, given);
+  return Object.entries(pipeline.params).flatMap(([name, { type }]) => {
+    const files = isFileType(type) ? readGivenFiles(values[name] ?? null, type) : undefined;
+    return files?.from === 'paths' ? [{ name, type, paths: files.paths }] : [];
+  });
+}
+
+/** Returns the run parameters for the source directories that modules use. */
+async function sourcesOf(
+  pipeline: Pipeline,
+  sent: NonNullable<LocalFiles['source']>,
+  place: BlobPlace,
+): Promise<Record<string, Json>> {
+  const fail = (message: string): void =>
+    refuse(pipeline, pipeline.origin.sourceSpan, `\`source\` ${message}`);
+  const folders = new Set(pipeline.modules.flatMap(({ source }) => source ?? []));
+  if (folders.size > SOURCE_DIRECTORIES_MAX)
+    fail(`has ${folders.size} working directories; the limit is ${SOURCE_DIRECTORIES_MAX}`);
+  const blobs = new Map<string, NamedBlob>();
+  await inParallel(sent.files, async ({ path, cid }) => {
+    const blob = await place.fetch(cid);
+    blobs.set(path, { cid: blob.cid, size: blob.size });
+  });
+  const bytes = [...blobs.values()].reduce((sum, { size }) => sum + size, 0);
+  if (bytes > SOURCE_BYTES_MAX)
+    fail(`includes ${sizeText(bytes)}; the limit is ${sizeText(SOURCE_BYTES_MAX)}`);
+  const found = {
+    files: new Map(
+      sent.files.map(({ path, mode, changedUs }) => [
+        path,
+        { executable: (mode & 0o111) !== 0, marks: { mode, changedUs } },
+      ]),
+    ),
+    folders: new Map(sent.folders.map(({ path, ...marks }) => [path, marks])),
+    links: new Map(sent.links.map(({ path, to }) => [path, to])),
+  };
+  const params: Record<string, Json> = {};
+  for (const folder of folders) {
+    const tree = sourceTree(folder, found, blobs);
+    if (tree.files.length === 0) fail(`has no files in ${quote(folder || '.')}`);
+    const ref = await putTree(tree, place);
+    // Reading the list back refuses conflicting paths now, instead of on the worker.
+    await place.files(ref.cid);
+    params[sourceParam(folder)] = { ...ref };
+  }
+  return params;
+}

@@ -1,0 +1,135 @@
+"""Tokens and certificates of real nodes, and the faults of a stand-in server."""
+
+import hashlib
+import http.server
+import json
+import os
+import ssl
+import threading
+import unittest
+from unittest import mock
+
+import skein
+from support import NODES, ClientTest, cli
+
+CONTENT = b"hello world"
+CID = "bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e"
+
+
+class Nodes(ClientTest):
+    def test_finds_nodes_as_the_command_line_does(self):
+        def name(**options):
+            return skein.Client(**options).request("GET", "/api/v1/status")["node"]["name"]
+
+        self.assertEqual(name(), "n0")
+        self.assertEqual(name(data_dir=NODES[2]["dataDir"]), "n2")
+        with mock.patch.dict(
+            os.environ, SKEIN_API=NODES[1]["url"], SKEIN_DATA_DIR=NODES[2]["dataDir"]
+        ):
+            self.assertEqual(name(), "n1")
+        with mock.patch.dict(os.environ, XDG_DATA_HOME=str(self.root)):
+            self.assertRaisesRegex(skein.UnreachableError, "no local node", name)
+        self.assertRaises(skein.ConfigurationError, name, api="localhost:8080")
+
+    def test_roles(self):
+        token = json.loads(cli("token", "create", "reader", "--role", "viewer", "-o", "json"))[
+            "token"
+        ]
+        client = skein.Client(NODES[0]["url"], token=token)
+        self.assertRaises(skein.UnauthorizedError, client.submit, "modules: {a: {run: 'true'}}")
+
+    def test_certificates(self):
+        url = NODES[1]["url"].replace("http:", "https:")
+        pem = ssl.get_server_certificate(("127.0.0.1", int(url.rpartition(":")[2])))
+        pin = hashlib.sha256(ssl.PEM_cert_to_DER_cert(pem)).hexdigest()
+        skein.Client(url, tls_fingerprint=f"sha256:{pin.upper()}").request("GET", "/api/v1/status")
+        for address, wrong in [(url, None), (url, "0" * 64), (NODES[1]["url"], pin)]:
+            with self.assertRaises(skein.UntrustedError):
+                skein.Client(address, tls_fingerprint=wrong).request("GET", "/api/v1/status")
+
+
+class Faults(ClientTest):
+    def serve(self, *answers):
+        """Starts a server that sends these (status, body, declared length) in turn."""
+        requests, waiting = [], list(answers)
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+
+            def do_GET(self):
+                requests.append((self.path, self.headers, self.client_address))
+                status, body, length = waiting.pop(0) if waiting else (503, b"", 0)
+                self.send_response(status)
+                self.send_header("Content-Length", str(length or len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+                self.close_connection = length > len(body)
+
+            do_POST = do_GET
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return f"http://127.0.0.1:{server.server_port}", requests
+
+    def artifact(self, url, name="file"):
+        transport = skein.Client(url, discover=False, retry_for=30).transport
+        return skein.Artifact(
+            transport, "m", "a", {"kind": "file", "cid": CID, "name": name, "size": 11}
+        )
+
+    def test_a_write_keeps_its_key_and_the_connection_is_reused(self):
+        first, to_first = self.serve((200, b"{", 2))
+        second, to_second = self.serve(
+            (503, b'{"code":"NO_LEADER"}', 0), (200, b"1", 0), (200, b"2", 0)
+        )
+        client = skein.Client([first, second], discover=False)
+        self.assertEqual([client.request("POST", "/x"), client.request("POST", "/x")], [1, 2])
+        *repeated, other = [headers["Idempotency-Key"] for _, headers, _ in to_first + to_second]
+        self.assertEqual(len(set(repeated)), 1)
+        self.assertNotIn(other, repeated)
+        self.assertEqual(len({address for _, _, address in to_second}), 1)
+
+    def test_an_unknown_outcome_names_its_key(self):
+        url, requests = self.serve((200, b"{", 2))
+        with self.assertRaises(skein.UnreachableError) as caught:
+            skein.Client(url, discover=False, retry_for=0).request("POST", "/x")
+        self.assertEqual(caught.exception.request_key, requests[0][1]["Idempotency-Key"])
+
+    def test_a_reported_address_gets_no_token_unless_its_node_responds(self):
+        stranger, requests = self.serve((200, b"{}", 0))
+        nodes = [{"nodeId": "id", "state": "alive", "capabilities": {"httpUrls": [stranger]}}]
+        url, _ = self.serve((200, b"1", 0), (200, json.dumps({"nodes": nodes}).encode(), 0))
+        client = skein.Client(url, token="secret", retry_for=0)
+        client.request("GET", "/x")
+        self.assertRaisesRegex(
+            skein.UnreachableError, "another server", client.request, "GET", "/x"
+        )
+        self.assertEqual(
+            [(path, headers["Authorization"]) for path, headers, _ in requests], [("/livez", None)]
+        )
+
+    def test_a_download_resumes(self):
+        url, requests = self.serve((200, CONTENT[:4], 11), (206, CONTENT[4:], 0))
+        self.assertEqual(self.artifact(url).download(self.root).read_bytes(), CONTENT)
+        self.assertEqual(requests[1][1]["Range"], "bytes=4-")
+
+    def test_a_damaged_download_leaves_the_old_file(self):
+        self.write({"file": "old"})
+        url, _ = self.serve((200, b"hello w0rld", 0))
+        self.assertRaisesRegex(
+            skein.ResultError, "does not match", self.artifact(url).download, self.root
+        )
+        self.assertRaisesRegex(
+            skein.ResultError, "leaves", self.artifact(url, "../x").download, self.root
+        )
+        self.assertEqual(
+            [(each.name, each.read_text()) for each in self.root.iterdir()], [("file", "old")]
+        )
+
+
+unittest.main()
