@@ -31,6 +31,7 @@ const entries = {
   supported: 'src/supported.ts',
   builder: 'src/pipeline/builder.ts',
   host: 'src/io/executor/drivers/function/host.ts',
+  'local-node': 'src/cli/local/node-process.ts',
   scanner: 'src/io/watch/scanner-main.ts',
   supervisor: 'src/io/executor/supervisor/supervisor.ts',
   'copy-thread': 'src/io/executor/workdir/copy-thread.ts',

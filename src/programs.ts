@@ -9,6 +9,7 @@ const sources = {
   builder: './pipeline/builder.ts',
   'copy-thread': './io/executor/workdir/copy-thread.ts',
   host: './io/executor/drivers/function/host.ts',
+  'local-node': './cli/local/node-process.ts',
   scanner: './io/watch/scanner-main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './io/submissions/submission-thread.ts',

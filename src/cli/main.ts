@@ -20,6 +20,8 @@ import { refuseUnknownCommand } from './help/unknown-command.ts';
 import type { CliIo } from './io.ts';
 import { configuredLocations } from '../options/config-file.ts';
 import { normaliseEnvironment, expandPath } from '../options/normalise.ts';
+import { addExec, withExecSeparator } from './commands/exec/exec.ts';
+import { EXEC_FAILED } from './commands/exec/flags.ts';
 import { addKey } from './commands/key.ts';
 import { addLog } from './commands/log.ts';
 import { addLogs } from './commands/logs.ts';
@@ -80,17 +82,19 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
       io.stdout.write(completionReply(program, argv.slice(1)));
       return exitCodes.ok;
     }
-    refuseKeys(argv);
-    refuseUnknownCommand(program, argv, io.cwd);
+    const words = withExecSeparator(program, argv);
+    refuseKeys(words);
+    refuseUnknownCommand(program, words, io.cwd);
     program.hook('preAction', ({ args: [name = ''] }) => {
       if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));
     });
-    await program.parseAsync([...withDefaultCommand(argv)], { from: 'user' });
+    await program.parseAsync([...withDefaultCommand(words)], { from: 'user' });
     return context.exitCode;
   } catch (error) {
-    if (error instanceof CommanderError) return commanderExit(io, error);
-    printError(io, error);
-    return exitCodeOf(error);
+    if (!(error instanceof CommanderError)) printError(io, error);
+    const code = error instanceof CommanderError ? commanderExit(io, error) : exitCodeOf(error);
+    // The other exit codes of `exec` belong to the command that it runs.
+    return argv[0] === 'exec' && code !== exitCodes.ok ? EXEC_FAILED : code;
   }
 }
 
@@ -108,7 +112,7 @@ export function withDefaultCommand(argv: readonly string[]): readonly string[] {
 const commandGroups: Readonly<
   Record<string, readonly ((program: DocumentedCommand, context: UpContext) => void)[]>
 > = {
-  'Core commands': [addUp, addInit, addRun, addLogs, addStatus, addOpen],
+  'Core commands': [addUp, addInit, addRun, addExec, addLogs, addStatus, addOpen],
   'Pipeline and run commands': [
     addPipeline,
     addRuns,

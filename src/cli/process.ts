@@ -14,6 +14,8 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
     // If this process is a node, ignore the write error. A node must keep running its modules even
     // if nothing reads its log or the disk is full.
     if (startsNode) return;
+    // `exec` must still deliver its files and its exit code, and reports a failed write itself.
+    if (argv[0] === 'exec') return;
     if (error.code === 'EPIPE') process.exit(0);
     throw error;
   };

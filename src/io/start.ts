@@ -87,6 +87,8 @@ export interface StartExtras {
    * @default true
    */
   readonly http?: boolean;
+  /** Whether to keep the data directory out of those in which commands look for a node. */
+  readonly isUnlisted?: boolean;
   /** Handles `skein stop`. Without it, the node refuses such requests. */
   readonly onStopRequest?: (mode: StopMode) => void;
 }
@@ -272,7 +274,7 @@ async function settle(
   const { observer } = extras;
   const dataDir = await acquireDataDir(options.dataDir === '' ? {} : { dataDir: options.dataDir });
   opened.push(() => dataDir.release());
-  if (dataDir.slot === undefined) rememberDataDir(dataDir.path);
+  if (dataDir.slot === undefined && extras.isUnlisted !== true) rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
     observer.notify({ level: 'warn', event: 'data-dir-open', message });
   const { key, keyring } = chooseKey(dataDir.path, { key: options.key, keyFile: options.keyFile });

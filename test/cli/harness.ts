@@ -25,6 +25,8 @@ export interface CliResult {
 export interface CliOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
+  /** @default the home directory */
+  readonly cwd?: string;
   readonly tty?: boolean;
   readonly startNode?: StartNode;
   readonly ignoresHangup?: boolean;
@@ -99,7 +101,7 @@ export class TestBed {
         yield options.stdin ?? '';
       })(),
       env: { ...this.env, ...options.env },
-      cwd: this.home,
+      cwd: options.cwd ?? this.home,
       now: options.now ?? (() => FAKE_START + 60_000),
       onSignal: (signal, listener) => {
         const set = listeners.get(signal) ?? new Set();

@@ -98,6 +98,8 @@ test('every command sanitises what it prints to a terminal', async (t) => {
   // `up` runs until it is stopped; its log has a test of its own. Removals come last, so that others have data to show.
   const commands = (await commandsOf(bed))
     .filter(({ words }) => words[0] !== 'up')
+    // `exec` waits for a real command; test/e2e/exec.e2e.ts checks what it prints.
+    .filter(({ words }) => words[0] !== 'exec')
     .toSorted((a, b) => Number(a.words.includes('rm')) - Number(b.words.includes('rm')));
   assert.ok(commands.length > 40);
   const echoed = new Set<string>();

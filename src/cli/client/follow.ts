@@ -2,21 +2,21 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { unreachable } from '../../core/lib/assert.ts';
 import { SkeinError } from '../../errors.ts';
-import type { RunExplanationJson } from '../../io/http/views/queue.ts';
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { oneLine, painter } from '../output/format.ts';
+import { painter } from '../output/format.ts';
 import { printError } from '../errors.ts';
 import { hasColour, isLive, line, type CliIo } from '../io.ts';
 import { isHumanReadable, printData, type Format } from '../output/output.ts';
 import { followPrinter, type FollowPrinter } from '../output/printers.ts';
 import { failureBlocks } from '../output/failures.ts';
-import { groupNames, summaryBlock } from '../output/render.ts';
+import { summaryBlock } from '../output/render.ts';
 import { LogFollower, jsonLines, LogReader, namedLines } from './run-logs.ts';
 import { OutageWatch } from './outage-watch.ts';
+import { isCheckDue, PLACEMENT_CHECK_MS, stallReason, type StallReason } from './stall-reason.ts';
 import { RunTracker } from './tracker.ts';
 import { sendWrite } from './write.ts';
 
@@ -38,6 +38,11 @@ export interface FollowOptions {
   readonly spec?: RunSpec;
   /** The pipeline file as the user typed it, for the commands that the summary suggests. */
   readonly file?: string | undefined;
+  /**
+   * Whether the run is on the private node of `--local`. It cannot outlive the command, so Ctrl-C
+   * cancels it, and no later commands are suggested.
+   */
+  readonly isLocal?: boolean;
 }
 
 /**
@@ -68,30 +73,10 @@ export function checkLogs({
 
 /** A second Ctrl-C within this time cancels the run. */
 const CANCEL_WINDOW_MS = 2000;
-/** How often to check for a stalled run, which has ready modules but no running ones. */
-const PLACEMENT_CHECK_MS = 3000;
-const REASONS_SHOWN_MAX = 3;
 /** The interval between requests for the run's progress. */
 const PROGRESS_CHECK_MS = 2000;
 
-/**
- * The reason why a run is stalled. `key` changes only with the cause, whereas `text` also contains
- * the elapsed time.
- */
-interface Why {
-  readonly text: string;
-  readonly key: string;
-}
-
-const nothing: Why = { text: '', key: 'nothing' };
-
-/**
- * Whether the stall check with this number should ask why the run is stalled. After the first two
- * checks, only every fourth does, because each request makes the leader examine the whole run.
- */
-function isDue(check: number): boolean {
-  return check <= 2 || check % 4 === 0;
-}
+const nothing: StallReason = { text: '', key: 'nothing' };
 
 type Ending = 'final' | 'interrupt' | 'timeout' | 'unplaced';
 
@@ -150,12 +135,13 @@ class Follower {
   #ending: Ending = 'final';
   #final: RunJson | undefined;
   #idleSince: number;
-  #why: Why = nothing;
+  #why: StallReason = nothing;
   #paused = false;
   #asking = false;
   /** Whether a request to explain the stalled run is in flight. */
   #checking = false;
   #idleChecks = 0;
+  #isCancelled = false;
 
   constructor(client: Client, io: CliIo, path: string, view: RunJson, options: FollowOptions) {
     this.#client = client;
@@ -197,9 +183,11 @@ class Follower {
       this.#ending = ending;
       this.#over.abort();
     };
-    const offInterrupt = this.#io.onSignal('SIGINT', () =>
-      this.#over.signal.aborted ? this.#again.resolve(true) : ended('interrupt')(),
-    );
+    const offInterrupt = this.#io.onSignal('SIGINT', () => {
+      if (this.#options.isLocal === true && !this.#isCancelled) this.#cancelLocal();
+      else if (this.#over.signal.aborted) this.#again.resolve(true);
+      else ended('interrupt')();
+    });
     const timeout = timeoutMs === undefined ? undefined : setTimeout(ended('timeout'), timeoutMs);
     const checkMs = Math.min(PLACEMENT_CHECK_MS, placeTimeoutMs ?? Infinity);
     const check = setInterval(() => void this.#checkPlacement(ended('unplaced')), checkMs);
@@ -220,7 +208,8 @@ class Follower {
       clearInterval(check);
       clearInterval(ask);
       clearTimeout(timeout);
-      return await this.#finish();
+      const code = await this.#finish();
+      return this.#isCancelled ? exitCodes.interrupted : code;
     } finally {
       this.#outages.stop();
       this.#printer.end();
@@ -229,6 +218,15 @@ class Follower {
       clearInterval(ask);
       offInterrupt();
     }
+  }
+
+  /** Cancels the run but keeps following it, so that its cleanup modules can finish. */
+  #cancelLocal(): void {
+    this.#isCancelled = true;
+    line(this.#io.stderr, 'Cancelling the run. Press Ctrl-C again to skip its cleanup.');
+    const body = { reason: 'cancelled by Ctrl-C' };
+    // The request fails only if the run has finished or its node has stopped.
+    sendWrite(this.#io, this.#client, `${this.#path}:cancel`, { body }).catch(() => undefined);
   }
 
   async #consume(): Promise<void> {
@@ -302,35 +300,19 @@ class Follower {
     const { placeTimeoutMs = Infinity } = this.#options;
     if (this.#checking) return;
     this.#idleChecks += 1;
-    if (!isDue(this.#idleChecks) && Date.now() - this.#idleSince < placeTimeoutMs) return;
+    if (!isCheckDue(this.#idleChecks) && Date.now() - this.#idleSince < placeTimeoutMs) return;
     this.#checking = true;
-    const why = await this.#reasons().catch(() => nothing);
+    const why = await stallReason(this.#client, this.#path, this.#over.signal).catch(() => nothing);
     this.#checking = false;
     if (this.#over.signal.aborted || this.#tracker.counts.running > 0) return;
     if (!this.#paused) this.#tellWhy(why);
-    if (Date.now() - this.#idleSince >= placeTimeoutMs) unplaced();
+    // No other node can join a private one.
+    const isHopeless =
+      this.#options.isLocal === true && why.isUnfit === true && this.#idleChecks > 1;
+    if (isHopeless || Date.now() - this.#idleSince >= placeTimeoutMs) unplaced();
   }
 
-  /** Requests the reasons why the ready modules are not running. */
-  async #reasons(): Promise<Why> {
-    const { groups } = await this.#client.get<RunExplanationJson>(`${this.#path}/explain`, {
-      signal: this.#over.signal,
-    });
-    if (groups.length === 0) return { text: 'no module has been scheduled yet', key: '' };
-    const shown = groups
-      .slice(0, REASONS_SHOWN_MAX)
-      .map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
-    if (groups.length > REASONS_SHOWN_MAX)
-      shown.push(`… and ${groups.length - REASONS_SHOWN_MAX} more`);
-    return {
-      text: shown.join('; '),
-      key: JSON.stringify(
-        groups.map(({ modules, reasons }) => [modules, reasons.map(({ code }) => code)]),
-      ),
-    };
-  }
-
-  #tellWhy(why: Why): void {
+  #tellWhy(why: StallReason): void {
     if (why.text === this.#why.text) return;
     const isNews = why.key !== this.#why.key || why.text === '';
     this.#why = why;
@@ -343,6 +325,7 @@ class Follower {
     // The run has finished; the timeout or interrupt only cut short the reading of its logs.
     if (this.#final !== undefined)
       return this.#ending === 'interrupt' ? exitCodes.interrupted : this.#summary();
+    if (this.#options.isLocal === true && this.#ending !== 'final') return this.#abandon();
     switch (this.#ending) {
       case 'final':
         return this.#summary();
@@ -364,6 +347,15 @@ class Follower {
       default:
         return unreachable(this.#ending);
     }
+  }
+
+  /** Reports that a run on a private node ends with this command. */
+  #abandon(): ExitCode {
+    if (this.#ending === 'interrupt') return exitCodes.interrupted;
+    const isTimeout = this.#ending === 'timeout';
+    const why = isTimeout ? 'Timed out' : `No module could be scheduled: ${this.#why.text}`;
+    line(this.#io.stderr, `${why}\nThe run is stopped, because its node ends with this command.`);
+    return isTimeout ? exitCodes.timeout : exitCodes.unplaced;
   }
 
   async #mayCancel(): Promise<ExitCode> {
@@ -394,12 +386,15 @@ class Follower {
   async #tellPeople(final: RunJson): Promise<void> {
     const io = this.#io;
     const paint = painter(hasColour(io, io.stdout));
+    const { file, isLocal = false } = this.#options;
     for (const block of failureBlocks(final, paint, {
       groups: io.env['GITHUB_ACTIONS'] === 'true',
       tails: this.#logs === undefined,
+      isLocal,
     }))
       line(io.stdout, block);
-    line(io.stdout, `\n${summaryBlock(final, io.now(), paint, this.#options.file)}`);
+    line(io.stdout, `\n${summaryBlock(final, io.now(), paint, file, isLocal)}`);
+    if (isLocal) return;
     const { httpUrl } = await this.#client
       .get<StatusJson>('/api/v1/status')
       .catch(() => ({ httpUrl: '' }));

@@ -26,20 +26,13 @@ import { newRequestKey } from '../client/request-key.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
-import {
-  action,
-  clientFor,
-  collect,
-  duration,
-  wholeNumber,
-  withNode,
-  type AddCommand,
-} from '../command.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
+import { action, collect, duration, wholeNumber, withNode, type AddCommand } from '../command.ts';
+import { downloadBeforeExit } from '../local/artifacts.ts';
+import { localOption, prepareLocalRun, withClient, type LocalFlags } from '../local/local-node.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
 import type { ResumeFlags, Resumption } from './resume/resume.ts';
 
-interface RunFlags extends ParamFlags, EndpointFlags, PolicyOverrides, ResumeFlags {
+interface RunFlags extends ParamFlags, LocalFlags, PolicyOverrides, ResumeFlags {
   readonly detach?: boolean;
   readonly logs?: boolean;
   readonly out?: string;
@@ -64,6 +57,7 @@ export const addRun: AddCommand = (program, context) => {
         'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
         'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
         '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number, and a warning is printed. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
+        '`--local` needs no cluster. The run and its logs end with the command, so Ctrl-C cancels it, and without `--out` its final artifacts are downloaded to `skein-RUN`.',
         '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
       ],
       arguments: { file: PIPELINE_ARGUMENT },
@@ -73,6 +67,7 @@ export const addRun: AddCommand = (program, context) => {
           'Set a parameter and download the results',
           'skein run transcode.yaml -p crf=23 --out results',
         ],
+        ['Run a pipeline on this host, without a cluster', 'skein run pipeline.yaml --local'],
         ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
         ['Run what failed again after fixing a file', 'skein run pipeline.yaml --resume 7f01'],
         ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
@@ -99,6 +94,7 @@ export const addRun: AddCommand = (program, context) => {
       'Keep the results of this module with `--resume`, even if it has changed (repeatable)',
       collect,
     )
+    .addOption(localOption(['detach', 'resume', 'keepFailed', 'requestKey']))
     .option('-d, --detach', 'Print the run ID and exit without following the run')
     .option('--logs', 'Stream the output of the modules')
     .option('--keep-failed', KEEP_FAILED_HELP)
@@ -146,7 +142,18 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
   if (flags.resume === undefined && (flags.rerun ?? flags.reuse) !== undefined)
     throw new SkeinError('OPTION_INVALID', '--rerun and --reuse can only be used with --resume');
   const folder = await outputDirectory(io, flags);
-  const client = clientFor(io, flags);
+  return withClient(io, flags, (client) => submitAndFollow(client, io, file, flags, folder));
+}
+
+/** @param folder The absolute path of `--out`. */
+async function submitAndFollow(
+  client: Client,
+  io: CliIo,
+  file: string,
+  flags: RunFlags,
+  folder: string | undefined,
+): Promise<ExitCode> {
+  const isLocal = flags.local === true;
   const { accepted, spec } = await submit(client, io, file, flags);
   if (flags.detach === true) {
     const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
@@ -159,8 +166,10 @@ async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> 
     logs: flags.logs,
     spec,
     file: file === '-' ? undefined : file,
+    isLocal,
   });
-  return downloadAfter(io, client, ending, { run: accepted.runId, spec, folder });
+  const download = isLocal ? downloadBeforeExit : downloadAfter;
+  return download(io, client, ending, { run: accepted.runId, spec, folder });
 }
 
 async function submit(
@@ -189,8 +198,9 @@ async function submit(
       flags,
     );
     const spec = (await resumption?.link(compiled)) ?? compiled;
+    if (flags.local === true) await prepareLocalRun(io, client, spec);
     try {
-      return { accepted: await post(client, spec, headers), spec };
+      return { accepted: await postRun(client, spec, headers), spec };
     } catch (error) {
       if (
         left === 0 ||
@@ -206,7 +216,7 @@ async function submit(
  * Submits a run. An older node rejects unknown fields, so the request is retried without them if
  * the run does not depend on them.
  */
-async function post(
+export async function postRun(
   client: Client,
   spec: RunSpec,
   headers: Readonly<Record<string, string>>,

@@ -17,6 +17,8 @@ export interface FailureOptions {
   readonly groups?: boolean;
   /** Whether to show the last lines of the output. */
   readonly tails?: boolean;
+  /** Whether the run ends with the command, so that no later command can show it. */
+  readonly isLocal?: boolean;
 }
 
 /** Returns a block for each failure. Items of one module that failed alike share a block. */
@@ -29,7 +31,8 @@ export function failureBlocks(run: RunJson, paint: Paint, options: FailureOption
     .slice(0, FAILURES_SHOWN_MAX)
     .map((alike) => failureBlock(run, alike, paint, options));
   const more = failures.slice(FAILURES_SHOWN_MAX).flat().length;
-  if (more > 0) blocks.push(`… and ${more} more failed: skein runs view ${run.shortId}`);
+  const view = options.isLocal === true ? '' : `: skein runs view ${run.shortId}`;
+  if (more > 0) blocks.push(`… and ${more} more failed${view}`);
   return blocks;
 }
 
@@ -73,7 +76,7 @@ function failureBlock(
   { shortId }: RunJson,
   alike: readonly ModuleJson[],
   paint: Paint,
-  { groups = false, tails = true }: FailureOptions,
+  { groups = false, tails = true, isLocal = false }: FailureOptions,
 ): string {
   // Prefer an item whose working directory can be inspected.
   const module = alike.find(({ error }) => error?.keptDirectory !== undefined) ?? alike[0]!;
@@ -93,7 +96,9 @@ function failureBlock(
       `   Working directory on ${oneLine(node)}: ${sanitize(error.keptDirectory).replaceAll('\n', ' ')}`,
     );
   const hasLog = tail !== '' || log !== null || earlierExecutions > 0 || error?.step !== undefined;
-  if (hasLog) lines.push(`   Full log: skein logs ${shortId} ${shellQuote(oneLine(name))}`);
+  if (hasLog && isLocal && tails) lines.push('   Full log: run again with --logs');
+  if (hasLog && !isLocal)
+    lines.push(`   Full log: skein logs ${shortId} ${shellQuote(oneLine(name))}`);
   return lines.join('\n');
 }
 

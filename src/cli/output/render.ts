@@ -196,7 +196,13 @@ export function durationOf(
 }
 
 /** @param file The pipeline file as the user typed it, if it is known. */
-export function summaryBlock(run: RunJson, now: number, paint: Paint, file = 'FILE'): string {
+export function summaryBlock(
+  run: RunJson,
+  now: number,
+  paint: Paint,
+  file = 'FILE',
+  isLocal = false,
+): string {
   const colour: Colour =
     run.phase === 'succeeded' ? 'green' : run.phase === 'failed' ? 'red' : 'yellow';
   const cached = run.moduleList.filter((module) => module.phase === 'cached' && isCounted(module));
@@ -214,7 +220,7 @@ export function summaryBlock(run: RunJson, now: number, paint: Paint, file = 'FI
     );
   if (run.reason !== '' && run.phase !== 'succeeded' && !isExplained)
     lines.push(`   Reason: ${oneLine(run.reason)}`);
-  if (run.phase === 'failed')
+  if (run.phase === 'failed' && !isLocal)
     lines.push(
       `   Retry: skein runs rerun ${run.shortId} --failed`,
       `   Retry with changed files: skein run ${oneLine(shellQuoteFile(file))} --resume ${run.shortId}`,

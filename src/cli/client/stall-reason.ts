@@ -1,0 +1,47 @@
+/** Asks why a run is stalled, which means that it has ready modules but no running ones. */
+import type { RunExplanationJson } from '../../io/http/views/queue.ts';
+import { oneLine } from '../output/format.ts';
+import { groupNames } from '../output/render.ts';
+import type { Client } from './client.ts';
+
+/** How often to check for a stalled run. */
+export const PLACEMENT_CHECK_MS = 3000;
+const REASONS_SHOWN_MAX = 3;
+
+export interface StallReason {
+  readonly text: string;
+  /** It changes only with the cause, whereas `text` also contains the elapsed time. */
+  readonly key: string;
+  /** Whether no node meets the requirements of any of the ready modules. */
+  readonly isUnfit?: boolean;
+}
+
+/**
+ * Whether the stall check with this number should ask why the run is stalled. After the first two
+ * checks, only every fourth does, because each request makes the leader examine the whole run.
+ */
+export function isCheckDue(check: number): boolean {
+  return check <= 2 || check % 4 === 0;
+}
+
+/** @param path The API path of the run. */
+export async function stallReason(
+  client: Client,
+  path: string,
+  signal: AbortSignal,
+): Promise<StallReason> {
+  const { groups } = await client.get<RunExplanationJson>(`${path}/explain`, { signal });
+  if (groups.length === 0) return { text: 'no module has been scheduled yet', key: '' };
+  const shown = groups
+    .slice(0, REASONS_SHOWN_MAX)
+    .map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
+  if (groups.length > REASONS_SHOWN_MAX)
+    shown.push(`… and ${groups.length - REASONS_SHOWN_MAX} more`);
+  return {
+    text: shown.join('; '),
+    key: JSON.stringify(
+      groups.map(({ modules, reasons }) => [modules, reasons.map(({ code }) => code)]),
+    ),
+    isUnfit: groups.every(({ reasons }) => reasons.some(({ code }) => code === 'unfit')),
+  };
+}

@@ -1,0 +1,230 @@
+/** Compiles the command of `skein exec` to an ordinary run, and uploads its files. */
+import { shortened } from '../../../core/cell/spec/file-names.ts';
+import {
+  COMMAND_LENGTH_MAX,
+  FOREACH_ITEMS_MAX,
+  ITEM_NAME_LENGTH_MAX,
+} from '../../../core/cell/spec/limits.ts';
+import { sourceParam } from '../../../core/cell/spec/source.ts';
+import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { compileRun } from '../../../pipeline/compile/compile.ts';
+import { withOverrides } from '../../../pipeline/compile/policy.ts';
+import { checkUnchanged, FilesProblem } from '../../../pipeline/files/find-files.ts';
+import type { BlobPlace, NamedBlob } from '../../../pipeline/files/param-files.ts';
+import { putTree } from '../../../pipeline/files/submit-files.ts';
+import { loadPipeline } from '../../../pipeline/load.ts';
+import type { Pipeline } from '../../../pipeline/model.ts';
+import type { Problem } from '../../../pipeline/text/problems.ts';
+import type { ExecFlags } from './flags.ts';
+import { remotePath, type Item, type LocalFiles } from './local-files.ts';
+import {
+  FILES,
+  itemVariables,
+  listedPath,
+  scriptOf,
+  STDIN,
+  STDOUT,
+  type Invocation,
+  type ModuleKind,
+} from './script.ts';
+
+/** One run of the command: the only one, or that of an item. */
+export interface Task {
+  /** The name of its module in the run. */
+  readonly module: string;
+  readonly item?: Item;
+}
+
+/** One module of the run. A list longer than a `foreach` allows is divided among several. */
+interface Batch {
+  readonly name: string;
+  readonly kind: ModuleKind;
+  readonly script: string;
+  readonly items: readonly Item[];
+}
+
+export interface Plan {
+  readonly local: LocalFiles;
+  readonly pipeline: Pipeline;
+  readonly batches: readonly Batch[];
+  /** The tasks in the order of the items. */
+  readonly tasks: readonly Task[];
+  /** The patterns of the outputs that hold the command's files, by output name. */
+  readonly outputs: ReadonlyMap<string, string>;
+}
+
+/**
+ * Checks the options and lays out the run, without contacting a node.
+ * @throws SkeinError OPTION_INVALID
+ */
+export async function planRun(
+  invocation: Invocation,
+  local: LocalFiles,
+  flags: ExecFlags,
+): Promise<Plan> {
+  const batches = batchesOf(invocation, local.items);
+  const named = local.outputs.map((output) => remotePath(local.root, output));
+  const patterns = flags.out === undefined ? [FILES] : named;
+  const outputs = new Map(patterns.map((pattern, at) => [`out${at + 1}`, pattern]));
+  const declared = [...outputs, ...(invocation.capturesStdout ? [[STDOUT, STDOUT] as const] : [])];
+  const common = {
+    ...settingsOf(flags),
+    // `compilePlan` inserts the scripts and the values, so that `${{ … }}` in them stays text.
+    run: 'true',
+    ...(declared.length > 0 && {
+      outputs: Object.fromEntries(declared.map(([name, path]) => [name, { path, optional: true }])),
+      'outputs-on-failure': true,
+    }),
+  };
+  const secrets = (flags.secret ?? []).map((name) => [name, `\${{ secrets.${name} }}`] as const);
+  const lists = batches.filter(({ kind }) => kind === 'files');
+  const text = JSON.stringify({
+    name: 'exec',
+    ...((local.files.length > 0 || invocation.hasStdin) && { source: '.' }),
+    params: Object.fromEntries(lists.map(({ name }) => [name, { type: 'files' }])),
+    modules: Object.fromEntries(
+      batches.map(({ name, kind }) => [
+        name,
+        {
+          ...common,
+          description: shortened(invocation.words.join(' ').replaceAll('${{', '$ {{'), 200),
+          env: { ...Object.fromEntries(secrets), ...itemVariables[kind] },
+          ...(kind !== 'command' && {
+            foreach: kind === 'files' ? `\${{ params.${name} }}` : ['value'],
+            'fail-fast': false,
+          }),
+        },
+      ]),
+    ),
+  });
+  const pipeline = await loadPipeline({ text, directory: null, hasFiles: true }).catch(
+    asOptionError,
+  );
+  const modules = new Map(
+    batches.flatMap(({ name, items }) => items.map((item, at) => [item, `${name}[${at}]`])),
+  );
+  const tasks = local.items?.map((item) => ({ module: modules.get(item)!, item }));
+  return { local, pipeline, batches, outputs, tasks: tasks ?? [{ module: 'command' }] };
+}
+
+function batchesOf(invocation: Invocation, items: readonly Item[] | undefined): Batch[] {
+  const batch = (name: string, kind: ModuleKind, own: readonly Item[]): Batch => {
+    const script = scriptOf(invocation, kind);
+    if (Buffer.byteLength(script) > COMMAND_LENGTH_MAX)
+      throw new SkeinError(
+        'OPTION_INVALID',
+        `The command and its environment variables are longer than ${COMMAND_LENGTH_MAX} bytes`,
+        { hint: 'Put them into a script, and send it with --in.' },
+      );
+    return { name, kind, script, items: own };
+  };
+  if (items === undefined) return [batch('command', 'command', [])];
+  const kinds = Map.groupBy(items, ({ file }) => (file === undefined ? 'values' : 'files'));
+  return [...kinds].flatMap(([kind, all]) =>
+    Array.from({ length: Math.ceil(all.length / FOREACH_ITEMS_MAX) }, (_, at) =>
+      batch(
+        at === 0 ? kind : `${kind}${at + 1}`,
+        kind,
+        all.slice(at * FOREACH_ITEMS_MAX, (at + 1) * FOREACH_ITEMS_MAX),
+      ),
+    ),
+  );
+}
+
+/** Returns the module keys that correspond to the options. */
+function settingsOf(flags: ExecFlags): object {
+  const { cpu, memory, gpu, label, container, sandbox, timeout } = flags;
+  const numeric = (text: string | undefined): string | number | undefined =>
+    /^\d+(?:\.\d+)?$/.test(text ?? '') ? Number(text) : text;
+  return {
+    requires: { cpu: numeric(cpu), memory: numeric(memory), gpu: gpu || undefined, labels: label },
+    container,
+    sandbox,
+    timeout: timeout === undefined ? 0 : `${timeout}ms`,
+  };
+}
+
+/** Rewords a problem of the generated pipeline, which the user has never seen. */
+function asOptionError(error: unknown): never {
+  if (!isSkeinError(error, 'PIPELINE_INVALID')) throw error;
+  const problems = error.data['problems'] as readonly Problem[];
+  const messages = problems.map(({ message, allowed }) =>
+    `${message}${allowed === '' ? '' : ` (${allowed})`}`
+      .replace(/^module `\w+`: (?:`requires`: )?/, '')
+      .replaceAll(/`(?:requires\.)?(cpu|memory|gpu|label|container|sandbox|timeout)s?`/g, '--$1'),
+  );
+  throw new SkeinError('OPTION_INVALID', [...new Set(messages)].join('; '), {
+    hint: 'Run `skein exec --help` to list the options.',
+  });
+}
+
+export interface Compiled {
+  readonly spec: RunSpec;
+  /** The blobs of the files that were sent, by `FoundFile.file`. */
+  readonly sent: ReadonlyMap<string, NamedBlob>;
+}
+
+/** @param stdin The blob with the command's standard input, if it has any. */
+export async function compilePlan(
+  { local, pipeline, batches }: Plan,
+  flags: ExecFlags,
+  place: BlobPlace,
+  stdin: NamedBlob | undefined,
+): Promise<Compiled> {
+  const sent = await upload(local, place);
+  const params: Record<string, Json> = {};
+  for (const { name, items } of batches.filter(({ kind }) => kind === 'files')) {
+    const files = items.map(({ argument, file }, at): BlobFile => {
+      const { executable, marks } = file!;
+      const { cid, size } = sent.get(file!.file)!;
+      return { path: listedPath(at, marks.mode, argument), cid, size, executable, marks };
+    });
+    params[name] = { ...(await putTree({ files, folders: [] }, place)) };
+  }
+  const remote = ({ path, link }: { readonly path: string; readonly link?: string }) => ({
+    path: remotePath(local.root, path),
+    ...(link !== undefined && { link: remotePath(local.root, link) }),
+  });
+  const files = local.files.map((found): BlobFile => {
+    const { cid, size } = sent.get(found.file)!;
+    return { ...remote(found), cid, size, executable: found.executable, marks: found.marks };
+  });
+  if (stdin !== undefined)
+    files.push({ path: STDIN, cid: stdin.cid, size: stdin.size, executable: false });
+  const folders = local.folders.map((folder) => ({ ...folder, ...remote(folder) }));
+  const sources =
+    files.length === 0
+      ? {}
+      : { [sourceParam('')]: { ...(await putTree({ files, folders }, place)) } };
+  const spec = await compileRun(pipeline, params, { place, beside: { bundles: {}, sources } });
+  const modules = spec.modules.map((module, at) => withBatch(module, batches[at]!));
+  return { spec: withOverrides({ ...spec, modules }, flags), sent };
+}
+
+async function upload(local: LocalFiles, place: BlobPlace): Promise<Map<string, NamedBlob>> {
+  const found = [...local.files, ...(local.items ?? []).flatMap(({ file }) => file ?? [])];
+  const unique = [...new Set(found.map(({ file }) => file))];
+  try {
+    const blobs = await place.putFiles(unique);
+    const sent = new Map(unique.map((file, at) => [file, blobs[at]!]));
+    for (const file of found) await checkUnchanged(file, sent.get(file.file)!.size);
+    return sent;
+  } catch (error) {
+    if (isSkeinError(error)) throw error;
+    const subject = error instanceof FilesProblem ? 'An input' : 'An input cannot be read:';
+    throw new SkeinError('OPTION_INVALID', `${subject} ${(error as Error).message}`, { hint: '' });
+  }
+}
+
+function withBatch(module: ModuleSpec, { kind, script, items }: Batch): ModuleSpec {
+  const action = { type: 'run', command: script } as const;
+  if (kind !== 'values') return { ...module, action };
+  const values = items.map(({ argument }) => argument);
+  return {
+    ...module,
+    action,
+    foreach: { ...module.foreach!, source: { type: 'list', values } },
+    itemNames: values.map((value) => shortened(value, ITEM_NAME_LENGTH_MAX)),
+  };
+}

@@ -1,0 +1,204 @@
+/** Runs `skein exec`: reads the items, submits the run, follows it and delivers its results. */
+import { fstatSync } from 'node:fs';
+import { constants } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { Uploads } from '../../../io/blobs/uploads.ts';
+import { cacheRoot } from '../../../io/paths.ts';
+import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
+import type { Client } from '../../client/client.ts';
+import { newRequestKey } from '../../client/request-key.ts';
+import { sendWrite, withAdvice } from '../../client/write.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { line, type CliIo, type StopSignal } from '../../io.ts';
+import { prepareLocalRun, withClient } from '../../local/local-node.ts';
+import { UploadMeter } from '../../output/upload-meter.ts';
+import { remoteBlobStore } from '../blob.ts';
+import { postRun } from '../run.ts';
+import { compilePlan, planRun, type Compiled, type Plan } from './compile.ts';
+import { EXEC_FAILED, type ExecFlags } from './flags.ts';
+import { readItems } from './items.ts';
+import { findLocalFiles, remotePath } from './local-files.ts';
+import { reportFailures, writeStdout } from './outcome.ts';
+import { downloadChanges, type Delivery } from './results.ts';
+import { hasPlaceholder, type Invocation } from './script.ts';
+import { watchRun } from './watch.ts';
+
+const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
+
+interface Job {
+  readonly flags: ExecFlags;
+  readonly invocation: Invocation;
+  readonly plan: Plan;
+}
+
+/** Returns the exit code. */
+export async function execute(
+  io: CliIo,
+  typed: readonly string[],
+  flags: ExecFlags,
+): Promise<number> {
+  checkWords(typed, flags);
+  const env = environmentOf(io, flags);
+  const isPlaced = flags.literal !== true && typed.some(hasPlaceholder);
+  const hasItems = isPlaced || flags.null === true || flags.values === true;
+  checkStdin(io, flags, hasItems);
+  const lines = hasItems ? await readItems(io.stdin, flags.null === true) : undefined;
+  if (lines?.length === 0) {
+    const advice = isPlaced ? ' To pass {} to the command as it is, add --literal.' : '';
+    line(io.stderr, `skein: standard input has no items, so nothing was run.${advice}`);
+    return exitCodes.ok;
+  }
+  const local = await findLocalFiles(io.cwd, flags, lines);
+  const invocation: Invocation = {
+    words: hasItems && !isPlaced ? [...typed, '{}'] : typed,
+    isShell: flags.shell === true,
+    env,
+    directory: remotePath(local.root, io.cwd),
+    hasStdin: flags.stdin === true,
+    // A log mixes both streams and repeats after a lost node, which suits only a terminal.
+    capturesStdout: !(io.stdout.isTTY && io.stderr.isTTY),
+  };
+  const job = { flags, invocation, plan: await planRun(invocation, local, flags) };
+  return withClient(io, flags, async (client) => {
+    const compiled = await upload(io, client, job);
+    if (flags.local === true) await prepareLocalRun(io, client, compiled.spec);
+    return untilSignal(io, (signal) => run(io, client, job, compiled, signal));
+  });
+}
+
+function checkWords(words: readonly string[], { shell }: ExecFlags): void {
+  // Node.js has already replaced the bytes that are not UTF-8.
+  if (words.some((word) => word.includes('\ufffd')))
+    throw refusal('An argument is not UTF-8 text', 'Put it into a file, and send that with --in.');
+  if (shell !== true && /^(?:-|$)/.test(words[0]!))
+    throw refusal(
+      `${JSON.stringify(words[0])} is not the name of a program`,
+      'Options of `skein exec` go before `--`.',
+    );
+}
+
+function environmentOf(io: CliIo, { env = [], secret = [] }: ExecFlags): Map<string, string> {
+  const variables = new Map<string, string>();
+  for (const given of env) {
+    const [name = ''] = given.split('=', 1);
+    const value = name === given ? io.env[name] : given.slice(name.length + 1);
+    if (!VARIABLE_NAME.test(name))
+      throw refusal(`--env ${JSON.stringify(name)} is not the name of an environment variable`);
+    if (value === undefined)
+      throw refusal(`--env ${name} has no value, and ${name} is not set here`);
+    variables.set(name, value);
+  }
+  // The message must not quote the option, which may be the secret's value by mistake.
+  if (!secret.every((name) => VARIABLE_NAME.test(name)))
+    throw refusal('--secret takes only the name of a secret');
+  return variables;
+}
+
+function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
+  const { fd, isTTY } = io.stdin as { readonly fd?: number; readonly isTTY?: boolean };
+  const literal = 'To pass {} to the command as it is, add --literal.';
+  if (hasItems && flags.stdin === true)
+    throw refusal('Standard input cannot hold both the items for {} and --stdin', literal);
+  if (hasItems && isTTY === true)
+    throw refusal(
+      'The items for {} come from standard input, which is a terminal',
+      `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`. ${literal}`,
+    );
+  if (hasItems || flags.stdin === true || fd === undefined) return;
+  const stats = fstatSync(fd);
+  if (stats.isFIFO() || (stats.isFile() && stats.size > 0))
+    line(io.stderr, 'skein: standard input is not sent to the command; to send it, add --stdin');
+}
+
+async function upload(io: CliIo, client: Client, { plan, flags }: Job): Promise<Compiled> {
+  const meter = new UploadMeter(io);
+  const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
+  const stdin =
+    flags.stdin === true
+      ? await client.upload<NamedBlob>('/api/v1/blobs', Readable.from(io.stdin))
+      : undefined;
+  return compilePlan(plan, flags, place, stdin).finally(() => meter.end());
+}
+
+/**
+ * Aborts the signal of `work` when the process is told to stop, and then returns 128 plus the
+ * signal's number. A second signal ends the wait for `work`.
+ */
+async function untilSignal(
+  io: CliIo,
+  work: (signal: AbortSignal) => Promise<number>,
+): Promise<number> {
+  const stop = new AbortController();
+  const again = Promise.withResolvers<number>();
+  let code: number | undefined;
+  const names: StopSignal[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+  const offs = names.map((name) =>
+    io.onSignal(name, () => {
+      // Closing a terminal can send SIGHUP several times.
+      if (name === 'SIGHUP' && (io.ignoresHangup || code !== undefined)) return;
+      if (code !== undefined) again.resolve(code);
+      code = 128 + constants.signals[name];
+      stop.abort();
+    }),
+  );
+  try {
+    const own = await Promise.race([work(stop.signal), again.promise]);
+    return code ?? own;
+  } catch (error) {
+    if (code === undefined || isSkeinError(error)) throw error;
+    return code;
+  } finally {
+    for (const off of offs) off();
+  }
+}
+
+async function run(
+  io: CliIo,
+  client: Client,
+  { flags, invocation, plan }: Job,
+  { spec, sent }: Compiled,
+  signal: AbortSignal,
+): Promise<number> {
+  const headers = { 'idempotency-key': newRequestKey(io.now()) };
+  const { runId } = await postRun(client, spec, headers).catch((error: unknown) => {
+    throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
+  });
+  const shortId = runId.split('-')[0]!;
+  const isLocal = flags.local === true;
+  const { tasks } = plan;
+  try {
+    const final = await watchRun(io, client, { ...invocation, runId, tasks, isLocal, signal });
+    if (final === undefined) {
+      await sendWrite(io, client, `/api/v1/runs/${runId}:cancel`, {
+        body: { reason: '`skein exec` was interrupted' },
+        command: `\`skein cancel ${shortId}\``,
+      }).catch((error: unknown) => {
+        if (!isSkeinError(error, 'RUN_FINAL')) throw error;
+      });
+      line(io.stderr, 'skein: cancelled; no results were downloaded');
+      return exitCodes.interrupted;
+    }
+    const results = new Map(final.moduleList.map((module) => [module.name, module]));
+    // The items of a module that was cancelled before it expanded have no results of their own.
+    const ended = tasks.map((task) => ({
+      ...task,
+      result: results.get(task.module) ?? results.get(task.module.split('[')[0]!)!,
+    }));
+    const delivery: Delivery = { io, client, plan, sent, ended, signal, aside: `skein-${shortId}` };
+    // Files come first, so that they exist when a reader of standard output learns their names.
+    const isComplete = await downloadChanges(delivery);
+    await writeStdout(delivery);
+    const code = reportFailures(delivery, invocation.words);
+    return isComplete ? code : EXEC_FAILED;
+  } catch (error) {
+    if (!isLocal)
+      line(io.stderr, `skein: run ${shortId} is still in the cluster: skein runs view ${shortId}`);
+    throw error;
+  }
+}
+
+function refusal(message: string, hint = ''): SkeinError {
+  return new SkeinError('OPTION_INVALID', message, { hint });
+}

@@ -1,0 +1,142 @@
+/**
+ * Finds the local files of `skein exec`, and maps paths between this host and the node. The
+ * command's directory mirrors the current one, with as many of its parents as `..` reaches.
+ */
+import { realpath, stat } from 'node:fs/promises';
+import path from 'node:path';
+import type { BlobFolder } from '../../../core/cell/spec/types.ts';
+import { SkeinError } from '../../../errors.ts';
+import { inParallel } from '../../../io/in-parallel.ts';
+import { FilesProblem, findFiles, type FoundFile } from '../../../pipeline/files/find-files.ts';
+import { isWithin } from '../../../pipeline/files/links.ts';
+import type { ExecFlags } from './flags.ts';
+import { FILES, hasPlaceholder } from './script.ts';
+
+export interface Item {
+  /** The text that replaces `{}`. */
+  readonly argument: string;
+  /** The item's file, whose `path` is absolute. It is undefined for a value. */
+  readonly file?: FoundFile;
+}
+
+export interface LocalFiles {
+  /** The local directory that `FILES` mirrors. */
+  readonly root: string;
+  /** The files and directories of `--in`, with absolute paths. */
+  readonly files: readonly FoundFile[];
+  readonly folders: readonly BlobFolder[];
+  /** The absolute paths and patterns of `--out`. */
+  readonly outputs: readonly string[];
+  /** It is undefined if the command runs once. */
+  readonly items: readonly Item[] | undefined;
+}
+
+/** @throws SkeinError OPTION_INVALID */
+export async function findLocalFiles(
+  cwd: string,
+  flags: ExecFlags,
+  lines: readonly string[] | undefined,
+): Promise<LocalFiles> {
+  const inputs = (flags.in ?? []).map((given) => resolveOption(cwd, '--in', given));
+  const outputs = (flags.out || []).map((given) => resolveOption(cwd, '--out', given));
+  const files = new Map<string, FoundFile>();
+  const folders = new Map<string, BlobFolder>();
+  for (const input of inputs) {
+    const there = await stat(input).catch((error: Error) => {
+      throw refusal(`--in ${path.relative(cwd, input)} cannot be read: ${error.message}`);
+    });
+    const base = there.isDirectory() ? input : path.dirname(input);
+    const found = await find('--in', input);
+    const absolute = <T extends { path: string; link?: string }>(entry: T): T => ({
+      ...entry,
+      path: path.join(base, entry.path),
+      ...(entry.link !== undefined && { link: path.join(base, entry.link) }),
+    });
+    for (const file of found.files.map(absolute)) files.set(file.path, file);
+    for (const folder of found.folders.map(absolute)) folders.set(folder.path, folder);
+  }
+  const items: Item[] = [];
+  await inParallel([...(lines ?? []).entries()], async ([at, text]) => {
+    items[at] = flags.values === true ? { argument: text } : await itemOf(cwd, text, inputs);
+  });
+  let root = cwd;
+  for (const used of [...inputs, ...outputs, ...items.flatMap(({ file }) => file?.path ?? [])])
+    while (!isWithin(root, used)) {
+      if (root === path.dirname(root)) throw refusal(`${used} is on another drive than ${cwd}`);
+      root = path.dirname(root);
+    }
+  return {
+    root,
+    files: [...files.values()],
+    folders: [...folders.values()],
+    outputs,
+    items: lines && items,
+  };
+}
+
+/** Returns the path in the module's working directory that mirrors a local path. */
+export function remotePath(root: string, local: string): string {
+  return path.posix.join(FILES, withSlashes(path.relative(root, local)));
+}
+
+/** The inverse of `remotePath`. */
+export function localPath(root: string, remote: string): string {
+  return path.join(root, path.posix.relative(FILES, remote));
+}
+
+function resolveOption(cwd: string, option: string, given: string): string {
+  const resolved = path.resolve(cwd, given);
+  // The command would look for such a path on its node, where the file is somewhere else.
+  if (path.isAbsolute(given))
+    throw refusal(
+      `${option} ${given} is an absolute path, which would not be the same on the node`,
+      `Write ${path.relative(cwd, resolved) || '.'}, here and in the command.`,
+    );
+  if (given === '' || given.includes('${{') || (option === '--out' && hasPlaceholder(given)))
+    throw refusal(
+      `${option} ${JSON.stringify(given)} must be a path without placeholders`,
+      "Use a pattern such as --out '*.flac', or omit --out to download every new file.",
+    );
+  return resolved;
+}
+
+/** @param inputs The absolute paths of `--in`. */
+async function itemOf(cwd: string, text: string, inputs: readonly string[]): Promise<Item> {
+  // `path.resolve` would drop `link/..` without following the symlink.
+  const typed = path.isAbsolute(text) ? text : `${cwd}${path.sep}${text}`;
+  const there = text === '' ? undefined : await stat(typed).catch(unlessDenied);
+  if (there === undefined) return { argument: text };
+  const local = /(?:^|\/)(?!\.\.\/)[^/]+\/\.\.\//.test(text)
+    ? path.join(await realpath(path.dirname(typed)), path.basename(typed))
+    : path.resolve(typed);
+  const relative = withSlashes(path.relative(cwd, local)) || '.';
+  const keepsDot = text.startsWith('./') && !relative.startsWith('../');
+  const argument = keepsDot || relative.startsWith('-') ? `./${relative}` : relative;
+  if (there.isFile()) {
+    const [file] = (await find('An item', local)).files;
+    return { argument, file: { ...file!, path: local } };
+  }
+  if (there.isDirectory() && inputs.some((input) => isWithin(input, local))) return { argument };
+  throw refusal(
+    `The item ${JSON.stringify(text)} is ${there.isDirectory() ? 'a directory' : 'a special file'}, and only regular files are sent`,
+    'List only files (`find . -type f`), send the directory with --in, or pass the items as text with --values.',
+  );
+}
+
+function unlessDenied(error: NodeJS.ErrnoException): undefined {
+  if (error.code === 'EACCES') throw refusal(`An item cannot be read: ${error.message}`);
+}
+
+function find(subject: string, local: string): ReturnType<typeof findFiles> {
+  return findFiles([local], local, 'files').catch((error: unknown) => {
+    throw error instanceof FilesProblem ? refusal(`${subject} ${error.message}`) : error;
+  });
+}
+
+function withSlashes(relative: string): string {
+  return relative.split(path.sep).join('/');
+}
+
+function refusal(message: string, hint = ''): SkeinError {
+  return new SkeinError('OPTION_INVALID', message, { hint });
+}

@@ -1,0 +1,96 @@
+/** `--local`: runs a command against a private node that exists only for that command. */
+import { spawn } from 'node:child_process';
+import { Option } from 'commander';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { hintOf } from '../../error-hints.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import { programPath } from '../../programs.ts';
+import type { Client } from '../client/client.ts';
+import type { EndpointFlags } from '../client/endpoints.ts';
+import { newRequestKey } from '../client/request-key.ts';
+import { clientFor } from '../command.ts';
+import type { CliIo } from '../io.ts';
+import type { StartReport } from './node-process.ts';
+
+export interface LocalFlags extends EndpointFlags {
+  readonly local?: boolean;
+}
+
+/** @param conflicts The command's options that need a node which outlives the command. */
+export function localOption(conflicts: readonly string[] = []): Option {
+  return new Option(
+    '--local',
+    'Start a private node on this host for this command only, instead of using a cluster',
+  ).conflicts(['api', 'dataDir', 'tlsFingerprint', ...conflicts]);
+}
+
+/** Calls `work` with a client of the private node, or without `--local` of the cluster. */
+export async function withClient<T>(
+  io: CliIo,
+  flags: LocalFlags,
+  work: (client: Client) => Promise<T>,
+): Promise<T> {
+  if (flags.local !== true)
+    return work(clientFor(io, flags)).catch((error: unknown) => {
+      throw suggestingLocal(error);
+    });
+  // The node has its own session, so that Ctrl-C reaches only the command line.
+  const child = spawn(process.execPath, [programPath('local-node')], {
+    env: io.env,
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    detached: true,
+    windowsHide: true,
+  });
+  const started = Promise.withResolvers<StartReport>();
+  const exited = Promise.withResolvers<void>();
+  const onEnd = (why: string): void => {
+    started.resolve({ code: 'API_UNREACHABLE', message: why });
+    exited.resolve();
+  };
+  child.once('message', started.resolve);
+  child.once('error', ({ message }) => onEnd(message));
+  child.once('exit', (code, signal) => onEnd(`it exited with ${signal ?? code}`));
+  try {
+    const report = await started.promise;
+    if ('code' in report)
+      throw new SkeinError(report.code, `The node of --local did not start: ${report.message}`, {
+        hint: 'It needs a writable temporary directory (TMPDIR) and the loopback interface.',
+      });
+    return await work(clientFor(io, { dataDir: report.dataDir }));
+  } finally {
+    if (child.connected) child.disconnect();
+    await exited.promise;
+  }
+}
+
+function suggestingLocal(error: unknown): unknown {
+  if (!isSkeinError(error, 'API_UNREACHABLE') || error.data['hint'] !== undefined) return error;
+  const hint = `${hintOf(error.code)} To run on this host without a cluster, add --local.`;
+  return new SkeinError(error.code, error.message, { ...error.data, hint }, { cause: error });
+}
+
+/**
+ * Prepares the private node for a run. Its secrets are the environment variables of the same names.
+ * @throws SkeinError if a secret is not set, or the run would wait for an answer that nobody can
+ * send
+ */
+export async function prepareLocalRun(io: CliIo, client: Client, spec: RunSpec): Promise<void> {
+  const waiting = spec.modules.find(({ wait }) => wait !== undefined && wait.kind !== 'duration');
+  if (waiting !== undefined)
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `--local cannot run module ${waiting.name}, which waits for an ${waiting.wait!.kind}: no other command can reach the private node`,
+      { hint: 'Start a node with `skein`, or select other modules with --only.' },
+    );
+  for (const name of new Set(spec.modules.flatMap(({ secrets = [] }) => secrets))) {
+    const value = io.env[name] ?? '';
+    if (value === '')
+      throw new SkeinError('SECRET_UNAVAILABLE', `The secret ${name} is not set`, {
+        hint: `With --local, secrets come from the environment: export ${name}.`,
+      });
+    await client.put(`/api/v1/secrets/${name}`, {
+      body: { value },
+      headers: { 'idempotency-key': newRequestKey(io.now()) },
+    });
+  }
+}
