@@ -62,6 +62,8 @@ export class Ledger {
   onForeignCheckpoint: ((execution: ExecutionRecord) => void) | undefined;
   /** Called with an execution's full parameters when it starts. */
   onExecution: ((execution: Execution, node: NodeId) => void) | undefined;
+  /** Called when an execution that has just started is in the ledger. */
+  onStarted: ((execution: Execution, record: ExecutionRecord) => void) | undefined;
   started = 0;
   /** Number of executions that resumed from a checkpoint. */
   resumedFromCheckpoint = 0;

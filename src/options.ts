@@ -16,6 +16,7 @@ import {
 } from './options/definitions.ts';
 import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
 import { usableCores } from './options/cgroup.ts';
+import { checkGpu } from './options/gpus.ts';
 import { parseReserve, type Reserve } from './options/reserve.ts';
 import { parseStallTarget } from './options/stall-target.ts';
 import { suggest } from './pipeline/text/suggest.ts';
@@ -73,6 +74,11 @@ export interface NodeOptions {
    * @default {}
    */
   readonly reserve?: Reserve;
+  /**
+   * The GPUs to assign, each written as for `--gpu`, such as `A100:memory=80GB`. [] detects them.
+   * @default []
+   */
+  readonly gpus?: readonly string[];
   /**
    * The data directory. '' uses the first unlocked directory `$XDG_DATA_HOME/skein/<slot>`.
    * @default ''
@@ -253,6 +259,7 @@ export function defaultOptions(): NodeOptions {
     labels: {},
     slots: usableCores(),
     reserve: {},
+    gpus: [],
     dataDir: '',
     p2pHost: [],
     p2pPort: { port: P2P_PORT_DEFAULT, fixed: false },
@@ -337,6 +344,7 @@ export function resolveOptions(
     labels: Object.fromEntries(many('label', parseLabel)),
     slots: one('slots', (text, origin) => parseInteger(text, origin, 0, SLOTS_MAX), fallback.slots),
     reserve: Object.assign({}, ...many('reserve', parseReserve)) as Reserve,
+    gpus: many('gpu', checkGpu),
     dataDir: one('data-dir', parsePath, fallback.dataDir),
     p2pHost: [...new Set(many('p2p-host', parseIp))],
     p2pPort: port('p2p-port', fallback.p2pPort),

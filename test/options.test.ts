@@ -26,6 +26,7 @@ test('flag before environment before default', () => {
     SKEIN_NO_VOTE: '0',
     SKEIN_BOOTSTRAP: 'a:1, b:2',
     SKEIN_LABEL: 'gpu,disk=ssd',
+    SKEIN_GPU: 'A100:memory=80GB,A100',
   };
   const { name, slots, mdns, vote, bootstrap, labels } = resolveOptions(
     { name: 'flag', bootstrap: ['c:3'] },
@@ -40,6 +41,7 @@ test('flag before environment before default', () => {
       vote: true,
       bootstrap: ['/dns/c/tcp/3'],
       labels: { gpu: '', disk: 'ssd' },
+      gpus: ['A100:memory=80GB', 'A100'],
     },
   );
   assert.deepEqual(resolveOptions({}, env).bootstrap, ['/dns/a/tcp/1', '/dns/b/tcp/2']);

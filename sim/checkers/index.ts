@@ -34,6 +34,7 @@ import { RequestChecker } from './requests.ts';
 import { RetryChecker } from './retries.ts';
 import { ReservationChecker } from './reservations.ts';
 import { PinChecker } from './pins.ts';
+import { GpuChecker } from './gpus.ts';
 import { SecretChecker } from './secrets.ts';
 import { StabilityChecker } from './stability.ts';
 import { StateChecker } from './state.ts';
@@ -153,6 +154,8 @@ export class Checkers {
     ];
     this.secrets = new SecretChecker(report, ledger);
     this.#all.push(this.secrets, new PinChecker(report, ledger));
+    const gpus = new GpuChecker(report);
+    ledger.onStarted = (execution, record) => gpus.started(execution, record);
     this.#calls = callsOf(this.#all);
   }
 

@@ -22,6 +22,7 @@ import { resumeApart } from '../scenarios/resume-apart.ts';
 import { notifiedAgain } from '../scenarios/notified-again.ts';
 import { notifiedApart } from '../scenarios/notified-apart.ts';
 import { pinsApart } from '../scenarios/pins-apart.ts';
+import { gpusApart } from '../scenarios/gpus-apart.ts';
 import { secretsApart } from '../scenarios/secrets-apart.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
@@ -87,6 +88,7 @@ export const cellDrills = {
   resumeApart,
   secretsApart,
   pinsApart,
+  gpusApart,
   rowsWithoutRuns,
   filesApart,
   imagesApart,

@@ -140,6 +140,7 @@ export class SimExecutor implements Executor {
       limits: modulePolicy(spec).limits,
       startedAt,
     });
+    this.#ledger.onStarted?.(execution, record);
     const running: Running = {
       execution,
       record,

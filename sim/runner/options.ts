@@ -11,6 +11,7 @@ import { drawPolicies } from '../workload/policies.ts';
 import { Prng } from '../kernel/prng.ts';
 import { drawRepeats } from '../workload/repeating.ts';
 import { drawContainers } from '../workload/containers.ts';
+import { drawGpus } from '../workload/gpus.ts';
 import { drawSecrets } from '../workload/secrets.ts';
 import { CLIENT_ACTIVITY, type WorkloadMix } from '../workload/workload.ts';
 
@@ -86,6 +87,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
   const policies = drawPolicies(random.fork('policies'));
   const secrets = drawSecrets(random.fork('secrets'));
   const containers = drawContainers(random.fork('containers'));
+  const gpus = drawGpus(random.fork('gpus'));
   const repeats = drawRepeats(random.fork('repeats'));
   const { blobRetentionMs, ...sweeps } = drawHousekeeping(random.fork('housekeeping'));
   const checkpoints = random.fork('checkpoints');
@@ -124,6 +126,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
       ...(policies === undefined ? {} : { policies }),
       ...(secrets && { secrets }),
       ...(containers && { containers }),
+      ...(gpus && { gpus }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -179,6 +182,7 @@ export function describeOptions(options: SimOptions): string {
   if (workload.policies !== undefined) parts.push(`policies=${shortJson(workload.policies)}`);
   if (workload.containers !== undefined) parts.push(`containers=${shortJson(workload.containers)}`);
   if (workload.secrets !== undefined) parts.push(`secrets=${shortJson(workload.secrets)}`);
+  if (workload.gpus !== undefined) parts.push(`gpus=${shortJson(workload.gpus)}`);
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);
   const quiet: Readonly<Record<string, unknown>> = { ...NO_FAULTS.network, ...NO_FAULTS };

@@ -16,6 +16,7 @@ import { WIRED } from '../ports/network-options.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
 import { drawOptions, type SimArguments, type SimOptions } from './options.ts';
 import type { SimNode } from '../sim-node.ts';
+import { drawNodeGpus } from '../workload/gpus.ts';
 import { Notifying } from '../workload/notifying.ts';
 import { Triggering } from '../workload/triggering.ts';
 import { Workload } from '../workload/workload.ts';
@@ -137,6 +138,10 @@ export class Simulation {
       ...(print === undefined ? {} : { print }),
     });
     if (faults.upgradeEveryMs > 0) for (const node of this.#cluster.nodes) node.level = 0;
+    if (workload.gpus !== undefined) {
+      const random = this.#cluster.random.fork('devices');
+      for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
+    }
     this.#injector = new FaultInjector(this.#cluster, faults, this.#cluster.random.fork('faults'));
     this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
     this.#notifying = new Notifying(this.#cluster, this.#cluster.random.fork('notifying'));

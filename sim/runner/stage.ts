@@ -38,6 +38,8 @@ export interface StageSetup {
    * @default 4
    */
   readonly slots?: number;
+  /** The capabilities of each node that differ from the defaults. */
+  readonly capabilities?: SimNode['capabilities'];
   /** @default 'never' */
   readonly takeover?: Takeover;
   /**
@@ -86,6 +88,7 @@ export class Stage {
       blobRetentionMs,
       diskMeanMs = 0.2,
       slots = 4,
+      capabilities = {},
       absent = 0,
       takeover = 'never',
       level = LEVEL,
@@ -104,7 +107,7 @@ export class Stage {
       ...(blobRetentionMs === undefined ? {} : { blobRetentionMs }),
       ...(print === undefined ? {} : { print }),
     });
-    for (const node of this.cluster.nodes) node.level = level;
+    for (const node of this.cluster.nodes) Object.assign(node, { level, capabilities });
     this.#present = this.cluster.nodes.slice(0, nodes - absent);
   }
 

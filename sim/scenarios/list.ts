@@ -32,6 +32,7 @@ import { resumeApart } from './resume-apart.ts';
 import { notifiedAgain } from './notified-again.ts';
 import { notifiedApart } from './notified-apart.ts';
 import { pinsApart } from './pins-apart.ts';
+import { gpusApart } from './gpus-apart.ts';
 import { secretsApart } from './secrets-apart.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
@@ -127,6 +128,7 @@ export const scenarios: readonly Scenario[] = [
   resumeApart,
   secretsApart,
   pinsApart,
+  gpusApart,
   resumeAfterFailure,
   rowsWithoutRuns,
   filesApart,

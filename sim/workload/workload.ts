@@ -22,6 +22,7 @@ import { Pausing } from './pausing.ts';
 import { withGroup, withPolicies, type PolicyMix } from './policies.ts';
 import { Repeating, type RepeatMix } from './repeating.ts';
 import { Containers, type ContainerMix } from './containers.ts';
+import { withGpus, type GpuMix } from './gpus.ts';
 import { Secrets, type SecretMix } from './secrets.ts';
 import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
@@ -58,6 +59,8 @@ export interface WorkloadMix {
   readonly secrets?: SecretMix;
   /** Modules in containers, and tags that move. @default none */
   readonly containers?: ContainerMix;
+  /** Modules that request GPUs. @default none */
+  readonly gpus?: GpuMix;
 }
 
 export interface ClientActivityMix {
@@ -127,6 +130,7 @@ export class Workload {
   readonly #steps: Prng;
   readonly #answering: Answering;
   readonly #containers: Containers | undefined;
+  readonly #gpus: Prng;
   readonly #secrets: Secrets | undefined;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
@@ -163,6 +167,7 @@ export class Workload {
     this.#answering = new Answering(cluster, random.fork('waits'));
     this.#containers =
       mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
+    this.#gpus = random.fork('gpus');
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
       mix.policies === undefined
@@ -292,7 +297,9 @@ export class Workload {
       policies === undefined
         ? kept
         : withGroup(this.#groups, policies, withPolicies(this.#policies, policies, kept));
-    const named = this.#secrets?.name(spec) ?? spec;
+    const { gpus } = this.#mix;
+    const placed = isUpgraded && gpus !== undefined ? withGpus(this.#gpus, gpus, spec) : spec;
+    const named = this.#secrets?.name(placed) ?? placed;
     const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
     const whole = this.#repeating?.instead(enclosed) ?? enclosed;
     const key = this.#newKey();

@@ -297,6 +297,7 @@ async function settle(
       memory: offered.memory,
       labels: options.labels,
       tools: options.tools,
+      gpus: options.gpus,
     }));
   const capabilities: Capabilities = {
     ...probed,

@@ -62,6 +62,16 @@ const optionDefinitions = [
       'Keep CPU slots and memory for the node itself, such as `cpu=1,memory=2GiB`. They are deducted from what modules are offered.',
   },
   {
+    flag: 'gpu',
+    env: 'SKEIN_GPU',
+    value: 'NAME',
+    repeatable: true,
+    group: 'Node',
+    fallback: 'the detected GPUs, visible to all modules',
+    meaning:
+      'Declare one GPU, such as `A100` or `A100:memory=80GB:id=2`, and hide the GPUs from modules that request none. `auto` declares the detected GPUs, and `none` declares none.',
+  },
+  {
     flag: 'tool',
     env: 'SKEIN_TOOL',
     value: 'NAME',

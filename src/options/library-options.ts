@@ -45,6 +45,7 @@ const kinds = {
         ([name, one]) => ['cpu', 'memory'].includes(name) && Number.isInteger(one) && isAmount(one),
       ),
   ],
+  gpus: texts,
   dataDir: text,
   p2pHost: texts,
   p2pPort: port,

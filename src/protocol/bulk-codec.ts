@@ -19,12 +19,13 @@ export function decodeBulk(frame: Uint8Array): BulkMessage {
 }
 
 export function encodeBeacon(beacon: Beacon): Uint8Array {
-  const { troubles, room, merges, ...others } = beacon;
+  const { troubles, room, merges, gpusUsed, ...others } = beacon;
   const capabilities = {
     ...beacon.capabilities,
     troubles,
     ...(room && { room }),
     ...(merges && { merges }),
+    ...(gpusUsed && { gpusUsed }),
   };
   const bytes = encodeMessage(beaconCodec.fields({ ...others, capabilities }));
   if (bytes.length > BEACON_BYTES_MAX)
@@ -37,6 +38,13 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
   if (bytes.length > BEACON_BYTES_MAX)
     throw invalid(`beacon of ${bytes.length} bytes exceeds the limit of ${BEACON_BYTES_MAX}`);
   const beacon = readEntireList(beaconCodec, decodeMessage(bytes));
-  const { troubles, room, merges, ...capabilities } = beacon.capabilities;
-  return { ...beacon, capabilities, troubles, ...(room && { room }), ...(merges && { merges }) };
+  const { troubles, room, merges, gpusUsed, ...capabilities } = beacon.capabilities;
+  return {
+    ...beacon,
+    capabilities,
+    troubles,
+    ...(room && { room }),
+    ...(merges && { merges }),
+    ...(gpusUsed && { gpusUsed }),
+  };
 }

@@ -15,6 +15,7 @@ import type { SnapshotMeta } from '../core/raft/types.ts';
 import { actor, change } from '../records/access.ts';
 import { forgetFilesFields, watcherFields } from '../records/automation/files.ts';
 import { fireFields, triggerWriteFields } from '../records/automation/trigger.ts';
+import { gpuHolder, GPUS_MAX } from '../records/gpus.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import { imagePins } from '../records/image-pin.ts';
 import {
@@ -224,6 +225,8 @@ export const workMessage = union({
     wall: added(1, count, 0),
     /** How many blobs the node has evicted, deleted or found damaged since it started. */
     lostBlobs: added(5, count),
+    /** The GPUs in use. Absent if the node has no GPUs. */
+    gpuHolders: added(5, list(gpuHolder, GPUS_MAX)),
   }),
   keepaliveReply: struct({
     cell,
@@ -522,6 +525,8 @@ export const beaconShape = struct({
       room: added(0, hostResources),
       /** Absent if no merge is in progress. */
       merges: added(5, list(mergeReport, BEACON_MERGES_MAX)),
+      /** The positions in `gpuDevices` of the devices in use. Absent if there are none. */
+      gpusUsed: added(5, values(count, GPUS_MAX)),
     }),
   ),
   load: real,
@@ -561,4 +566,5 @@ export interface Beacon extends Omit<WireBeacon, 'capabilities'> {
   readonly troubles: readonly ReportedCondition[];
   readonly room?: HostResources;
   readonly merges?: readonly MergeReport[];
+  readonly gpusUsed?: readonly number[];
 }

@@ -27,5 +27,14 @@ export const gpuRequest = struct({
   memory: whole(0, MEMORY_BYTES_MAX),
 });
 
+/** A device in use, as the node reports it to the leader. */
+export const gpuHolder = struct({
+  /** The position in the node's list of devices. */
+  device: whole(0, GPUS_MAX - 1),
+  /** The fence of the execution, or 0 if it was started in the node's previous cell. */
+  fence: whole(0, Number.MAX_SAFE_INTEGER),
+});
+
+export type GpuHolder = Infer<typeof gpuHolder>;
 export type GpuDevice = Infer<typeof gpuDevice>;
 export type GpuRequest = Infer<typeof gpuRequest>;

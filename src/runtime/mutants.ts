@@ -84,6 +84,21 @@ export const runtimeMutants = [
       'A request that names a run by its number is repeated in whatever cell the node is in by then.',
   },
   {
+    name: 'gpu-memory-ignored',
+    rule: 'claims: GPUs',
+    breaks: 'A node assigns a GPU that has less memory than the module requests.',
+  },
+  {
+    name: 'gpus-freed-at-stop',
+    rule: 'claims: GPUs',
+    breaks: 'A node frees the GPUs of a cancelled module before its processes have exited.',
+  },
+  {
+    name: 'gpus-freed-by-merge',
+    rule: 'claims: GPUs',
+    breaks: 'A node frees the GPUs of the executions that it carries into another cell.',
+  },
+  {
     name: 'work-left-behind',
     rule: 'merges: carried executions',
     breaks: 'A node cancels its executions when it joins the cell that imported its runs.',

@@ -222,6 +222,7 @@ export class NodeRuntime {
         load: this.#load,
         receiveBytesPerSecond: this.blobs.receiveBytesPerSecond,
         slotsUsed: this.worker.slotsUsed,
+        gpusUsed: this.worker.gpusUsed,
         room: this.#machineRoom,
         troubles: reportedConditions(this.context, this.host.leader),
       }),

@@ -482,6 +482,7 @@ export const workMessages: WorkMessage[] = [
     receiveBytesPerSecond: 120_000_000,
     running,
     awaitingCopies: [7],
+    gpuHolders: [{ device: 1, fence: 7 }],
     fetching: [8, 9],
     wall: 1_800_000_000_000,
     lostBlobs: 12,

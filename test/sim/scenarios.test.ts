@@ -21,6 +21,7 @@ const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
 const SLOW: ReadonlySet<string> = new Set([
   'added-while-down',
   'demoted-node',
+  'gpus-apart',
   'large-run',
   'large-snapshot',
   'queue-at-holder',

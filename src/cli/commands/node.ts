@@ -120,6 +120,13 @@ const conditionsColumn: Column<NodeJson> = {
   cell: ({ troubles = [] }) => oneLine(troubles.map(({ code }) => code).join(',')),
 };
 
+/** This column is shown only if at least one node has GPUs to assign. */
+const gpusColumn: Column<NodeJson> = {
+  head: 'GPUS',
+  cell: ({ gpusUsed = [], capabilities: { gpuDevices } }) =>
+    gpuDevices === undefined ? '' : `${gpusUsed.length}/${gpuDevices.length}`,
+};
+
 const columns: Column<NodeJson>[] = [
   { head: 'NAME', cell: (node) => `${oneLine(node.name)}${node.self ? '*' : ''}` },
   { head: 'PEER', cell: (node) => shortPeer(node.nodeId) },
@@ -174,9 +181,11 @@ async function list(io: CliIo, flags: NodeFlags): Promise<ExitCode> {
   printList(io, flags.output, {
     whole,
     rows: whole.nodes,
-    columns: whole.nodes.some(({ troubles }) => troubles !== undefined)
-      ? [...shown, conditionsColumn]
-      : shown,
+    columns: [
+      ...shown,
+      ...(whole.nodes.some(({ capabilities }) => capabilities.gpuDevices) ? [gpusColumn] : []),
+      ...(whole.nodes.some(({ troubles }) => troubles !== undefined) ? [conditionsColumn] : []),
+    ],
     name: (node) => node.name,
     empty: 'No nodes.',
   });
@@ -191,6 +200,22 @@ async function view(io: CliIo, name: string, flags: NodeFlags): Promise<ExitCode
   );
   printOne(io, flags.output, { ...node, work }, node.name, () => describe(node, work, io.now()));
   return exitCodes.ok;
+}
+
+function gpuRows({
+  capabilities: { gpus, gpuDevices },
+  gpusUsed = [],
+}: NodeJson): [string, string][] {
+  if (gpuDevices === undefined) return [['GPUs', oneLine(gpus.join(', '))]];
+  return [
+    ['GPUs', `${gpusUsed.length} of ${gpuDevices.length} in use`],
+    ...gpuDevices.map(({ id, name, memory }, at): [string, string] => [
+      'GPU',
+      oneLine(
+        `${id}: ${name}, ${memory === 0 ? 'unknown memory' : sizeText(memory)}, ${gpusUsed.includes(at) ? 'in use' : 'free'}`,
+      ),
+    ]),
+  ];
 }
 
 function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
@@ -216,7 +241,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['System', oneLine(`${capabilities.os}/${capabilities.arch}`)],
     ['Labels', pairs(capabilities.labels)],
     ['Tools', toolsText(capabilities)],
-    ['GPUs', oneLine(capabilities.gpus.join(', '))],
+    ...gpuRows(node),
     ['Functions', oneLine(capabilities.functions.join(', '))],
     ['Addresses', oneLine(node.addresses.join(', '))],
     ['Version', oneLine(node.version)],

@@ -10,6 +10,8 @@ type Size = Pick<Requirement, 'milliCpu' | 'memory'>;
 export interface Release extends Size {
   /** Time from now until the release. */
   readonly inMs: number;
+  /** The number of GPUs. `Backlog` does not count them. */
+  readonly gpus?: number | undefined;
 }
 
 /**

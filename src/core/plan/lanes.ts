@@ -40,7 +40,7 @@ export interface LaneSchedule {
 /**
  * Builds the lane model of a run.
  * @returns undefined if the model would be inaccurate: modules differ in size, are constrained by
- * more than their dependencies, use `foreach` or have already finished, or other runs are using the
+ * more than their dependencies, use `foreach` or GPUs, or have already finished, or other runs are using the
  * nodes.
  */
 export function* lanesOf(
@@ -55,6 +55,7 @@ export function* lanesOf(
     const spec = specOf(module);
     if (isFinal(module.phase) || spec.foreach !== undefined) return undefined;
     if (modulePolicy(spec).priority !== 0 || limitsOf(module).length > 0) return undefined;
+    if (module.requirement.requires.gpu !== undefined) return undefined;
     requirements.add(module.requirement);
     if (slice.spent(1)) yield undefined;
   }

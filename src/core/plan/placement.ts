@@ -3,11 +3,13 @@
  * prefers the earliest finish and then the lowest load.
  */
 import { sessionFits } from '../cell/state/node-capacity.ts';
-import { MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
-import type { CellState, SessionRecord } from '../cell/state/state.ts';
+import { gpusOn, MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
+import type { GpuHolder } from '../../records/gpus.ts';
+import type { CellState, ModuleRecord, SessionRecord } from '../cell/state/state.ts';
 import { Heap } from '../lib/heap.ts';
 import type { NodeId, SessionId } from '../lib/ids.ts';
 import { knownSpeed } from './estimates.ts';
+import { FreeGpus } from './gpus/free-gpus.ts';
 import type { Reservation } from './reservations.ts';
 
 /** The leader's latest view of a session that can be given work. */
@@ -25,6 +27,11 @@ export interface PlannableSession {
    * @default not measured
    */
   readonly bytesPerSecond?: number;
+  /**
+   * The GPUs that the node last reported as in use.
+   * @default none
+   */
+  readonly gpuHolders?: readonly GpuHolder[] | undefined;
 }
 
 /** The free capacity of one node during one planner call. It only decreases within a call. */
@@ -41,6 +48,8 @@ export interface NodeCapacity {
   readonly isAvoided: boolean;
   milliCpu: number;
   memory: number;
+  /** Undefined if the node has no GPUs. */
+  readonly gpus: FreeGpus | undefined;
 }
 
 /**
@@ -48,6 +57,7 @@ export interface NodeCapacity {
  * @param isAvoided See FailingNodes.
  * @param reserved Capacity taken by claims that are not yet applied.
  * @param freed Capacity released by results that are not yet applied.
+ * @param isEnding Whether a module has such a result.
  */
 export function capacityOf(
   state: CellState,
@@ -55,6 +65,7 @@ export function capacityOf(
   isAvoided: (node: NodeId) => boolean,
   reserved?: Reservation,
   freed?: Reservation,
+  isEnding?: (module: ModuleRecord) => boolean,
 ): NodeCapacity | undefined {
   const record = state.sessions.get(session.session);
   if (record === undefined || state.drained.has(record.nodeId) || !(session.slots > 0))
@@ -72,6 +83,13 @@ export function capacityOf(
       record.memoryUsed -
       (reserved?.memory ?? 0) +
       (freed?.memory ?? 0),
+    gpus:
+      record.capabilities.gpuDevices &&
+      new FreeGpus(state, record, {
+        holders: session.gpuHolders,
+        pending: reserved?.withGpus,
+        isEnding,
+      }),
   };
 }
 
@@ -80,8 +98,18 @@ export function closeCapacity(room: NodeCapacity): void {
   room.milliCpu = -Infinity;
 }
 
-export function hasCapacity(room: NodeCapacity, { milliCpu, memory }: Requirement): boolean {
-  return milliCpu <= room.milliCpu && (memory === 0 || memory <= room.memory);
+export function hasCapacity(room: NodeCapacity, requirement: Requirement): boolean {
+  const { milliCpu, memory, usesGpus } = requirement;
+  return (
+    milliCpu <= room.milliCpu &&
+    (memory === 0 || memory <= room.memory) &&
+    (!usesGpus || hasFreeGpus(room, requirement))
+  );
+}
+
+export function hasFreeGpus({ record, gpus }: NodeCapacity, requirement: Requirement): boolean {
+  const request = gpusOn(requirement, record.capabilities);
+  return request === undefined || (gpus?.countFor(request) ?? 0) >= request.count;
 }
 
 /**
@@ -254,6 +282,8 @@ export class Choices {
   use(room: NodeCapacity): NodeCapacity {
     room.milliCpu -= this.requirement.milliCpu;
     room.memory -= this.requirement.memory;
+    const request = gpusOn(this.requirement, room.record.capabilities);
+    if (request !== undefined) room.gpus?.take(request);
     return room;
   }
 }

@@ -30,7 +30,14 @@ import {
   moveTimeMs,
   type InputLocations,
 } from './locality.ts';
-import { Choices, hasCapacity, type PlacementCosts, type NodeCapacity } from './placement.ts';
+import { gpusOn } from '../cell/spec/matching.ts';
+import {
+  Choices,
+  hasCapacity,
+  hasFreeGpus,
+  type PlacementCosts,
+  type NodeCapacity,
+} from './placement.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadyModules } from './ready.ts';
 import { triedNodes } from './tried.ts';
@@ -239,7 +246,7 @@ export class Placer {
     if (decision !== undefined) return decision;
     const moves = movesTo(look, module, places);
     const first = choices.nearestFull(moves, Infinity, (full) =>
-      this.backlogOf(look, full).waitMs(module.requirement),
+      this.waitMs(look, full, module),
     )?.room;
     return first && { room: first, waits: false, hasFailed: false };
   }
@@ -262,7 +269,7 @@ export class Placer {
     const patienceMs = (hasFailed ? ELSEWHERE_WAIT_MS_MAX : HOLDER_WAIT_MS_MAX) - waitedMs;
     const waitMs = (room: NodeCapacity): number => {
       if (moves.failures(room) > 0) return Infinity;
-      const ms = this.backlogOf(look, room).waitMs(module.requirement);
+      const ms = this.waitMs(look, room, module);
       return hasFailed && ms > patienceMs ? Infinity : ms;
     };
     const mayWait =
@@ -287,7 +294,7 @@ export class Placer {
     const backlog = this.backlogOf(look, room);
     backlog.queue(
       module.requirement,
-      backlog.waitMs(module.requirement),
+      this.waitMs(look, room, module),
       costsOn(look, module, places).ms(room) + this.ready.expectedMs(look.state, module),
     );
   }
@@ -304,6 +311,21 @@ export class Placer {
     return places;
   }
 
+  /** Estimates the time until a full node has capacity for the module. */
+  private waitMs(look: PlanContext, room: NodeCapacity, { requirement }: ModuleRecord): number {
+    const waitMs = this.backlogOf(look, room).waitMs(requirement);
+    if (!requirement.usesGpus || hasFreeGpus(room, requirement)) return waitMs;
+    const { capabilities } = room.record;
+    const request = gpusOn(requirement, capabilities)!;
+    let lacking = request.count - (room.gpus?.countFor(request) ?? 0);
+    // This assumes that the released devices are large enough.
+    for (const release of this.releasesOf(look, room).sort((a, b) => a.inMs - b.inMs)) {
+      lacking -= release.gpus ?? 0;
+      if (lacking <= 0) return Math.max(waitMs, release.inMs);
+    }
+    return Infinity;
+  }
+
   private backlogOf(look: PlanContext, room: NodeCapacity): Backlog {
     let backlog = look.backlogs.get(room);
     if (backlog === undefined)
@@ -314,6 +336,7 @@ export class Placer {
   /** Lists the expected capacity releases on a node, for both applied and proposed claims. */
   private releasesOf(look: PlanContext, room: NodeCapacity): Release[] {
     const releases: Release[] = [];
+    const { capabilities } = room.record;
     for (const [fence, module] of room.record.claims) {
       const { milliCpu, memory } = module.requirement;
       // Skip claims that have finished. Their capacity is already counted as free.
@@ -323,11 +346,13 @@ export class Placer {
         inMs: remainingMs(look.now, startedAt, this.lastsMs(look, module, room)),
         milliCpu,
         memory,
+        gpus: gpusOn(module.requirement, capabilities)?.count,
       });
     }
     for (const { module, holding } of this.proposals.ofSession(room.record.id)) {
       const { milliCpu, memory } = holding.requirement;
-      releases.push({ inMs: this.lastsMs(look, module, room), milliCpu, memory });
+      const gpus = gpusOn(holding.requirement, capabilities)?.count;
+      releases.push({ inMs: this.lastsMs(look, module, room), milliCpu, memory, gpus });
     }
     return releases;
   }
@@ -365,9 +390,7 @@ export class Placer {
         (nodes.length >= PLACEMENT_NODES_MAX || !places.here.has(nodeId))
       )
         continue;
-      const waitMs = hasCapacity(room, requirement)
-        ? 0
-        : this.backlogOf(look, room).waitMs(requirement);
+      const waitMs = hasCapacity(room, requirement) ? 0 : this.waitMs(look, room, module);
       const moveMs = moves.ms(room);
       nodes.push({
         node,

@@ -6,7 +6,7 @@
  */
 import { queueIsPaused } from '../cell/state/admission.ts';
 import { limitIsFull } from '../cell/state/permits.ts';
-import { moduleAt, type CellState } from '../cell/state/state.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/spec/types.ts';
 import { Heap } from '../lib/heap.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
@@ -16,6 +16,7 @@ import { Arrivals } from './arrivals.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
+import { frontBefore, holdGpus, isStarving } from './gpus/hold.ts';
 import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
 import {
@@ -27,7 +28,7 @@ import {
 } from './placement.ts';
 import { choicesFor, newPlanContext, onlyAvoided, Placer, type PlanContext } from './placer.ts';
 import { Proposals, type Proposal } from './proposals.ts';
-import { queueBefore, type Bucket, type Queue } from './queues.ts';
+import type { Bucket, Queue } from './queues.ts';
 import { ReadyModules, type DeferredModule } from './ready.ts';
 import { Stragglers } from './stragglers.ts';
 import { Unapplied } from './unapplied.ts';
@@ -454,7 +455,11 @@ export class Planner {
         // bucket can still use them.
         else if (narrowed !== undefined && passedOver++ < SKIPPED_RUNS_MAX)
           this.ready.passOver(queue);
-        else fronts.pop();
+        else {
+          fronts.pop();
+          if (isStarving(queue) && !mutant(state.hooks, 'gpus-not-held'))
+            holdGpus(choices.all(), bucket.requirement);
+        }
       }
     } finally {
       for (const aside of asides) this.ready.bringBack(aside, now);
@@ -483,6 +488,7 @@ export class Planner {
   ): NodeCapacity[] {
     const rooms: NodeCapacity[] = [];
     const isAvoided = (node: NodeId): boolean => this.failing.avoidsAll(node, now);
+    const isEnding = (module: ModuleRecord): boolean => this.foresight.isEnding(module);
     for (const session of sessions) {
       const room = capacityOf(
         state,
@@ -490,6 +496,7 @@ export class Planner {
         isAvoided,
         this.unapplied.reserved.of(session.session),
         this.unapplied.freed.of(session.session),
+        isEnding,
       );
       if (room !== undefined && room.milliCpu >= 0) rooms.push(room);
     }
@@ -503,7 +510,7 @@ export class Planner {
       const queue = this.isFull(state, bucket) ? undefined : this.ready.head(state, bucket, now);
       if (queue !== undefined) fronts.push({ bucket, queue, choices: undefined });
     }
-    return new Heap<Front>((a, b) => queueBefore(a.queue, b.queue), fronts);
+    return new Heap<Front>((a, b) => frontBefore(a.queue, b.queue), fronts);
   }
 
   private isFull(state: CellState, { limits }: Bucket): boolean {

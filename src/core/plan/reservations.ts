@@ -1,4 +1,4 @@
-/** CPU and memory per session that the replicated state does not reflect yet. */
+/** CPU, memory and GPUs per session that the replicated state does not reflect yet. */
 import type { Requirement } from '../cell/spec/matching.ts';
 import { assert } from '../lib/assert.ts';
 import type { SessionId } from '../lib/ids.ts';
@@ -6,9 +6,11 @@ import type { SessionId } from '../lib/ids.ts';
 export interface Reservation {
   readonly milliCpu: number;
   readonly memory: number;
+  /** The requirements that use GPUs, oldest first. */
+  readonly withGpus: readonly Requirement[];
 }
 
-const NOTHING: Reservation = { milliCpu: 0, memory: 0 };
+const NOTHING: Reservation = { milliCpu: 0, memory: 0, withGpus: [] };
 
 export class Reservations {
   /**
@@ -17,24 +19,27 @@ export class Reservations {
    */
   private readonly bySession = new Map<
     SessionId,
-    { count: number; milliCpu: number; memory: number }
+    { count: number; milliCpu: number; memory: number; withGpus: readonly Requirement[] }
   >();
 
   of(session: SessionId): Reservation {
     return this.bySession.get(session) ?? NOTHING;
   }
 
-  add(session: SessionId, { milliCpu, memory }: Pick<Requirement, 'milliCpu' | 'memory'>): void {
-    const reservation = this.bySession.get(session);
-    if (reservation === undefined) this.bySession.set(session, { count: 1, milliCpu, memory });
-    else {
-      reservation.count++;
-      reservation.milliCpu += milliCpu;
-      reservation.memory += memory;
+  add(session: SessionId, requirement: Requirement): void {
+    let reservation = this.bySession.get(session);
+    if (reservation === undefined) {
+      reservation = { count: 0, milliCpu: 0, memory: 0, withGpus: NOTHING.withGpus };
+      this.bySession.set(session, reservation);
     }
+    reservation.count++;
+    reservation.milliCpu += requirement.milliCpu;
+    reservation.memory += requirement.memory;
+    if (requirement.usesGpus) reservation.withGpus = [...reservation.withGpus, requirement];
   }
 
-  remove(session: SessionId, { milliCpu, memory }: Pick<Requirement, 'milliCpu' | 'memory'>): void {
+  remove(session: SessionId, requirement: Requirement): void {
+    const { milliCpu, memory, usesGpus } = requirement;
     const reservation = this.bySession.get(session);
     assert(
       reservation !== undefined && reservation.milliCpu >= milliCpu && reservation.memory >= memory,
@@ -42,6 +47,11 @@ export class Reservations {
     );
     reservation.milliCpu -= milliCpu;
     reservation.memory -= memory;
+    if (usesGpus)
+      reservation.withGpus = reservation.withGpus.toSpliced(
+        reservation.withGpus.indexOf(requirement),
+        1,
+      );
     if (--reservation.count === 0) this.bySession.delete(session);
   }
 

@@ -3,7 +3,7 @@ import { availableParallelism, loadavg } from 'node:os';
 import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
 import { usableCores } from '../../options/cgroup.ts';
-import { probeGpus } from './gpus.ts';
+import { probeGpus } from './gpus/probe.ts';
 import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
 
@@ -24,23 +24,29 @@ export interface CapabilityOptions {
    * @default none
    */
   readonly tools?: readonly string[];
+  /**
+   * The values of `--gpu`.
+   * @default none
+   */
+  readonly gpus?: readonly string[] | undefined;
 }
 
 /**
- * Detects the capabilities and never rejects; anything undetectable is omitted. It takes as long as
+ * Detects the capabilities; anything undetectable is omitted. It takes as long as
  * the slowest tool, at most a few seconds. Results are cached per process.
+ * @throws SkeinError OPTION_INVALID if `gpus` declares a device that the node cannot use
  */
 export async function probeCapabilities(options: CapabilityOptions): Promise<Capabilities> {
   const [tools, gpus] = await Promise.all([
     probeTools([...standardTools, ...(options.tools ?? [])]),
-    probeGpus(),
+    probeGpus(options.gpus),
   ]);
   return {
     os: process.platform,
     arch: process.arch,
     slots: options.slots ?? usableCores(),
     memory: options.memory ?? usableMemory(),
-    gpus,
+    ...gpus,
     tools: { ...tools, ...ownTools },
     labels: { ...options.labels },
     functions: [],

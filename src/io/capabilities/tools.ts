@@ -152,14 +152,18 @@ export function findTool(name: string, path: string): string | undefined {
 }
 
 /** Runs a program and returns its stdout and stderr, or undefined if it fails or times out. */
-export function runProbe(file: string, args: readonly string[]): Promise<string | undefined> {
+export function runProbe(
+  file: string,
+  args: readonly string[],
+  timeoutMs = PROBE_MS,
+): Promise<string | undefined> {
   return new Promise((resolve) => {
     const start = invocationOf(file, args);
     const options = {
       windowsVerbatimArguments: start.windowsVerbatimArguments,
       cwd: tmpdir(),
       env: { ...baseEnvironment(process.env), LC_ALL: 'C' },
-      timeout: PROBE_MS,
+      timeout: timeoutMs,
       killSignal: 'SIGKILL',
       maxBuffer: ANSWER_BYTES_MAX,
       windowsHide: true,

@@ -147,6 +147,15 @@ export class NodeMetrics {
       [{ state: 'used' }, slots.used],
       [{ state: 'free' }, Math.max(0, slots.total - slots.used)],
     ]);
+    this.#set(
+      'skein_gpu_in_use',
+      'Whether a GPU of this node is assigned to a module',
+      (self?.capabilities.gpuDevices ?? []).map(({ id, name }, at) => [
+        { gpu: id, name },
+        Number(self?.gpusUsed?.includes(at) === true),
+      ]),
+      ['gpu', 'name'],
+    );
     this.#set('cicd_worker_count', 'Nodes in the cluster, by state', [
       [{ cicd_worker_state: 'busy' }, busy],
       [{ cicd_worker_state: 'available' }, here - busy],

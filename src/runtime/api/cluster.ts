@@ -35,6 +35,11 @@ export interface NodeView {
   readonly capabilities: Capabilities;
   /** The CPU slots reserved by modules on the node. */
   readonly slotsUsed: number;
+  /**
+   * The positions in `capabilities.gpuDevices` of the devices in use.
+   * @default none
+   */
+  readonly gpusUsed?: readonly number[];
   /** The one-minute load average divided by the number of cores. */
   readonly load: number;
   /** Memory in use, in bytes. Older nodes omit `memoryUsed`, `diskFree` and `diskTotal`. */

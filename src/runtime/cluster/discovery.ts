@@ -53,6 +53,7 @@ export interface DiscoveryHooks {
     readonly load: number;
     readonly receiveBytesPerSecond: number;
     readonly slotsUsed: number;
+    readonly gpusUsed?: readonly number[];
     readonly room: HostResources | undefined;
     readonly troubles: readonly ReportedCondition[];
   };
@@ -183,12 +184,21 @@ export class Discovery {
 
   #beacon(addressesMax: number, troublesMax: number): Beacon {
     const { init, self, bootId, ports } = this.#context;
-    const { cell, stopping, load, receiveBytesPerSecond, slotsUsed, room, troubles } =
-      this.#hooks.self();
+    const {
+      cell,
+      stopping,
+      load,
+      receiveBytesPerSecond,
+      slotsUsed,
+      gpusUsed = [],
+      room,
+      troubles,
+    } = this.#hooks.self();
     const merges = troublesMax === 0 ? [] : this.#context.merges.list();
     return {
       ...(room && { room }),
       ...(merges.length > 0 && { merges }),
+      ...(gpusUsed.length > 0 && { gpusUsed }),
       clusterName: init.clusterName,
       node: self,
       bootId,
@@ -198,7 +208,7 @@ export class Discovery {
       votes: init.vote,
       // When shrinking the beacon, omit the tools found since startup. The leader also learns of
       // them through the session.
-      capabilities: troublesMax === 0 ? init.capabilities : this.#context.capabilities,
+      capabilities: troublesMax === 0 ? abridged(init.capabilities) : this.#context.capabilities,
       load,
       receiveBytesPerSecond,
       slotsUsed,
@@ -391,4 +401,18 @@ function tells({ beacon: { cell } }: KnownNode, id: CellId): boolean {
 
 function termOf({ beacon }: KnownNode): number {
   return beacon.cell?.term ?? 0;
+}
+
+/** Shortens the descriptions of GPUs, which would fill the beacon of a node with 56 MIG slices. */
+function abridged(capabilities: Beacon['capabilities']): Beacon['capabilities'] {
+  const gpuDevices = capabilities.gpuDevices?.map((device) => ({
+    ...device,
+    name: device.name.slice(0, 40),
+    id: device.id.slice(0, 12),
+    uuid: '',
+    path: '',
+  }));
+  return gpuDevices === undefined
+    ? capabilities
+    : { ...capabilities, gpus: [...new Set(capabilities.gpus)].slice(0, 8), gpuDevices };
 }

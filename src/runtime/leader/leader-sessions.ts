@@ -7,6 +7,7 @@ import type { Fence, MemberId, NodeId, RunNumber, SessionId } from '../../core/l
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
+import type { GpuHolder } from '../../records/gpus.ts';
 import type { Transfer } from '../paced-sender.ts';
 
 export interface SoftSession {
@@ -43,6 +44,8 @@ export interface SoftSession {
    * used to explain why modules are waiting.
    */
   running: readonly RunningClaim[];
+  /** The GPUs that the node last reported as in use. */
+  gpuHolders?: readonly GpuHolder[] | undefined;
   /**
    * The fences of executions that succeeded on the node and are waiting for their files to be
    * replicated.
@@ -172,6 +175,7 @@ export class LeaderSessions {
       running,
       awaitingCopies,
       fetching,
+      gpuHolders,
     }: Extract<WorkMessage, { type: 'keepalive' }>,
     now: number,
   ): void {
@@ -191,6 +195,7 @@ export class LeaderSessions {
       awaitingCopies: new Set(awaitingCopies),
       fetching: isFetching,
       fetchedAt,
+      gpuHolders,
     });
   }
 

@@ -33,7 +33,7 @@ import { ResultIntake } from './result-intake.ts';
 import { Retirement } from './retirement.ts';
 import { Reuse } from './reuse.ts';
 import { DivergedCells } from './diverged-cells.ts';
-import { SessionOpenings } from './session-openings.ts';
+import { omitsGpus, SessionOpenings } from './session-openings.ts';
 import { KeepaliveInfo } from './keepalive-info.ts';
 import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';
@@ -372,7 +372,10 @@ export class Leader {
     // Report the session of an evicted member as unknown. The node then requests a new session, and
     // learns that it must reset its storage.
     const known =
-      session !== undefined && session.node === from && !this.#replica.evicted(session.member);
+      session !== undefined &&
+      session.node === from &&
+      !this.#replica.evicted(session.member) &&
+      !(message.gpuHolders !== undefined && omitsGpus(this.#state, session.id));
     const stop = known ? this.#reconcile(session, message) : [];
     if (known) {
       this.#heard(session);

@@ -30,6 +30,7 @@ export function plannable(
       slots,
       load: node === self ? own - LOAD_STEP / 2 : near ? own : load,
       bytesPerSecond: coarse(receiveBytesPerSecond),
+      gpuHolders: session.gpuHolders,
     });
   }
   return sessions;

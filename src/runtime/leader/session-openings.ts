@@ -6,6 +6,7 @@ import { nodeOfMember, type MemberId, type NodeId, type SessionId } from '../../
 import { nodeCapabilities } from '../../records/capabilities.ts';
 import { atLevel } from '../../records/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import { Hasher } from '../../core/lib/hash.ts';
@@ -62,7 +63,8 @@ export class SessionOpenings {
       record === undefined ||
       record.bootId !== bootId ||
       record.member !== member ||
-      !isSame(record.capabilities.tools, capabilities.tools)
+      !isSame(record.capabilities.tools, capabilities.tools) ||
+      (capabilities.gpuDevices !== undefined && omitsGpus(replica.state, present.id))
     )
       return false;
     // A reply extends the worker's lease. Send none if the leader's own lease has expired or the
@@ -145,6 +147,17 @@ export class SessionOpenings {
       version: context.init.version,
     });
   }
+}
+
+/**
+ * Whether the session of a node with GPUs was opened before the log could record them. Once it can,
+ * the node needs a new session.
+ */
+export function omitsGpus({ level, sessions }: CellState, session: SessionId): boolean {
+  return (
+    level >= nodeCapabilities.fields.gpuDevices.since &&
+    sessions.get(session)?.capabilities.gpuDevices === undefined
+  );
 }
 
 /** Whether a node's tools are unchanged. Tools can be installed and removed while it runs. */

@@ -14,6 +14,9 @@ import type { NodeContext } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
+import { GpuPool, NO_GPUS, type GpuGrant } from './gpu-pool.ts';
+import { gpuListText } from '../../core/lib/gpus/text.ts';
+import type { GpuHolder } from '../../records/gpus.ts';
 import type { InputGate } from './input-gate.ts';
 import type { WorkerLease } from './lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
@@ -32,6 +35,7 @@ interface Running {
   /** The claim, with the run and module numbers of the current cell. */
   item: AssignItem;
   readonly cpu: number;
+  gpus: GpuGrant;
   readonly exclusive: boolean;
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number;
@@ -71,11 +75,12 @@ export interface ExecutionsInit {
   readonly decline: (claims: RunningClaim[], needSpec: boolean) => void;
   /** Abandons the current session, so that the next keepalive opens a new one. */
   readonly voidSession: () => void;
-  /** Called when the number of offered slots has changed and should be reported soon. */
+  /** Called when the offered slots or the free GPUs have changed and should be reported soon. */
   readonly changed: () => void;
 }
 
 export class Executions {
+  readonly gpus: GpuPool;
   readonly #init: ExecutionsInit;
   readonly #specs: SpecCache;
   readonly #log: ModuleLog;
@@ -105,6 +110,7 @@ export class Executions {
 
   constructor(init: ExecutionsInit) {
     this.#init = init;
+    this.gpus = new GpuPool(init.context.init);
     this.#log = new ModuleLog(init.context);
     this.#secrets = new ClaimSecretOpener(init.context);
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
@@ -116,6 +122,16 @@ export class Executions {
 
   get idle(): boolean {
     return this.#running.size === 0 && this.#init.results.empty && this.#waitingForSpec.size === 0;
+  }
+
+  /** Returns the GPUs in use, including those of executions that are being stopped. */
+  gpuHolders(): GpuHolder[] {
+    return [...this.#running, ...this.#foreign].flatMap(([fence, running]) =>
+      running.gpus.positions.map((device) => ({
+        device,
+        fence: this.#running.get(fence) === running ? fence : 0,
+      })),
+    );
   }
 
   /** Returns the number of slots that this node currently offers. */
@@ -217,6 +233,7 @@ export class Executions {
   leaveCell(): void {
     for (const result of this.#init.results.items()) this.#carried.pack(result, { result });
     for (const [fence, running] of this.#running) {
+      if (mutant(this.#init.context.init, 'gpus-freed-by-merge')) this.#freeGpus(running);
       this.#foreign.set(fence, running);
       this.#carried.pack(running.item, { running });
     }
@@ -315,9 +332,13 @@ export class Executions {
     if (!mayBegin()) return this.#decline([claimOf(item)], false);
     const opened = module.secrets && this.#secrets.open(module.secrets, item.secrets?.list);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
+    const gpus = this.gpus.take({ action: module.action, requires: requiresOfClaim(module, item) });
+    if (gpus === undefined) return this.#decline([claimOf(item)], false);
+    this.#reportGpus(gpus);
     const running: Running = {
       item,
       cpu,
+      gpus,
       exclusive,
       graceMs: graceMsOf(module),
       stoppedAt: Infinity,
@@ -331,7 +352,10 @@ export class Executions {
       this.#init.sessionId(),
       item.fence,
     );
-    const execution = executionOf(item, runId, spec);
+    const execution = {
+      ...executionOf(item, runId, spec),
+      ...(gpus.devices && { gpus: gpus.devices }),
+    };
     const logEnd = this.#log.started(execution);
     if (opened?.type === 'failed') {
       logEnd(opened.outcome);
@@ -342,7 +366,7 @@ export class Executions {
       mayBegin,
       done: (outcome) => {
         logEnd(outcome);
-        this.#finished(running, outcome);
+        this.#finished(running, namingGpus(outcome, gpus));
       },
       kept: (files) =>
         void (
@@ -357,7 +381,19 @@ export class Executions {
     });
   }
 
+  /** Reports a change of the GPUs in use, once the current turn has updated the claims too. */
+  #reportGpus({ positions }: GpuGrant): void {
+    if (positions.length > 0) this.#init.context.defer(this.#init.changed);
+  }
+
+  #freeGpus(running: Running): void {
+    this.#reportGpus(running.gpus);
+    this.gpus.release(running.gpus);
+    running.gpus = NO_GPUS;
+  }
+
   #finished(running: Running, outcome: Outcome): void {
+    this.#freeGpus(running);
     const {
       item,
       item: { fence },
@@ -435,6 +471,7 @@ export class Executions {
     for (const fence of fences) {
       const running = this.#running.get(fence);
       if (running !== undefined) {
+        if (mutant(this.#init.context.init, 'gpus-freed-at-stop')) this.#freeGpus(running);
         running.stoppedAt = Math.min(running.stoppedAt, this.#init.context.now());
         this.#init.hooks.inputs.cancel(
           fence,
@@ -464,6 +501,12 @@ function resultOf(item: AssignItem, outcome: Outcome): ResultItem {
   const { run, module, generation, fence, inputsHash, secrets } = item;
   const whole = secrets === undefined ? outcome : { ...outcome, secretsVersion: secrets.version };
   return { run, module, generation, fence, inputsHash, outcome: whole };
+}
+
+function namingGpus(outcome: Outcome, { devices = [] }: GpuGrant): Outcome {
+  if (devices.length === 0) return outcome;
+  const remark = [outcome.remark ?? [], `ran on ${gpuListText(devices)}`].flat().join('; ');
+  return { ...outcome, remark };
 }
 
 function stopsLong({ stoppedAt }: Running, now: number): boolean {

@@ -142,6 +142,11 @@ export class Worker {
     return this.#executions.slotsUsed;
   }
 
+  /** The positions of the GPUs in use. */
+  get gpusUsed(): number[] {
+    return this.#executions.gpus.used;
+  }
+
   get idle(): boolean {
     return this.#executions.idle;
   }
@@ -339,6 +344,7 @@ export class Worker {
       fetching: this.#hooks.inputs.fetching(),
       wall: Math.max(0, Math.round(this.#context.ports.clock.wall())),
       ...(lostBlobs > 0 && { lostBlobs }),
+      ...(this.#context.capabilities.gpuDevices && { gpuHolders: this.#executions.gpuHolders() }),
     });
   }
 

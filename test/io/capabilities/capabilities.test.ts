@@ -5,7 +5,11 @@ import { delimiter, join } from 'node:path';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { loadAverage, probeCapabilities } from '../../../src/io/capabilities/capabilities.ts';
-import { namesOfLspci, namesOfMac, namesOfNvidiaSmi } from '../../../src/io/capabilities/gpus.ts';
+import {
+  namesOfLspci,
+  namesOfMac,
+  namesOfNvidiaSmi,
+} from '../../../src/io/capabilities/gpus/names.ts';
 import { PathToolFinder } from '../../../src/io/capabilities/tool-finder.ts';
 import { probeToolVersion, parseVersion } from '../../../src/io/capabilities/tools.ts';
 

@@ -41,7 +41,9 @@ export function platformText(
   const versions = Object.keys(requires.tools)
     .sort()
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
-  return `${os}/${arch}${versions.join('')}`;
+  // A program may divide its work by the number of devices.
+  const gpus = requires.gpu === undefined ? '' : ` gpus:${requires.gpu.count}`;
+  return `${os}/${arch}${versions.join('')}${gpus}`;
 }
 
 /** The number of hex digits in a hash. A legacy key has no other characters. */

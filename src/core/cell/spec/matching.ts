@@ -1,4 +1,7 @@
 /** Matches a module's requirements against a node's capabilities. */
+import type { GpuRequest } from '../../../records/gpus.ts';
+import { canServeAll } from '../../lib/gpus/assignment.ts';
+import { gpuRequestText, gpuSizesText } from '../../lib/gpus/text.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { versionFits } from '../../lib/version-range.ts';
@@ -23,6 +26,8 @@ export interface Requirement {
   readonly function: string;
   /** Whether any node with enough CPU and memory can run the module. */
   readonly anywhere: boolean;
+  /** Whether the module may be assigned GPUs. `gpusOn` gives their number for one node. */
+  readonly usesGpus: boolean;
 }
 
 export const anyRequires: Requires = { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] };
@@ -33,12 +38,14 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
   const tools = Object.entries(requires.tools).sort(([a], [b]) => (a < b ? -1 : 1));
   const anywhere =
     registered === '' &&
+    requires.gpu === undefined &&
     requires.labels.length === 0 &&
     tools.length === 0 &&
     requires.os.length === 0 &&
     requires.arch.length === 0;
   const milliCpu = Math.round(requires.cpu * MILLI);
-  const sizes = `${milliCpu}/${requires.memory}`;
+  const { gpu } = requires;
+  const sizes = `${milliCpu}/${requires.memory}${gpu === undefined ? '' : `/${gpu.count}x${gpu.memory}`}`;
   const key = anywhere
     ? sizes
     : `${sizes}/${JSON.stringify([registered, [...requires.labels].sort(), tools, [...requires.os].sort(), [...requires.arch].sort()])}`;
@@ -49,7 +56,22 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
     requires,
     function: registered,
     anywhere,
+    usesGpus: gpu !== undefined || requires.labels.some((label) => /^gpu(?:=|$)/.test(label)),
   };
+}
+
+const ONE_GPU: GpuRequest = { count: 1, memory: 0 };
+
+/**
+ * Returns the devices that a module is assigned on a node, or undefined for none. On a node that
+ * hides its devices, the label `gpu` counts as a request for one, or the module would see none.
+ */
+export function gpusOn(
+  { usesGpus, requires }: Requirement,
+  { hidesGpus, gpuDevices }: Capabilities,
+): GpuRequest | undefined {
+  if (!usesGpus) return undefined;
+  return requires.gpu ?? (hidesGpus === true && gpuDevices !== undefined ? ONE_GPU : undefined);
 }
 
 function shorten(key: string): string {
@@ -102,6 +124,9 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
     );
   if (requirement.memory > capabilities.memory)
     lacks.push(`${sizeText(requirement.memory)} of memory (has ${sizeText(capabilities.memory)})`);
+  const { gpuDevices = [] } = capabilities;
+  if (requires.gpu !== undefined && !canServeAll(gpuDevices, [requires.gpu]))
+    lacks.push(`${gpuRequestText(requires.gpu)} (has ${gpuSizesText(gpuDevices)})`);
   return lacks;
 }
 

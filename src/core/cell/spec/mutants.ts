@@ -5,6 +5,11 @@
  */
 export const cellMutants = [
   {
+    name: 'gpus-not-held',
+    rule: 'claims: GPUs',
+    breaks: 'Small modules take each GPU that becomes free, so a large request starves.',
+  },
+  {
     name: 'answer-taken-apart',
     rule: 'claims: waits',
     breaks: 'Both sides of a partition take answers and let waits time out.',

@@ -1,5 +1,6 @@
 /** Checks whether a node can take a module, based on its capabilities and free resources. */
-import { fits, totalMilliCpu, type Requirement } from '../spec/matching.ts';
+import { canServeAll } from '../../lib/gpus/assignment.ts';
+import { fits, gpusOn, totalMilliCpu, type Requirement } from '../spec/matching.ts';
 import type { CellState, SessionRecord } from './state.ts';
 
 const FITS_MEMO_MAX = 1_000;
@@ -29,5 +30,19 @@ export function nodeProblem(
     session.memoryUsed + requirement.memory > session.capabilities.memory
   )
     return 'not enough memory';
-  return '';
+  return requirement.usesGpus && !hasGpusFor(state, requirement, session) ? 'no free GPU' : '';
+}
+
+/** Whether a node's devices can serve its claims and one more. The log does not name the devices. */
+function hasGpusFor(
+  state: CellState,
+  requirement: Requirement,
+  { capabilities, claims }: SessionRecord,
+): boolean {
+  const wanted = gpusOn(requirement, capabilities);
+  if (wanted === undefined) return true;
+  const held = [...claims].flatMap(([fence, module]) =>
+    state.awaitingCopies.has(fence) ? [] : (gpusOn(module.requirement, capabilities) ?? []),
+  );
+  return canServeAll(capabilities.gpuDevices ?? [], [...held, wanted]);
 }

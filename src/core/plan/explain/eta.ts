@@ -71,6 +71,7 @@ export function runEtaMs(
   const longest = new Float64Array(expected.length);
   const total = new Float64Array(expected.length);
   let workMs = 0;
+  let gpuMs = 0;
   for (const module of run.modules) {
     const { template, phase } = module;
     const ms = remainingMs(module);
@@ -79,17 +80,23 @@ export function runEtaMs(
     longest[template] = Math.max(longest[template]!, oneMs);
     total[template]! += ms;
     workMs += ms * module.requirement.milliCpu;
+    gpuMs += ms * (module.requirement.requires.gpu?.count ?? 0);
   }
   const left = longest.map((ms, template) =>
     Math.max(ms, sharedMs(total[template]!, run.spec.modules[template]!.foreach?.parallelMax ?? 0)),
   );
   const paths = remainingPaths(run.spec.modules, left, run.childStart);
   let milliSlots = 0;
-  for (const { capabilities, nodeId } of state.sessions.values())
-    if (!state.drained.has(nodeId)) milliSlots += 1000 * capabilities.slots;
+  let gpus = 0;
+  for (const { capabilities, nodeId } of state.sessions.values()) {
+    if (state.drained.has(nodeId)) continue;
+    milliSlots += 1000 * capabilities.slots;
+    gpus += capabilities.gpuDevices?.length ?? 0;
+  }
   return Math.max(
     paths.reduce((most, ms) => Math.max(most, ms), 0),
     sharedMs(workMs, milliSlots),
+    sharedMs(gpuMs, gpus),
     sharedMs(
       total.reduce((sum, ms) => sum + ms, 0),
       runPolicy(run.spec).parallelMax,

@@ -52,6 +52,7 @@ import {
 import { awaitedService, failedService } from './services.ts';
 import { formatList, nodeName, onNode, formatSpan } from './format.ts';
 import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '../limits.ts';
+import { gpuListText } from '../../lib/gpus/text.ts';
 import { triedNodes } from '../tried.ts';
 import { openWaitsOf } from '../../cell/waits/status.ts';
 
@@ -295,13 +296,16 @@ export class Explainer {
       silentMs > 0
         ? `; ${nodeName(this.#state, nodeId)} is not responding (last seen ${formatSpan(silentMs)} ago)`
         : '';
-    const { awaitingCopies, fetching } = this.#outlook?.get(session) ?? {};
+    const { awaitingCopies, fetching, gpuHolders = [] } = this.#outlook?.get(session) ?? {};
     if (awaitingCopies?.has(fence) === true || this.#state.awaitingCopies.has(fence))
       return `finished on ${nodeName(this.#state, nodeId)}; waiting for its artifacts to be replicated to another node`;
     const does = fetching?.has(fence) === true ? fetchedText(specOf(module)) : 'running';
     const beside =
       hedge === null ? '' : ` and, as a second copy, ${onNode(this.#state, hedge, this.#now)}`;
+    const devices = this.#state.sessions.get(session)?.capabilities.gpuDevices ?? [];
+    const gpus = gpuHolders.flatMap((one) => (one.fence === fence && devices[one.device]) || []);
     const more = [
+      gpus.length === 0 ? '' : `using ${gpuListText(gpus)}`,
       overdueText(module, this.#now) || awaitedService(this.#progress?.(fence)?.awaitedService),
       ...memoryReason(module).map(({ text }) => text),
       note,

@@ -2,7 +2,16 @@
  * Determines whether each node could take a module now. If none can, summarises why in one
  * sentence.
  */
-import { lacking, MILLI, totalMilliCpu, type Requirement } from '../../cell/spec/matching.ts';
+import type { GpuHolder } from '../../../records/gpus.ts';
+import { gpuRequestText } from '../../lib/gpus/text.ts';
+import { FreeGpus } from '../gpus/free-gpus.ts';
+import {
+  gpusOn,
+  lacking,
+  MILLI,
+  totalMilliCpu,
+  type Requirement,
+} from '../../cell/spec/matching.ts';
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
 import type { RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
@@ -36,6 +45,11 @@ export interface SessionStatus {
    * @default none
    */
   readonly running?: readonly RunningClaim[];
+  /**
+   * The GPUs that the node last reported as in use.
+   * @default none
+   */
+  readonly gpuHolders?: readonly GpuHolder[] | undefined;
 }
 
 /**
@@ -45,7 +59,7 @@ export interface SessionStatus {
  * - `drained`: accepts no new modules
  * - `silent`: is not responding
  * - `closed`: offers no slots right now
- * - `full`: has too little free CPU or memory
+ * - `full`: has too little free CPU or memory, or too few free GPUs
  * - `behind`: has capacity, but modules with a higher priority come first
  * - `room`: could take the module
  */
@@ -124,7 +138,7 @@ function verdictOf(
   session: SessionRecord,
   requirement: Requirement,
   lacks: readonly string[],
-  soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running'>,
+  soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running' | 'gpuHolders'>,
   { priority, competition }: Rank,
 ): Pick<NodeExplanation, 'verdict' | 'text'> & { readonly ahead?: number } {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
@@ -160,6 +174,8 @@ function verdictOf(
       text: `full (${sizeText(memoryUsed)} of ${sizeText(capabilities.memory)} of memory in use; needs ${sizeText(requirement.memory)})`,
     };
   }
+  const noGpus = gpuShortage(state, session, requirement, soft.gpuHolders);
+  if (noGpus !== undefined) return { verdict: 'full', ahead: waiting(), text: noGpus };
   const ahead = competition.ahead(priority, session, {
     milliCpu: total - milliCpuUsed,
     memory: capabilities.memory - memoryUsed,
@@ -174,6 +190,26 @@ function verdictOf(
     verdict: 'room',
     text: `has capacity (${(total - milliCpuUsed) / MILLI} of ${total / MILLI} cpu free)`,
   };
+}
+
+/** Describes a node that has too few free GPUs for the requirement. Otherwise returns undefined. */
+function gpuShortage(
+  state: CellState,
+  session: SessionRecord,
+  requirement: Requirement,
+  holders: readonly GpuHolder[] = [],
+): string | undefined {
+  const { capabilities, claims } = session;
+  const request = gpusOn(requirement, capabilities);
+  if (request === undefined) return undefined;
+  const free = new FreeGpus(state, session, { holders });
+  if (free.countFor(request) >= request.count) return undefined;
+  const total = capabilities.gpuDevices?.length ?? 0;
+  const used = total - free.countFor({ count: 1, memory: 0 });
+  const exiting = holders.some(({ fence }) => !claims.has(fence as Fence))
+    ? '; the processes of a stopped module have not exited yet'
+    : '';
+  return `full (${used} of ${formatCount(total, 'GPU')} in use; needs ${gpuRequestText(request)})${exiting}`;
 }
 
 /**

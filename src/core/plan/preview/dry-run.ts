@@ -47,7 +47,7 @@ export interface Worker {
   readonly measuredBytesPerSecond?: number;
   /**
    * The worker's other capabilities.
-   * @default meets the requirements of every module
+   * @default meets the requirements of every module, with as many GPUs as the largest request
    */
   readonly has?: Omit<Capabilities, 'slots' | 'memory'>;
 }
@@ -124,7 +124,8 @@ class DryRunCell {
     return reply;
   }
 
-  open(workers: readonly Worker[]): void {
+  /** @param assumed The capabilities of a worker that does not give its own. */
+  open(workers: readonly Worker[], assumed: typeof nothing): void {
     this.enter({
       type: 'genesis',
       cellId: cellId('0'.repeat(32)),
@@ -139,7 +140,7 @@ class DryRunCell {
         memory = MEMORY_BYTES_MAX,
         bytesPerSecond = Infinity,
         measuredBytesPerSecond = bytesPerSecond,
-        has = nothing,
+        has = assumed,
       },
     ] of workers.entries()) {
       const capabilities: Capabilities = { ...has, slots, memory };
@@ -236,6 +237,23 @@ class DryRunCell {
   }
 }
 
+/** Returns capabilities with just enough GPUs for each of the modules. */
+function enoughFor(modules: readonly DryRunModule[]): typeof nothing {
+  const length = modules.reduce(
+    (most, { requires }) => Math.max(most, requires.gpu?.count ?? 0),
+    0,
+  );
+  const device = {
+    name: '',
+    memory: MEMORY_BYTES_MAX,
+    vendor: 'nvidia',
+    uuid: '',
+    path: '',
+  } as const;
+  const gpuDevices = Array.from({ length }, (_, at) => ({ ...device, id: String(at) }));
+  return length === 0 ? nothing : { ...nothing, gpuDevices };
+}
+
 const anywhere = { labels: [], tools: {}, os: [], arch: [] };
 
 function played(
@@ -244,13 +262,15 @@ function played(
   durationMs: number,
   everywhere: boolean,
 ): ModuleSpec {
-  const { cpu, memory } = requires;
+  const { cpu, memory, gpu } = requires;
   return {
     name: `m${index}`,
     needs,
     action: { type: 'run', command: '' },
     env: {},
-    requires: everywhere ? { cpu, memory, ...anywhere } : { ...anywhere, ...requires },
+    requires: everywhere
+      ? { cpu, memory, ...anywhere, ...(gpu && { gpu }) }
+      : { ...anywhere, ...requires },
     timeoutMs: 0,
     retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
     effectful: false,
@@ -295,7 +315,7 @@ export function dryRunModules(
     workers.map(({ bytesPerSecond = Infinity }) => bytesPerSecond),
   );
   const stage = new DryRunCell(files);
-  stage.open(workers);
+  stage.open(workers, enoughFor(modules));
   const run = stage.submit(
     modules,
     durations,

@@ -84,6 +84,8 @@ export interface JobTools extends HookTools {
   readonly pipes: PipePool;
   readonly killer: ProcessKiller;
   readonly memory: MemoryWatch;
+  /** `JobHead.gpus`, in the copy of the tools that a command job passes to its shells. */
+  readonly gpus?: JobHead['gpus'];
   /** The jobs of all drivers that have not ended, by ID. */
   readonly jobs: ReadonlyMap<number, Job>;
   /** Writes to the node's log. */

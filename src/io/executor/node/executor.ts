@@ -21,6 +21,7 @@ import { failedOutcome, timesOf, type ActiveExecution } from './active.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
+import { overriddenRemark, withGpus } from '../shared/gpus.ts';
 import { maskOf } from '../shared/secret-mask.ts';
 import { hideSecrets } from './hide-secrets.ts';
 import { withRemark } from './outcome.ts';
@@ -161,10 +162,12 @@ class NodeExecutor implements ProcessExecutor {
         );
       if (isSupervised(active) && this.#supervised.park(active)) return;
       const folderOf = (): string => this.#supervised.folderOf(active.id);
-      const env = environmentOf(execution, this.#init.evaluate, folderOf);
+      const written = environmentOf(execution, this.#init.evaluate, folderOf);
+      const env = withGpus(written, execution.gpus);
       active.outputs = outputsOf(execution, this.#init.evaluate);
       active.remark = [
         ...lostFilesOf(execution),
+        overriddenRemark(written, env),
         this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution)) ?? '',
       ]
         .filter((text) => text !== '')

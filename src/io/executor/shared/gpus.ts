@@ -42,6 +42,15 @@ export function withGpus(
       { ...others, CUDA_VISIBLE_DEVICES: ids, CUDA_DEVICE_ORDER: 'PCI_BUS_ID' };
 }
 
+/** Returns a note about the variables of a module's `env` that `withGpus` has changed, or ''. */
+export function overriddenRemark(written: Environment, effective: Environment): string {
+  if (written === effective) return '';
+  const names = Object.keys(written).filter((name) => written[name] !== effective[name]);
+  return names.length === 0
+    ? ''
+    : `ignored ${names.join(' and ')} in \`env\`, because the node assigns GPUs by \`requires.gpu\``;
+}
+
 /** Returns the options of `docker run` or `podman run` that pass the devices to a container. */
 export function gpuOptions(
   engine: 'docker' | 'podman',

@@ -32,6 +32,10 @@ export const nodeViewSchema = z
     addresses: z.array(z.string()),
     capabilities: schemaOf(nodeCapabilities, json) as z.ZodType<Capabilities>,
     slotsUsed: z.number(),
+    gpusUsed: z.array(count).readonly().exactOptional().meta({
+      description:
+        'Positions in `capabilities.gpuDevices` of the GPUs in use; absent if there are none',
+    }),
     load: z.number(),
     memoryUsed: count.exactOptional().meta({ description: 'In bytes; absent if unknown' }),
     diskFree: count

@@ -66,6 +66,7 @@ function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
       awaitingCopies,
       fetching,
       fetchedAt,
+      gpuHolders,
     }) => {
       const lost = released || downSince !== undefined;
       return {
@@ -75,6 +76,7 @@ function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
         running,
         awaitingCopies,
         fetching,
+        gpuHolders,
         fetchedAgoMs: new Map(Array.from(fetchedAt, ([fence, at]) => [fence, now - at])),
       };
     },

@@ -20,6 +20,7 @@ import type { ContainersHead } from '../container/request.ts';
 import type { CommandProcess, CommandTools } from './command-process.ts';
 import { verdictOn, verdictOnService, type Verdict } from './command-verdict.ts';
 import { startShell, type Enclosure, type ShellInit } from './enclosure.ts';
+import { freeGpus } from './free-gpus.ts';
 import { Services } from './services/services.ts';
 import { endWithLog, stopMessage } from '../job.ts';
 import type { Job } from '../job.ts';
@@ -91,7 +92,7 @@ export class CommandJob implements Job {
     this.#startProcess = start;
     this.exclusive = head.exclusive;
     this.#head = head;
-    this.#tools = tools;
+    this.#tools = head.gpus === undefined ? tools : { ...tools, gpus: head.gpus };
     this.#log = new OutputLog(
       join(tools.folder, `l${id}`),
       (live) => tools.onLive(id, live),
@@ -100,7 +101,8 @@ export class CommandJob implements Job {
     );
     this.#files = new JobFiles(id, head, tools);
     const { services: specs, graceMs = tools.init.graceMs } = head;
-    this.#services = specs && new Services({ id, head, specs, graceMs, log: this.#log, tools });
+    this.#services =
+      specs && new Services({ id, head, specs, graceMs, log: this.#log, tools: this.#tools });
     this.#enclosure = this.#createEnclosure();
   }
 
@@ -371,14 +373,17 @@ export class CommandJob implements Job {
     return losses.find((loss) => loss?.code === 'NODE_EXHAUSTED');
   }
 
-  /** Ends the job, and reports its result once its services have stopped. */
+  /** Ends the job, and reports its result once its services have stopped and its GPUs are free. */
   #end(verdict: Verdict): void {
     const process = this.#process;
     this.#become({ name: 'ended' }, 'new', 'preparing', 'killed', 'lingering', 'settling');
     clearTimeout(this.#timeout);
     process?.close();
-    if (!this.#hasCompanions) this.#report(process, verdict);
-    else void this.#stopCompanions().then(() => this.#report(process, verdict));
+    const holdsGpus = process !== undefined && (this.#head.gpus?.length ?? 0) > 0;
+    if (!this.#hasCompanions && !holdsGpus) return this.#report(process, verdict);
+    void this.#stopCompanions()
+      .then(() => (holdsGpus ? freeGpus(this.id, process, this.#tools) : undefined))
+      .then(() => this.#report(process, verdict));
   }
 
   #report(process: CommandProcess | undefined, verdict: Verdict): void {

@@ -13,6 +13,7 @@ import type { Launchers } from './launchers.ts';
 import { spillLongValues } from './long-values.ts';
 import type { MemoryUse, MemoryWatch } from '../../process/memory-watch.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
+import { withGpus } from '../../shared/gpus.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
@@ -50,7 +51,7 @@ export interface CommandInit {
   /** Whether other shells have the same mark, so that killing this one must not follow the mark. */
   readonly sharesMark?: boolean;
   readonly log: Pick<OutputLog, 'append' | 'whenDrained' | 'mask'>;
-  readonly tools: Pick<CommandTools, 'init' | 'shell' | 'pipes' | 'killer' | 'memory'> & {
+  readonly tools: Pick<CommandTools, 'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus'> & {
     readonly launchers: Pick<Launchers, 'launch'>;
   };
   /** Called shortly after `startCommand` if the process could not be created. */
@@ -100,14 +101,17 @@ export function startOf({ command, folder, env, mark, log, tools }: CommandInit)
   const { shell } = tools;
   if (shell === undefined) throw new Error(NO_SHELL);
   const { openFiles, env: nodeEnv } = tools.init;
-  const whole = mergeEnvironments([
+  const merged = mergeEnvironments([
     nodeEnv,
     env,
     shellPaths(folder.env),
     { [MARKER_VARIABLE]: mark },
   ]);
+  const whole = withGpus(merged, tools.gpus);
   // A value that contains a secret stays in the environment, because it must not reach the disk.
-  const movable = Object.keys(env).filter((name) => log.mask?.nameIn(env[name]!) === undefined);
+  const movable = Object.keys(env).filter(
+    (name) => whole[name] === env[name] && log.mask?.nameIn(env[name]!) === undefined,
+  );
   const short = spillLongValues(command, whole, movable, folder.path, shell.name);
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
   const argv = [

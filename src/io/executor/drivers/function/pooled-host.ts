@@ -20,6 +20,7 @@ import type { MemoryUse } from '../../process/memory-watch.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { Progress } from '../../../../ports/executor.ts';
 import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
+import { killGpuUsers } from '../../process/kill-gpu-users.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
@@ -66,6 +67,7 @@ export class PooledHost implements JobHost {
   /** The latest `progress` message, if it has not been forwarded yet. */
   #progress: Line | undefined;
   #progressTimer: NodeJS.Timeout | undefined;
+  #hasGpus = false;
   #dying = false;
   #killed: Promise<boolean> | undefined;
   #exited = false;
@@ -118,6 +120,7 @@ export class PooledHost implements JobHost {
   /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
   start(head: CallHead, bundleFile: string): void {
     const program = this.#language.programOf(head, bundleFile, this.#tools.init);
+    this.#hasGpus = (head.gpus?.length ?? 0) > 0;
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
@@ -182,7 +185,7 @@ export class PooledHost implements JobHost {
   kill(): void {
     if (this.#dying || this.#exited) return;
     this.#dying = true;
-    this.#killed = this.#tools.killer.kill(this.#tree);
+    this.#killed = this.#killTree();
     void this.#killed.then(() => {
       // A killed process normally emits `exit`. Give up on one that is stuck in the kernel, or its
       // job would never end.
@@ -196,6 +199,12 @@ export class PooledHost implements JobHost {
         KILL_WAIT_MS,
       ).unref();
     });
+  }
+
+  #killTree(): Promise<boolean> {
+    return this.#hasGpus
+      ? killGpuUsers(this.#tree, this.#tools)
+      : this.#tools.killer.kill(this.#tree);
   }
 
   #onLine(line: Line): void {
@@ -280,7 +289,7 @@ export class PooledHost implements JobHost {
 
   #onExit(code: number | null, signal: NodeJS.Signals | null): void {
     this.#endMemory(signal === 'SIGKILL' && this.#killed === undefined);
-    this.#killed ??= this.#tools.killer.kill(this.#tree);
+    this.#killed ??= this.#killTree();
     this.#dying = true;
     // Wait until the function's child processes are gone before ending the job, because the module
     // may be restarted as soon as the job ends.

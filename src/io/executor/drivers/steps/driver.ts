@@ -38,7 +38,7 @@ export const stepsDriver: Driver<ActionOf<'steps'>> = {
           id,
           head,
           tools,
-          (init) => new StepSequence(head, { ...init, onRemark }, tools),
+          (init) => new StepSequence(head, { ...init, onRemark }, { ...tools, gpus: head.gpus }),
         );
       },
     };

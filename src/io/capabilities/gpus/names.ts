@@ -1,9 +1,9 @@
-/** Detects the GPUs that modules can use. Detection never fails; it finds no GPUs instead. */
+/** Lists all graphics devices of the host, including built-in ones. They give the label `gpu`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runProbe } from './tools.ts';
+import { GPUS_MAX } from '../../../records/gpus.ts';
+import { runProbe } from '../tools.ts';
 
-const GPUS_MAX = 64;
 const NAME_LENGTH_MAX = 100;
 const NVIDIA_FOLDER = '/proc/driver/nvidia/gpus';
 
@@ -13,7 +13,7 @@ let probed: Promise<string[]> | undefined;
  * Returns one name per device, so identical GPUs appear more than once. The result is cached per
  * process.
  */
-export function probeGpus(): Promise<string[]> {
+export function probeGpuNames(): Promise<string[]> {
   probed ??= askAll();
   return probed;
 }
