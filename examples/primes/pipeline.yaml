@@ -3,7 +3,7 @@
 #   skein run examples/primes -p limit=10000000 --out primes
 name: primes
 params:
-  limit: { default: 1000000, description: The primes below this number are counted }
+  limit: { type: integer, default: 1000000, description: Count the primes below this number }
 modules:
   split:
     uses: ./steps.py#split

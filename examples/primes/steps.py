@@ -9,7 +9,7 @@ PARTS = 8
 
 
 def split(ctx: Any) -> dict[str, object]:
-    limit = int(ctx.params["limit"])
+    limit = ctx.params["limit"]
     bounds = [limit * part // PARTS for part in range(PARTS + 1)]
     return {"ranges": [{"start": start, "end": end} for start, end in zip(bounds, bounds[1:])]}
 

@@ -35,8 +35,9 @@ for (const type of types)
     const { killable } = actionKinds[type];
     const cases = [...commonCases(killable), ...(killable ? killableCases() : unkillableCases())];
     const skip = (killable && needsProc) || (fixture.skip ?? false);
+    const tag = fixture.isSlow === true ? ' [full]' : '';
     for (const [name, body] of cases)
-      test(`${fixture.name}: ${name}`, { skip }, (t) => body(t, fixture));
+      test(`${fixture.name}: ${name}${tag}`, { skip }, (t) => body(t, fixture));
   }
 
 type Case = readonly [name: string, body: (t: TestContext, fixture: Fixture) => Promise<void>];

@@ -30,6 +30,8 @@ export type Behaviour = 'succeeds' | 'cooperative' | 'stubborn';
 export interface Fixture {
   readonly name: string;
   readonly skip?: string | false;
+  /** Whether the cases belong to the full tier. */
+  readonly isSlow?: boolean;
   /** The number of lines that `stubborn` writes to $PIDS. */
   readonly processes: number;
   execution(behaviour: Behaviour, options?: ExecutionOptions): Execution;
@@ -162,6 +164,7 @@ export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>
     {
       name: 'Python function',
       skip: lacksPython,
+      isSlow: true,
       processes: 2,
       execution: (behaviour, options) => python(pythonSource, behaviour, options),
       stopNotice: (code) => code,

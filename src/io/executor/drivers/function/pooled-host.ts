@@ -3,10 +3,11 @@
  * and kills it with all its descendants.
  */
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Socket } from 'node:net';
 import type { ErrorCode } from '../../../../errors.ts';
+import { removeTree } from '../../../disk/remove-tree.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
 import type { CallHead } from './messages.ts';
@@ -317,7 +318,8 @@ export class PooledHost implements JobHost {
     setImmediate(() => {
       job?.died(code, message, exitCode);
       this.#pipe?.close();
-      rmSync(this.#folder, { recursive: true, force: true });
+      // The directory may hold a copy of the source files, so it is deleted in the background.
+      removeTree(this.#folder).catch(() => {});
     });
     this.#job = undefined;
     this.#events.gone(this);
