@@ -62,17 +62,18 @@ test('a missing image is a failure of the module, and a dead engine one of the n
   assertFails(lab.ensure(lab.b, image), 'unavailable', /the engine is down/);
 });
 
-test('an older image does not win while the engine that has the newer one is down', () => {
+test('an older image does not win while the engine that has the newer one is down [full]', () => {
   const lab = new Engines();
   lab.build(lab.b, ['old']);
-  const { id } = lab.build(lab.a, ['new']);
+  const image = lab.build(lab.a, ['new']);
   lab.resolve(lab.b);
   lab.run(1000);
   lab.a.images.isDown = true;
   lab.crash(lab.a);
   lab.boot(lab.a);
   lab.run(3000);
-  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id });
+  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id: image.id });
+  assertFails(lab.ensure(lab.b, image), 'missing', /whose container engine is down/);
 });
 
 test('an image for another architecture is not taken from another node', () => {

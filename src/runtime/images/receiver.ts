@@ -66,9 +66,12 @@ export class ImageReceiver {
       const puller = yield* resolver.pull(name, survey);
       if (typeof puller === 'string') return undefined;
     }
+    const down = survey.reports.find(({ image, error }) => image === id && error !== '');
     let failure = new ImageError(
       'missing',
-      'no reachable node has the image that this run uses. Start the node that has it, or submit a new run',
+      down === undefined
+        ? 'no reachable node has the image that this run uses. Start the node that has it, or submit a new run'
+        : `it is on ${context.nameOf(down.node)}, whose container engine is down. Start that engine, or build the image on another node`,
     );
     for (const holder of ranked(holders, id)) {
       const error = yield* this.#receive(name, id, holder);
