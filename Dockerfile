@@ -12,6 +12,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json ./
 COPY .build .build
 COPY src src
+COPY clients clients
 # The web UI includes the simulator.
 COPY sim sim
 RUN npm run build \

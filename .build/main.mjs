@@ -63,6 +63,7 @@ installTools();
 rmSync(dist, { recursive: true, force: true });
 await bundle();
 copyPythonRunner();
+copyPythonClient();
 writeTypes();
 
 /**
@@ -125,6 +126,14 @@ function copyPythonRunner() {
     path.join(dist, 'skein_runner'),
     { recursive: true, filter: (file) => path.basename(file) !== '__pycache__' },
   );
+}
+
+/** Copies the parts of the Python client, which a node joins into the file that it serves. */
+function copyPythonClient() {
+  cpSync(path.join(root, 'clients/python/src/skein'), path.join(dist, 'python-client'), {
+    recursive: true,
+    filter: (file) => path.basename(file) !== '__pycache__',
+  });
 }
 
 /**

@@ -11,6 +11,7 @@ export const errorCodes = {
   SOURCE_FETCH_FAILED: 'The git repository that `source` names could not be fetched.',
   BUNDLE_FAILED:
     'A TypeScript or Python module could not be bundled, or its bundle could not be stored.',
+  FILES_NEEDED: 'A submission with `local` lacks files that its pipeline needs.',
   // Requests
   RUN_NOT_FOUND: 'No run has this ID, or the prefix matches more than one run.',
   NODE_NOT_FOUND: 'No node has this name or peer ID.',

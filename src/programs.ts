@@ -34,3 +34,11 @@ export const pythonRunnerPath = fileURLToPath(
 export const webFolder = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? '../dist/web' : './web', import.meta.url),
 );
+
+/** The directory with the source files of the Python client. */
+export const pythonClientFolder = fileURLToPath(
+  new URL(
+    import.meta.url.endsWith('.ts') ? '../clients/python/src/skein' : './python-client',
+    import.meta.url,
+  ),
+);

@@ -13,7 +13,7 @@ import { parseTier, type Tier } from './support/tiers.ts';
 
 const STEPS: Readonly<Record<Tier, readonly string[]>> = {
   quick: ['types', 'format:check', 'lint', 'knip', 'build', 'unit', 'e2e'],
-  full: ['build', 'unit', 'check', 'e2e'],
+  full: ['python', 'build', 'unit', 'check', 'e2e'],
 };
 
 const HELP = `Usage:
@@ -57,7 +57,9 @@ function planTier(tier: Tier, names: readonly string[], checks: readonly string[
   return {
     background: unit('timeless'),
     stages: [
-      ...['types', 'format:check', 'lint', 'knip'].map((name) => ifSelected(name, script(name))),
+      ...['types', 'format:check', 'lint', 'knip', 'python'].map((name) =>
+        ifSelected(name, script(name)),
+      ),
       needsBuild ? [script('build')] : [],
       [...unit('timed'), ...(checks.length > 0 ? ifSelected('check', check) : [])],
       ifSelected('e2e', script('e2e', ['--tier', tier])),

@@ -35,6 +35,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   PARAM_INVALID: usage,
   OPTION_INVALID: usage,
   BUNDLE_FAILED: usage,
+  FILES_NEEDED: usage,
   SOURCE_FETCH_FAILED: usage,
   RUN_NOT_FOUND: usage,
   NODE_NOT_FOUND: usage,

@@ -205,7 +205,10 @@ async function assemble(
           userOf: access.userOf,
           ...listen,
         });
-  if (http !== undefined) opened.push(() => http.close());
+  if (http !== undefined) {
+    opened.push(() => http.close());
+    runtime.context.capabilities = { ...runtime.context.capabilities, httpUrls: http.urls };
+  }
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start();

@@ -14,6 +14,8 @@ const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
  */
 const words = textMap(name, limits.ENTRIES_PER_RECORD_MAX, 0);
 
+export const HTTP_URLS_MAX = 4;
+
 export const nodeCapabilities = struct({
   /** The operating system: `linux`, `darwin` or `win32`. */
   os: name,
@@ -35,6 +37,8 @@ export const nodeCapabilities = struct({
   gpuDevices: added(5, list(gpuDevice, GPUS_MAX)),
   /** Whether the node hides its devices from modules that request none (`--gpu`). */
   hidesGpus: added(5, flag),
+  /** The URLs of the node's HTTP API, so that clients can fail over to it. */
+  httpUrls: added(5, values(name, HTTP_URLS_MAX)),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

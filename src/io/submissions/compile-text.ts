@@ -1,6 +1,6 @@
 /**
- * Compiles a pipeline that was submitted as text over HTTP. It has no directory, so it can use
- * source files only by taking them from an earlier run.
+ * Compiles a pipeline that was submitted as text over HTTP. It has no directory, so its files come
+ * from an earlier run or with the request.
  */
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
@@ -9,6 +9,8 @@ import { loadPipeline } from '../../pipeline/load.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { withOrigin, type AttachedFiles } from '../../pipeline/compile/origin.ts';
 import type { BlobPlace } from '../../pipeline/files/param-files.ts';
+import type { LocalFiles } from './local-files.ts';
+import { sentFilesOf } from './sent-files.ts';
 
 /**
  * Compiles the text of a pipeline file into a run.
@@ -19,6 +21,7 @@ export type CompileText = (
   file: string,
   params: Readonly<Record<string, Json>>,
   from?: string,
+  local?: LocalFiles,
 ) => RunSpec | Promise<RunSpec>;
 
 /** The node operations that compiling a submission needs. */
@@ -31,9 +34,13 @@ export interface SubmissionStore extends BlobPlace {
 }
 
 export function compileTextWith(place: SubmissionStore): CompileText {
-  return async (text, file, params, from) => {
-    const { pipeline, options } = await loadText(text, file, from, place);
-    return withOrigin(await compileRun(pipeline, params, options), pipeline, params, place);
+  return async (text, file, params, from, local) => {
+    if (from !== undefined && local !== undefined)
+      throw new SkeinError('REQUEST_INVALID', '`from` and `local` cannot be used together');
+    const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
+    const sent = local && (await sentFilesOf(pipeline, params, local, place));
+    const spec = await compileRun(pipeline, params, { ...options, ...(sent && { sent }) });
+    return withOrigin(spec, pipeline, params, place);
   };
 }
 
@@ -42,6 +49,7 @@ export async function loadText(
   file: string,
   from: string | undefined,
   place: SubmissionStore,
+  hasSentFiles = false,
 ): Promise<{ readonly pipeline: Pipeline; readonly options: CompileOptions }> {
   const beside = from === undefined ? undefined : await place.beside?.(from);
   if (from !== undefined && beside === undefined)
@@ -49,9 +57,9 @@ export async function loadText(
       'REQUEST_INVALID',
       '`from` cannot be used: this server has no access to earlier runs',
     );
-  const hasFiles = beside !== undefined;
+  const hasFiles = beside !== undefined || hasSentFiles;
   return {
     pipeline: await loadPipeline({ text, file, directory: null, hasFiles }),
-    options: { place, directory: null, ...(hasFiles ? { beside } : {}) },
+    options: { place, directory: null, ...(beside && { beside }) },
   };
 }

@@ -37,10 +37,12 @@ export async function readSubmission(
   if (readElsewhere !== undefined && bytes.byteLength > SUBMISSION_INLINE_BYTES_MAX)
     return readElsewhere(bytes);
   const body = parseSubmission(bytes);
-  const { pipeline } = (body ?? {}) as { readonly pipeline?: unknown };
+  const { pipeline, local } = (body ?? {}) as Readonly<Record<string, unknown>>;
   return readElsewhere !== undefined &&
     typeof pipeline === 'string' &&
-    (pipeline.length > PIPELINE_INLINE_LENGTH_MAX || mayExpand.test(pipeline))
+    (pipeline.length > PIPELINE_INLINE_LENGTH_MAX ||
+      local !== undefined ||
+      mayExpand.test(pipeline))
     ? readElsewhere(bytes)
     : specOfSubmission(body, compile);
 }
@@ -73,6 +75,6 @@ function withWrittenParams(body: unknown, text: string): unknown {
 export async function specOfSubmission(body: unknown, compile: CompileText): Promise<RunSpec> {
   const submission = checked(submitBodySchema, body, 'The body');
   if ('spec' in submission) return submission.spec;
-  const { pipeline, file = 'pipeline.yaml', params = {}, from } = submission;
-  return withOverrides(await compile(pipeline, file, params, from), submission);
+  const { pipeline, file = 'pipeline.yaml', params = {}, from, local } = submission;
+  return withOverrides(await compile(pipeline, file, params, from, local), submission);
 }

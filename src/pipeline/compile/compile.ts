@@ -10,6 +10,7 @@ import { fileParam } from '../fields/module/items/foreach.ts';
 import { withAwaitedStop } from '../fields/module/condition.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
+import type { Bundle } from '../files/bundle.ts';
 import { bundleFiles } from '../files/function-files.ts';
 import { checkMissingSources } from '../files/missing-sources.ts';
 import { unfetchedSources, withRemoteSource, type FetchOptions } from '../files/remote-source.ts';
@@ -41,6 +42,12 @@ import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
 
+/** The files of a pipeline that has no directory, which its client sent instead. */
+export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
+  /** The bundles, by their path as written in `uses`. */
+  readonly bundles: ReadonlyMap<string, Bundle>;
+}
+
 export interface CompileOptions extends FileOptions, GitContextOptions {
   /**
    * Whether the run is only previewed and not submitted. Required parameters may then be missing.
@@ -52,6 +59,8 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    * @default read them from the pipeline's directory
    */
   readonly beside?: AttachedFiles;
+  /** @default read the files from the pipeline's directory */
+  readonly sent?: SentFiles;
   /**
    * The trigger of the run that is repeated, or `deferred` for a run that is registered as one.
    * @default that of `beside`, or else none
@@ -103,7 +112,7 @@ export async function compileRun(
 async function compileWith(
   whole: Pipeline,
   given: Readonly<Record<string, Json>>,
-  { isOnlySeen = false, only = [], beside, onDoubt, ...files }: CompileOptions,
+  { isOnlySeen = false, only = [], beside, sent, onDoubt, ...files }: CompileOptions,
   checkout?: string,
 ): Promise<RunSpec> {
   const kept = checkout === undefined ? beside : undefined;
@@ -117,7 +126,7 @@ async function compileWith(
   const wanted = await findParamFiles(pipeline, resolved, given, files);
   // Report every error that can be found locally before uploading any files.
   const source =
-    kept === undefined && !isUnfetched
+    (kept ?? sent) === undefined && !isUnfetched
       ? await foundSource(pipeline, files.out, checkout)
       : undefined;
   for (const warning of source?.warnings ?? []) onDoubt?.(`\`source\` ${warning}`);
@@ -125,7 +134,7 @@ async function compileWith(
   const bundling = { warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)) };
   const early =
     pipeline.generate === undefined && beside === undefined
-      ? await bundleFiles(pipeline, bundling)
+      ? (sent?.bundles ?? (await bundleFiles(pipeline, bundling)))
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const { pipeline: withGit, git } = await resolveGit(
@@ -146,7 +155,7 @@ async function compileWith(
       ? taken!.sources
       : isUnfetched
         ? await unfetchedSources(expanded, files.place)
-        : await putSource(expanded, source, files.place, files.onSource);
+        : (sent?.sources ?? (await putSource(expanded, source, files.place, files.onSource)));
   const paths = await pathsOfLists(expanded, wanted, files.place);
   const context: CompileContext = {
     params,
@@ -166,7 +175,7 @@ async function compileWith(
     wanted,
     source,
     bundles: bundled,
-    earlier: kept?.cacheHints,
+    earlier: (kept ?? sent)?.cacheHints,
     place: files.place,
   });
   const uvBundles = bundled ? bundlesNeedingUv(bundled, bundles) : beside?.uvBundles;

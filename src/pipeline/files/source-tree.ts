@@ -1,10 +1,14 @@
 /** Builds the tree of source files that a module receives: all of them, or one subdirectory. */
 import type { BlobFile, BlobFolder, FileTree } from '../../core/cell/spec/types.ts';
-import type { FoundSource } from './find-source.ts';
+import type { FoundSource, LocalFile } from './find-source.ts';
 import type { NamedBlob } from './param-files.ts';
 
 /** The maximum number of symlinks to follow. A longer chain is treated as a loop. */
 const STEPS_MAX = 40;
+
+type SourceEntries = Pick<FoundSource, 'folders' | 'links'> & {
+  readonly files: ReadonlyMap<string, Pick<LocalFile, 'executable' | 'marks'>>;
+};
 
 export function isIn(where: string, folder: string): boolean {
   return folder === '' || where.startsWith(`${folder}/`);
@@ -16,7 +20,7 @@ export function isIn(where: string, folder: string): boolean {
  */
 export function sourceTree(
   folder: string,
-  found: FoundSource,
+  found: SourceEntries,
   named: ReadonlyMap<string, NamedBlob>,
 ): FileTree {
   const start = folder === '' ? 0 : folder.length + 1;
@@ -57,7 +61,7 @@ export function sourceTree(
 }
 
 /** Follows a chain of symlinks to its file or directory. Returns undefined for a loop. */
-function behind(to: string, { files, folders, links }: FoundSource): string | undefined {
+function behind(to: string, { files, folders, links }: SourceEntries): string | undefined {
   let at = to;
   for (let steps = 0; steps < STEPS_MAX; steps++) {
     if (files.has(at) || folders.has(at)) return at;

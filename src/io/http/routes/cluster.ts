@@ -209,12 +209,21 @@ function healthRoutes(
   { api, isAdmitted }: Pick<ClusterRoutesInit, 'api' | 'isAdmitted'>,
 ): void {
   // Any response proves that the event loop is running.
+  const { nodeId } = api.status().node;
   route(
     app,
     'GET',
     '/livez',
-    { summary: 'Check that the process responds', role: 'anyone', answer: view.healthSchema },
-    () => ({ status: 'healthy' }),
+    {
+      summary: 'Check that the process responds',
+      description: 'The header `X-Skein-Node` has the ID of the node.',
+      role: 'anyone',
+      answer: view.healthSchema,
+    },
+    (_request, reply) => {
+      reply.header('x-skein-node', nodeId);
+      return { status: 'healthy' };
+    },
   );
   for (const path of healthPaths.filter((other) => other !== '/livez')) {
     const summary =

@@ -60,7 +60,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       // The log command that creates the run also adds its audit entry.
       isAudited: false,
       description:
-        "The body is a compiled run (`spec`, which `skein run` sends) or the text of a pipeline file. A pipeline with `uses: ./file.ts` or `source` needs the sender's files, so submit it with `skein run` or set `from`. The run is accepted once a majority of the voters has it on disk. `Location` points to the run.",
+        "The body is a compiled run (`spec`, which `skein run` sends) or the text of a pipeline file. A pipeline with `uses: ./file.ts` or `source` needs the sender's files, so submit it with `skein run` or set `from` or `local`. The run is accepted once a majority of the voters has it on disk. `Location` points to the run.",
       headers: keyHeader,
       body: submitBodySchema,
       readsBody: true,

@@ -8,6 +8,8 @@ import { hostname, networkInterfaces } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import type { PortOption } from '../../../options.ts';
 import { SkeinError } from '../../../errors.ts';
+import { HTTP_URLS_MAX } from '../../../records/capabilities.ts';
+import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import { Connections } from './connections.ts';
 import {
   CLOSE_GRACE_MS,
@@ -51,6 +53,8 @@ export interface HttpListener {
   readonly url: string;
   /** The HTTPS address, and the SHA-256 fingerprint of the certificate at startup. */
   readonly https?: { readonly url: string; readonly fingerprint: string };
+  /** The URLs that the node tells other nodes, starting with `url`. */
+  readonly urls: readonly string[];
   readonly port: number;
   /**
    * Ends event streams, gives open requests a moment to finish, and closes the server. Idempotent.
@@ -101,7 +105,10 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
     await app.close();
     await closed;
   };
-  const listener = { url, port, close: () => (closing ??= close()) };
+  const urls = pageUrls(init.host, port, certificate)
+    .filter(({ length }) => length <= NAME_LENGTH_MAX)
+    .slice(0, HTTP_URLS_MAX);
+  const listener = { url, urls, port, close: () => (closing ??= close()) };
   if (certificate === undefined) return listener;
   const httpsUrl = httpsUrls(init.host, port, certificate)[0]!;
   return { ...listener, https: { url: httpsUrl, fingerprint: certificate.leaf.fingerprint256 } };

@@ -22,6 +22,8 @@ export interface Problem {
   readonly code?: ErrorCode;
   readonly hint?: string;
   readonly problems?: readonly unknown[];
+  /** With FILES_NEEDED, what the client must add to its request. */
+  readonly needs?: unknown;
   /**
    * True if the request was rejected only because the node is busy, so the client should retry it.
    */
@@ -32,6 +34,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   PIPELINE_INVALID: 422,
   PARAM_INVALID: 422,
   BUNDLE_FAILED: 422,
+  FILES_NEEDED: 422,
   SOURCE_FETCH_FAILED: 502,
   OPTION_INVALID: 400,
   REQUEST_INVALID: 400,
@@ -93,6 +96,7 @@ function skeinProblem(error: SkeinError): Problem {
     ...(hint === '' ? {} : { hint }),
     ...(error.data['retryable'] === true ? { retryable: true } : {}),
     ...(Array.isArray(problems) ? { problems: problems.slice(0, PROBLEMS_MAX) } : {}),
+    ...(error.code === 'FILES_NEEDED' ? { needs: error.data['needs'] } : {}),
   };
 }
 

@@ -27,6 +27,7 @@ import { fieldSchemas } from '../../../records/json-schema.ts';
 import { moduleTemplate } from '../../../records/module.ts';
 import { runRest, type RunRest } from '../../../records/run.ts';
 import { PACK_FILES_MAX } from '../../blobs/pack.ts';
+import { localFilesSchema } from '../../submissions/local-files.ts';
 import {
   FETCH_WAIT_MS,
   IDEMPOTENCY_KEY_LENGTH_MAX,
@@ -216,7 +217,7 @@ export const pipelineBodySchema = z
   .strictObject({
     pipeline: z.string().min(1).max(pipeline.PIPELINE_FILE_BYTES_MAX).meta({
       description:
-        'Text of a pipeline file, in YAML or JSON. It can refer to local files (`uses: ./file`) only if `from` is set',
+        'Text of a pipeline file, in YAML or JSON. It can refer to local files (`uses: ./file`) only if the request supplies them',
     }),
     file: z
       .string()
@@ -242,7 +243,10 @@ export const pipelineBodySchema = z
   .meta({ examples: [textExample] });
 
 export const submitBodySchema = z
-  .union([z.strictObject({ spec: runSpecSchema }), pipelineBodySchema])
+  .union([
+    z.strictObject({ spec: runSpecSchema }),
+    pipelineBodySchema.extend({ local: localFilesSchema.optional() }),
+  ])
   .meta({ examples: [textExample] });
 
 export const reasonBodySchema = z

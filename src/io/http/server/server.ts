@@ -25,6 +25,7 @@ import { accessRoutes } from '../routes/access.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
 import { metricsRoute } from '../routes/metrics.ts';
+import { clientRoute } from '../client/client-route.ts';
 import { webUiRoutes } from './web-files.ts';
 import { Sessions } from '../auth/sessions.ts';
 import { sessionRoute } from '../routes/session.ts';
@@ -209,6 +210,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   accessRoutes(app, init.api, init.clusterAccess);
   secretRoutes(app, init.api, init.secrets);
+  clientRoute(app);
   webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);
   return app;

@@ -38,6 +38,10 @@ export const problemSchema = z
     retryable: z.boolean().optional(),
     hint: z.string().optional(),
     problems: z.array(z.unknown()).optional(),
+    needs: z
+      .unknown()
+      .optional()
+      .meta({ description: 'With `FILES_NEEDED`: what to add to `local` and `params`' }),
   })
   .meta({ id: 'Problem', description: 'An error response (RFC 9457)' });
 
