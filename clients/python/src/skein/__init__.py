@@ -18,12 +18,15 @@ from ._errors import (
     UntrustedError,
 )
 from ._events import WaitTimeoutError
+from ._executor import SkeinExecutor, SkeinFuture
+from ._executor_pickling import CallError
 from ._logs import LogLine
 from ._run import Run
 
 __all__ = [
     "ApiError",
     "Artifact",
+    "CallError",
     "Client",
     "ConfigurationError",
     "InvalidPipelineError",
@@ -34,6 +37,8 @@ __all__ = [
     "Run",
     "RunFailedError",
     "SkeinError",
+    "SkeinExecutor",
+    "SkeinFuture",
     "UnauthorizedError",
     "UnreachableError",
     "UntrustedError",

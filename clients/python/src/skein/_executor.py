@@ -1,0 +1,222 @@
+"""A `concurrent.futures.Executor` whose calls run on the cluster."""
+
+from __future__ import annotations
+
+import atexit
+import collections
+import concurrent.futures
+import itertools
+import re
+import threading
+import time
+import weakref
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from ._client import Client
+from ._executor_batch import BATCH_TASKS_MAX, CallResult, Payload, Task, TaskFuture, run_template
+from ._executor_dispatcher import Dispatcher
+from ._executor_pickling import CallError, CallPickler
+from ._executor_runs import BatchRuns
+from ._transport import Request, Response, api_path
+
+#: By default, `map` makes this many chunks for each slot, so that no slot is idle for long.
+_CHUNKS_PER_SLOT = 8
+
+_dispatchers: weakref.WeakSet[Dispatcher] = weakref.WeakSet()
+
+
+class SkeinFuture(TaskFuture[CallResult]):
+    """The future of one call, which is one module of a run."""
+
+    def __init__(self, client: Client, dispatcher: Dispatcher) -> None:
+        super().__init__()
+        self._client = client
+        self._dispatcher = dispatcher
+
+    def cancel(self) -> bool:
+        """Cancels the call unless it has started. This may have to ask the cluster."""
+        if self._dispatcher.cancel(self):
+            super().cancel()
+            self.set_running_or_notify_cancel()
+        return self.cancelled()
+
+    def logs(self) -> str:
+        """Returns what the call has printed so far."""
+        if self.run_id is None:
+            return ""
+        path = api_path("runs", self.run_id, "modules", self.module, "log")
+        request = Request("GET", path, headers={"Accept": "text/plain"})
+        return self._client.transport.exchange(request, Response.read).decode(errors="replace")
+
+
+class SkeinExecutor(concurrent.futures.Executor):
+    """Runs calls on the nodes whose `python3` has the same minor version as this interpreter.
+
+    A call runs again if its node is lost, so it should be safe to repeat.
+
+    Args:
+        client: A `Client`, or the URLs of one or more nodes. Default: `Client()`.
+        name: The name of the runs in `skein runs list`.
+        cpu: The slots that each call reserves.
+        memory: The memory that each call reserves, in bytes or as a size such as "4GiB".
+        gpu: The number of GPUs that each call gets.
+        gpu_memory: The memory that each of those GPUs must have.
+        labels: The labels that a node must have, such as ["rack=a"] or {"rack": "a"}.
+        retries: How many times a call is repeated if it raises, crashes or times out.
+        timeout: The seconds after which a call, or a chunk of `map`, is stopped.
+    """
+
+    def __init__(
+        self,
+        client: Client | str | Sequence[str] | None = None,
+        *,
+        name: str = "python",
+        cpu: float = 1,
+        memory: int | str = 0,
+        gpu: int = 0,
+        gpu_memory: int | str = 0,
+        labels: Sequence[str] | Mapping[str, str] = (),
+        retries: int = 0,
+        timeout: float | None = None,
+    ) -> None:
+        self.client = client if isinstance(client, Client) else Client(client)
+        self._owns_client = self.client is not client
+        self._pickler = CallPickler()
+        template = run_template(
+            cpu=cpu,
+            memory=memory,
+            gpu=gpu,
+            gpu_memory=gpu_memory,
+            labels=labels,
+            retries=retries,
+            timeout=timeout,
+            pickler=self._pickler.name,
+        )
+        self._dispatcher = Dispatcher(BatchRuns(self.client.transport, name, template))
+        self._bundle = Payload(b"")
+        self._numbers = itertools.count()
+        self._shutdown_lock = threading.Lock()
+        self._is_shut_down = False
+        _dispatchers.add(self._dispatcher)
+
+    def submit(
+        self, fn: Callable[..., CallResult], /, *args: Any, **kwargs: Any
+    ) -> SkeinFuture[CallResult]:
+        """Schedules `fn(*args, **kwargs)`. The function and its arguments are pickled at once."""
+        future: SkeinFuture[CallResult] = SkeinFuture(self.client, self._dispatcher)
+        try:
+            function = Payload(self._pickler.dumps(fn))
+            arguments = Payload(self._pickler.dumps([(args, kwargs)]))
+        except Exception as error:
+            self._add([])
+            future.set_exception(error)
+        else:
+            title, bundle = f"call {next(self._numbers)}", self._current_bundle()
+            self._add([Task(future, _function_name(fn), title, bundle, function, arguments, None)])
+        return future
+
+    def map(
+        self,
+        fn: Callable[..., CallResult],
+        *iterables: Iterable[Any],
+        timeout: float | None = None,
+        chunksize: int | None = None,
+    ) -> Iterator[CallResult]:
+        """Like the built-in `map`, but all calls are scheduled at once.
+
+        Args:
+            timeout: The seconds from now after which the iterator raises `TimeoutError`.
+            chunksize: The number of calls in one module. Default: 1 for up to 128 calls, and
+                otherwise enough to make 128 chunks, or eight for each slot of the cluster.
+        """
+        if chunksize is not None and chunksize < 1:
+            raise ValueError("chunksize must be at least 1")
+        deadline = None if timeout is None else time.monotonic() + timeout
+        calls: list[Any] = [(args, {}) for args in zip(*iterables)]
+        size = chunksize or self._default_chunksize(len(calls))
+        function, bundle, group = Payload(self._pickler.dumps(fn)), self._current_bundle(), object()
+        name, tasks = _function_name(fn), []
+        for first in range(0, len(calls), size):
+            chunk = calls[first : first + size]
+            title = f"items {first}-{first + len(chunk) - 1}" if size > 1 else f"item {first}"
+            arguments = Payload(self._pickler.dumps(chunk))
+            future: SkeinFuture[Any] = SkeinFuture(self.client, self._dispatcher)
+            tasks.append(Task(future, name, title, bundle, function, arguments, group))
+        self._add(tasks)
+        return self._results(collections.deque(task.future for task in tasks), deadline)
+
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Accepts no more calls. Ctrl-C while it waits cancels those that are unfinished."""
+        with self._shutdown_lock:
+            self._is_shut_down = True
+        if cancel_futures:
+            for future in self._dispatcher.unfinished():
+                future.cancel()
+        if wait:
+            _wait_for_calls(self._dispatcher)
+            if self._owns_client:
+                self.client.close()
+
+    def __enter__(self) -> SkeinExecutor:
+        return self
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        if isinstance(error, KeyboardInterrupt):
+            _interrupt_calls(self._dispatcher)
+        self.shutdown()
+
+    def _add(self, tasks: list[Task]) -> None:
+        with self._shutdown_lock:
+            if self._is_shut_down:
+                raise RuntimeError("cannot schedule new futures after shutdown")
+            self._dispatcher.add(tasks)
+
+    def _current_bundle(self) -> Payload:
+        bundle, data = self._bundle, self._pickler.bundle()
+        if bundle.data is not data:
+            bundle = self._bundle = Payload(data, is_file=True)
+        return bundle
+
+    def _default_chunksize(self, count: int) -> int:
+        if count <= BATCH_TASKS_MAX:
+            return 1
+        slots = int(self.client.request("GET", api_path("status"))["slots"]["total"])
+        return -(-count // max(BATCH_TASKS_MAX, _CHUNKS_PER_SLOT * slots))
+
+    def _results(
+        self, chunks: collections.deque[TaskFuture[Any]], deadline: float | None
+    ) -> Generator[Any, None, None]:
+        try:
+            while chunks:
+                left = None if deadline is None else deadline - time.monotonic()
+                results, error = chunks[0].result(left)
+                chunks.popleft()
+                yield from results
+                if error is not None:
+                    raise error
+        finally:
+            self._dispatcher.abandon(chunks, CallError("The iterator of `map` was closed"))
+
+
+def _function_name(fn: object) -> str:
+    return re.sub(r"\W", "", str(getattr(fn, "__name__", "")), flags=re.ASCII)[:80] or "call"
+
+
+def _interrupt_calls(dispatcher: Dispatcher) -> None:
+    dispatcher.abandon(dispatcher.unfinished(), CallError("The call was cancelled with Ctrl-C"))
+
+
+def _wait_for_calls(dispatcher: Dispatcher) -> None:
+    try:
+        dispatcher.join()
+    except KeyboardInterrupt:
+        _interrupt_calls(dispatcher)
+        raise
+
+
+@atexit.register
+def _wait_for_all_calls() -> None:
+    """The interpreter waits for pending calls, as it does with the standard executors."""
+    for dispatcher in list(_dispatchers):
+        _wait_for_calls(dispatcher)

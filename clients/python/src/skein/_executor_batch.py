@@ -1,0 +1,226 @@
+"""Turns the tasks of a SkeinExecutor into runs. Each task is one item of a `foreach`."""
+
+from __future__ import annotations
+
+import base64
+import concurrent.futures
+import hashlib
+import re
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple, TypeVar
+
+from ._errors import ConfigurationError
+from ._executor_pickling import WORKER_FILE
+from ._executor_worker import PYTHON_VERSION
+
+#: The number of parameters of a run is limited, and each task may need two.
+BATCH_TASKS_MAX = 128
+#: A larger function or set of arguments is uploaded as a file, and stays out of the cluster's log.
+_INLINE_PAYLOAD_BYTES_MAX = 4096
+#: In base64, this is below the 16 KiB of output values that one module may have.
+_INLINE_OUTCOME_BYTES_MAX = 12_000
+#: In base64, this is below the 256 KiB of output values that a finished run keeps.
+_INLINE_OUTCOMES_BYTES_MAX = 190_000
+_SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
+
+
+class Payload:
+    """A pickle or a bundle. The client keeps it until its tasks end, in case the nodes lose it."""
+
+    def __init__(self, data: bytes, *, is_file: bool = False) -> None:
+        self.data = data
+        self.is_file = is_file or len(data) > _INLINE_PAYLOAD_BYTES_MAX
+        self.digest = hashlib.sha256(data).digest() if self.is_file else b""
+
+
+CallResult = TypeVar("CallResult")
+
+
+class TaskFuture(concurrent.futures.Future[CallResult]):
+    """A future that knows where its task runs. It does not keep the task's payloads alive."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        #: The name of the module, such as `train[3]`. It is valid once `run_id` is set.
+        self.module = ""
+        #: The ID of the run, or None until the cluster has accepted it.
+        self.run_id: str | None = None
+
+
+@dataclass(eq=False)
+class Task:
+    """One call of `submit`, or one chunk of `map`."""
+
+    future: TaskFuture[Any]
+    function_name: str
+    #: Names the item in the web UI and the command line, such as `call 7`.
+    title: str
+    bundle: Payload
+    function: Payload
+    arguments: Payload
+    #: Identifies the call of `map`, whose chunks share their runs with no other tasks.
+    group: object | None
+    #: The batch that it was sent in, or None while it is queued.
+    batch: Batch | None = None
+    has_started: bool = False
+    #: How many times the cluster has lost its run, its arguments or its result.
+    losses: int = 0
+
+    def payloads(self) -> dict[str, Payload]:
+        return {"function": self.function, "arguments": self.arguments}
+
+
+@dataclass(eq=False)
+class Batch:
+    """The tasks of one run."""
+
+    #: The unfinished tasks, by module name.
+    tasks: dict[str, Task]
+    #: The items of each `foreach`, until the run has been submitted.
+    modules: dict[str, list[Task]]
+    #: Empty until the cluster has accepted the run.
+    run_id: str = ""
+    #: The tasks that have ended according to the events, and whose outcomes have not been read.
+    ended: set[str] = field(default_factory=set)
+    #: When its state was last read, by `time.monotonic()`.
+    read_at: float = 0.0
+    #: Whether its run is to be paused, and whether it is. Tasks that have not started then move.
+    is_recalled: bool = False
+    is_paused: bool = False
+    #: The CIDs of its files.
+    files: dict[str, Payload] = field(default_factory=dict)
+
+
+class Template(NamedTuple):
+    """What all runs of an executor have in common."""
+
+    module: dict[str, Any]
+    params: dict[str, Any]
+
+
+def _memory_bytes(size: int | str, option: str) -> int:
+    match = re.fullmatch(r"(\d+(?:\.\d+)?) *(?:([kmgt])(i?))?b?", str(size).lower())
+    if match is None:
+        raise ConfigurationError(f"{option} must be bytes or a size such as '4GiB', not {size!r}")
+    base: int = 1024 if match[3] else 1000
+    return int(float(match[1]) * base ** _SIZE_UNITS[match[2] or ""])
+
+
+def _whole_number(value: object, option: str, most: int) -> int:
+    if not isinstance(value, int) or not 0 <= value <= most:
+        raise ConfigurationError(f"{option} must be an integer from 0 to {most}, not {value!r}")
+    return int(value)
+
+
+def run_template(
+    *,
+    cpu: float,
+    memory: int | str,
+    gpu: int,
+    gpu_memory: int | str,
+    labels: Sequence[str] | Mapping[str, str],
+    retries: int,
+    timeout: float | None,
+    pickler: str,
+) -> Template:
+    """Checks an executor's options."""
+    if not cpu >= 0:
+        raise ConfigurationError(f"cpu must not be negative, but is {cpu!r}")
+    if timeout is not None and not timeout > 0:
+        raise ConfigurationError(f"timeout must be a positive number of seconds, not {timeout!r}")
+    if isinstance(labels, Mapping):
+        labels = [f"{key}={value}" for key, value in labels.items()]
+    requires: dict[str, Any] = {
+        "cpu": cpu,
+        "memory": _memory_bytes(memory, "memory"),
+        "labels": [labels] if isinstance(labels, str) else list(labels),
+        "tools": {"skein:python": "*", "python3": PYTHON_VERSION},
+        "os": [],
+        "arch": [],
+    }
+    if _whole_number(gpu, "gpu", 64) > 0:
+        requires["gpu"] = {"count": int(gpu), "memory": _memory_bytes(gpu_memory, "gpu_memory")}
+    elif gpu_memory:
+        raise ConfigurationError("gpu_memory needs gpu=1 or more")
+    retry = {"backoffMs": 100, "factor": 2, "jitter": True, "capMs": 10_000}
+    retries = _whole_number(retries, "retries", 99)
+    module = {
+        "needs": [],
+        "env": {},
+        "requires": requires,
+        "timeoutMs": 0 if timeout is None else max(1, round(timeout * 1000)),
+        # The worker repeats a call that raises, so that the rest of its chunk does not run again.
+        "retry": {**retry, "attempts": retries + 1, "never": ["MODULE_THREW"]},
+        "effectful": False,
+        "durationMs": 0,
+        "outputsOnFailure": True,
+    }
+    params = {"python": sys.implementation.cache_tag, "pickler": pickler, "retries": retries}
+    return Template(module, params)
+
+
+def name_modules(tasks: Sequence[Task]) -> Batch:
+    """Makes a batch in which the tasks with the same function name and files share a `foreach`."""
+    groups: dict[tuple[object, ...], list[Task]] = {}
+    for task in tasks:
+        files = (task.bundle.digest, task.function.digest, task.arguments.digest)
+        groups.setdefault((task.function_name, *files), []).append(task)
+    batch = Batch({}, {})
+    for number, items in enumerate(groups.values()):
+        module = items[0].function_name + (f"-{number + 1}" if len(groups) > 1 else "")
+        batch.modules[module] = items
+        for index, task in enumerate(items):
+            task.batch, task.future.module, task.future.run_id = batch, f"{module}[{index}]", None
+            batch.tasks[task.future.module] = task
+    return batch
+
+
+def batch_spec(
+    name: str,
+    template: Template,
+    modules: Mapping[str, Sequence[Task]],
+    cids: Mapping[bytes, str],
+) -> dict[str, Any]:
+    """Returns the compiled run. `cids` has the CID of each uploaded payload, by its digest.
+
+    The calls are in the items, because modules with different environment variables would not
+    share a warm process.
+    """
+
+    def reference(payload: Payload, file: str) -> dict[str, Any]:
+        cid, size = cids[payload.digest], len(payload.data)
+        return {"kind": "file", "cid": cid, "name": file, "size": size, "count": 1}
+
+    share = _INLINE_OUTCOMES_BYTES_MAX // sum(map(len, modules.values()))
+    params = {**template.params, "inline": min(_INLINE_OUTCOME_BYTES_MAX, share)}
+    outputs = [{"name": "outcome", "pattern": "outcome.pickle", "optional": True}]
+    bundles, specs = {}, []
+    for module, tasks in modules.items():
+        inputs = []
+        for kind, payload in tasks[0].payloads().items():
+            if payload.is_file:
+                param = f"pickle-{payload.digest.hex()[:32]}"
+                params[param] = reference(payload, "payload.pickle")
+                inputs.append({"variable": f"SKEIN_CALL_{kind.upper()}", "param": param})
+        bundle = cids[tasks[0].bundle.digest]
+        bundles[bundle] = reference(tasks[0].bundle, WORKER_FILE)
+        action = {"type": "python", "bundle": bundle, "export": "run_calls"}
+        source = {"type": "list", "values": [_item_of(task) for task in tasks]}
+        specs.append(
+            {
+                **template.module,
+                "name": module,
+                "action": {**action, "sourceName": WORKER_FILE},
+                "files": {"inputs": inputs, "outputs": outputs},
+                "foreach": {"source": source, "failFast": False, "parallelMax": 0},
+                "itemNames": [task.title for task in tasks],
+            }
+        )
+    return {"name": name, "params": params, "env": {}, "modules": specs, "bundles": bundles}
+
+
+def _item_of(task: Task) -> dict[str, str]:
+    inline = {kind: each for kind, each in task.payloads().items() if not each.is_file}
+    return {kind: base64.b64encode(each.data).decode() for kind, each in inline.items()}

@@ -1,0 +1,426 @@
+"""Sends the tasks of a SkeinExecutor to the cluster, and completes their futures.
+
+Three threads run while there is work. The sender submits whatever has been queued since its last
+submission as one run. The watcher reads the cluster's events, which are only hints. The collector
+reads the outcomes, and also polls, so a missed event only delays a result.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import logging
+import threading
+import time
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from ._errors import ApiError, NotFoundError, SkeinError
+from ._executor_batch import BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
+from ._executor_pickling import CallError, load_outcome
+from ._executor_runs import BatchRuns
+
+#: Further tasks wait in the client, so that one executor cannot exhaust the cluster's limits.
+_OPEN_RUNS_MAX = 1000
+_SENT_TASKS_MAX = 10_000
+_POLL_SECONDS = 2.0
+#: The most runs that are polled in each period of `_POLL_SECONDS`.
+_POLLED_RUNS_MAX = 8
+#: Without work, the threads end after this long, or after this many events of other runs.
+_IDLE_SECONDS = 30.0
+_IDLE_EVENTS_MAX = 20
+#: Sending pauses for this long after a cancel, because cancels come in bursts.
+_CANCEL_PAUSE_SECONDS = 0.05
+_TASK_LOSSES_MAX = 3
+_STARTED_PHASES = ("claimed", "running")
+_ENDED_PHASES = ("succeeded", "cached", "failed", "skipped", "cancelled")
+
+_executor_log = logging.getLogger("skein")
+
+
+class Dispatcher:
+    def __init__(self, runs: BatchRuns) -> None:
+        self._runs = runs
+        self._lock = threading.RLock()
+        self._may_send = threading.Condition(self._lock)
+        self._may_collect = threading.Condition(self._lock)
+        self._progress = threading.Condition(self._lock)
+        #: A task is completed by the thread that removes it from here.
+        self._unfinished: dict[TaskFuture[Any], Task] = {}
+        self._completing = 0
+        self._queue: collections.deque[Task] = collections.deque()
+        self._batches: dict[str, Batch] = {}
+        self._sent_count = 0
+        #: The batches with ended tasks, and those whose events may have been missed.
+        self._due: dict[Batch, None] = {}
+        self._unsure: dict[Batch, None] = {}
+        #: The batch that is being submitted, and the events that may turn out to be about it.
+        self._sending: Batch | None = None
+        self._early: list[Any] = []
+        #: The IDs of the runs that the collector is to cancel.
+        self._abandoned: set[str] = set()
+        self._cancels = 0
+        self._paused_until = 0.0
+        self._warned = ""
+        #: Ends the current threads. It is set while there are none.
+        self._stop = threading.Event()
+        self._stop.set()
+
+    def add(self, tasks: Iterable[Task]) -> None:
+        with self._lock:
+            for task in tasks:
+                self._unfinished[task.future] = task
+                self._queue.append(task)
+            self._may_send.notify()
+            if self._queue and self._stop.is_set():
+                self._stop = threading.Event()
+                for loop in (self._watch, self._send, self._collect):
+                    name = f"skein-{loop.__name__.strip('_')}"
+                    threading.Thread(
+                        None, self._guard, name, (loop, self._stop), daemon=True
+                    ).start()
+
+    def unfinished(self) -> list[TaskFuture[Any]]:
+        with self._lock:
+            return list(self._unfinished)
+
+    def join(self) -> None:
+        """Waits for all tasks and their callbacks, and ends the threads."""
+        with self._lock:
+            while self._is_busy():
+                self._progress.wait(1)
+            self._end_threads()
+
+    def cancel(self, future: TaskFuture[Any]) -> bool:
+        """Removes a task that has not started. Returns whether it did.
+
+        The cluster cannot cancel a single module. The task's run is therefore paused, and its
+        other tasks that have not started move to a new run.
+        """
+        with self._lock:
+            task = self._unfinished.get(future)
+            if task is None or task.has_started:
+                return False
+            self._cancels += 1
+        try:
+            with self._lock:
+                while task.batch is not None and not task.batch.run_id:
+                    self._progress.wait()
+                batch = None if task.has_started else task.batch
+            if batch is not None:
+                batch.is_recalled = True
+                with contextlib.suppress(SkeinError):
+                    self._read(batch, None)
+            with self._lock:
+                return task.batch is None and not task.has_started and self._remove(task)
+        finally:
+            with self._lock:
+                self._cancels -= 1
+                self._paused_until = time.monotonic() + _CANCEL_PAUSE_SECONDS
+                self._may_send.notify()
+
+    def abandon(self, futures: Iterable[TaskFuture[Any]], error: BaseException) -> None:
+        """Fails tasks, and cancels their runs. The runs must have no other tasks."""
+        with self._lock:
+            taken = [self._unfinished[future] for future in futures if future in self._unfinished]
+            for task in taken:
+                if task.batch is not None and task.batch.run_id:
+                    self._abandoned.add(task.batch.run_id)
+                self._remove(task)
+            self._may_collect.notify()
+        for task in taken:
+            self._set_outcome(task, [], error)
+
+    def _guard(self, loop: Callable[[threading.Event], None], stop: threading.Event) -> None:
+        """Runs a thread. If it fails, so do the futures, which would otherwise wait forever."""
+        try:
+            loop(stop)
+        except BaseException as error:
+            with self._lock:
+                futures = [] if stop.is_set() else self.unfinished()
+                if not stop.is_set():
+                    self._end_threads()
+                    self._queue.clear()
+            self.abandon(futures, error)
+            self._cancel_abandoned()
+
+    def _cancel_abandoned(self) -> None:
+        with self._lock:
+            run_ids = set(self._abandoned)
+        if not run_ids:
+            return
+        with contextlib.suppress(SkeinError):
+            for run_id in run_ids:
+                self._runs.control(run_id, "cancel", "its results are no longer needed")
+        with self._lock:
+            self._abandoned -= run_ids
+            self._progress.notify_all()
+
+    def _is_busy(self) -> bool:
+        return bool(self._unfinished or self._completing or self._abandoned or self._sending)
+
+    def _end_threads(self) -> None:
+        self._stop.set()
+        self._may_send.notify_all()
+        self._may_collect.notify_all()
+
+    # The sender
+
+    def _send(self, stop: threading.Event) -> None:
+        while batch := self._next_batch(stop):
+            self._submit(batch)
+            # An idle sender must not keep the payloads alive.
+            del batch
+
+    def _next_batch(self, stop: threading.Event) -> Batch | None:
+        with self._lock:
+            while not stop.is_set():
+                pause = self._paused_until - time.monotonic()
+                has_room = (
+                    len(self._batches) < _OPEN_RUNS_MAX and self._sent_count < _SENT_TASKS_MAX
+                )
+                if pause > 0 or self._cancels or not has_room or not self._queue:
+                    self._may_send.wait(pause if pause > 0 else None)
+                    continue
+                tasks: list[Task] = []
+                group = self._queue[0].group
+                while self._queue and self._queue[0].group is group:
+                    task = self._queue.popleft()
+                    if task.future in self._unfinished:
+                        tasks.append(task)
+                    if len(tasks) == BATCH_TASKS_MAX:
+                        break
+                if tasks:
+                    self._sent_count += len(tasks)
+                    self._sending = name_modules(tasks)
+                    return self._sending
+            return None
+
+    def _submit(self, batch: Batch) -> None:
+        with self._lock:
+            tasks = list(batch.tasks.values())
+        try:
+            if not tasks:
+                return
+            run_id = self._runs.submit(batch)
+            with self._lock:
+                batch.run_id, batch.read_at = run_id, time.monotonic()
+                for task in batch.tasks.values():
+                    task.future.run_id = run_id
+                if batch.tasks:
+                    self._batches[run_id] = batch
+                else:
+                    self._abandoned.add(run_id)
+                for event in list(self._early):
+                    self._note(event)
+                if self._unsure or self._abandoned:
+                    self._may_collect.notify()
+        except SkeinError as error:
+            for task in tasks:
+                self._complete(task, batch, [], error)
+        finally:
+            with self._lock:
+                self._early, self._sending = [], None
+                self._progress.notify_all()
+
+    # The watcher
+
+    def _watch(self, stop: threading.Event) -> None:
+        idle_events = 0
+        for event in self._runs.module_events(stop):
+            with self._lock:
+                if event is None:
+                    self._unsure.update(dict.fromkeys(self._batches.values()))
+                    if self._sending is not None:
+                        self._unsure[self._sending] = None
+                    self._may_collect.notify()
+                    continue
+                idle_events = 0 if self._is_busy() else idle_events + 1
+                if idle_events > _IDLE_EVENTS_MAX and not stop.is_set():
+                    self._end_threads()
+                self._note(event)
+
+    def _note(self, event: Any) -> None:
+        batch = self._batches.get(event["runId"])
+        if batch is None:
+            if self._sending is not None and event["runName"] == self._runs.name:
+                self._early.append(event)
+        elif event["module"] not in batch.tasks:
+            pass
+        elif event["phase"] in _STARTED_PHASES:
+            self._mark_started(batch.tasks[event["module"]])
+        elif event["phase"] in _ENDED_PHASES:
+            batch.ended.add(event["module"])
+            self._due[batch] = None
+            self._may_collect.notify()
+
+    # The collector
+
+    def _collect(self, stop: threading.Event) -> None:
+        busy_at = polled_at = time.monotonic()
+        while not stop.is_set():
+            with self._lock:
+                if not (self._due or self._abandoned or any(each.run_id for each in self._unsure)):
+                    self._may_collect.wait(_POLL_SECONDS)
+                if self._is_busy():
+                    busy_at = time.monotonic()
+                elif time.monotonic() - busy_at > _IDLE_SECONDS and not stop.is_set():
+                    self._end_threads()
+            self._cancel_abandoned()
+            self._read_unsure()
+            self._read_due()
+            if time.monotonic() - polled_at >= _POLL_SECONDS:
+                self._poll()
+                polled_at = time.monotonic()
+
+    def _read_unsure(self) -> None:
+        with self._lock:
+            unsure = [batch for batch in self._unsure if batch.run_id and batch.tasks]
+            self._unsure = {each: None for each in self._unsure if each.tasks and not each.run_id}
+        for batch in unsure:
+            self._runs.restore_files(batch)
+            self._read(batch, None)
+
+    def _read_due(self) -> None:
+        with self._lock:
+            due, self._due = self._due, {}
+        for batch in due:
+            with self._lock:
+                names = [name for name in batch.ended if name in batch.tasks]
+                batch.ended.clear()
+            with contextlib.suppress(NotFoundError):
+                self._read(batch, names)
+            # The node that answered may be behind the one that sent the events.
+            if any(name in batch.tasks for name in names):
+                self._read(batch, None)
+
+    def _poll(self) -> None:
+        with self._lock:
+            batches = sorted(self._batches.values(), key=lambda batch: batch.read_at)
+            is_stalled = not any(task.has_started for task in self._unfinished.values())
+        before = time.monotonic() - _POLL_SECONDS
+        quiet = [batch for batch in batches[:_POLLED_RUNS_MAX] if batch.read_at < before]
+        for batch in quiet:
+            self._read(batch, None)
+        if quiet and is_stalled:
+            with contextlib.suppress(SkeinError):
+                reason = self._runs.unplaceable(quiet[0].run_id)
+                if reason and reason != self._warned:
+                    self._warned = reason
+                    _executor_log.warning("The calls of run %s wait: %s", quiet[0].run_id, reason)
+
+    def _read(self, batch: Batch, names: list[str] | None) -> None:
+        """Completes the tasks that have ended. Without `names`, it asks the leader about all."""
+        if batch.is_recalled and not batch.is_paused:
+            self._runs.control(batch.run_id, "pause", "a future was cancelled")
+            batch.is_paused = True
+        # Only the leader's answer to a request made after the pause proves that nothing can start.
+        may_move = batch.is_paused and names is None
+        try:
+            modules = self._runs.modules(batch.run_id, names)
+        except NotFoundError:
+            if names is not None:
+                raise
+            for task in list(batch.tasks.values()):
+                self._repeat(task, batch, f"the cluster no longer has run {batch.run_id}")
+            return
+        if names is None:
+            batch.read_at = time.monotonic()
+        with self._lock:
+            found = [(batch.tasks[m["name"]], m) for m in modules if m["name"] in batch.tasks]
+            for task, module in reversed(found):
+                if module["phase"] in _STARTED_PHASES or module["earlierExecutions"] > 0:
+                    self._mark_started(task)
+                if may_move and module["phase"] in ("waiting", "ready"):
+                    self._requeue(task)
+        for task, module in found:
+            if module["phase"] in _ENDED_PHASES:
+                self._receive(task, batch, module)
+        if batch.is_paused and found and not batch.tasks:
+            self._runs.control(batch.run_id, "cancel", "a future was cancelled; the others moved")
+
+    def _receive(self, task: Task, batch: Batch, module: Any) -> None:
+        where = f"module {module['name']} of run {batch.run_id}"
+        error = module["error"] or {"code": "", "message": module["note"] or module["phase"]}
+        try:
+            outcome = self._runs.outcome(module)
+        except NotFoundError:
+            return self._repeat(task, batch, f"no node has the result of {where}")
+        except ApiError as refusal:
+            return self._complete(task, batch, [], refusal)
+        if outcome is not None:
+            try:
+                results, raised = load_outcome(outcome, f"{where}, on {module['node']}")
+            except Exception as reason:
+                results, raised = [], CallError(f"The result of {where} cannot be unpickled")
+                raised.__cause__ = reason
+            self._complete(task, batch, results, raised)
+        elif error["code"] in ("MODULE_INPUT", "OUTPUT_LOST") or module["phase"] == "succeeded":
+            self._repeat(task, batch, f"the arguments or the result of {where} were lost")
+        else:
+            ending = "failed" if module["phase"] == "failed" else "was cancelled"
+            text = f"The call in {where} {ending}: {error['message']}\n{module['tail']}"
+            self._complete(task, batch, [], CallError(text.rstrip()))
+
+    # Transitions of a task
+
+    def _mark_started(self, task: Task) -> None:
+        with self._lock:
+            if not task.has_started:
+                task.has_started = True
+                task.future.set_running_or_notify_cancel()
+
+    def _repeat(self, task: Task, batch: Batch, reason: str) -> None:
+        with self._lock:
+            if task.batch is batch and task.losses < _TASK_LOSSES_MAX:
+                task.losses += 1
+                self._mark_started(task)
+                return self._requeue(task)
+        text = f"Gave up after {_TASK_LOSSES_MAX + 1} submissions: {reason}"
+        self._complete(task, batch, [], CallError(text))
+
+    def _requeue(self, task: Task) -> None:
+        self._detach(task)
+        self._queue.appendleft(task)
+        self._may_send.notify()
+
+    def _detach(self, task: Task) -> None:
+        batch, task.batch = task.batch, None
+        if batch is None:
+            return
+        del batch.tasks[task.future.module]
+        self._sent_count -= 1
+        if not batch.tasks:
+            self._batches.pop(batch.run_id, None)
+        if self._queue:
+            self._may_send.notify()
+
+    def _remove(self, task: Task) -> bool:
+        if self._unfinished.pop(task.future, None) is None:
+            return False
+        self._detach(task)
+        self._progress.notify_all()
+        return True
+
+    def _complete(
+        self, task: Task, batch: Batch, results: list[Any], error: BaseException | None
+    ) -> None:
+        with self._lock:
+            if task.batch is not batch or not self._remove(task):
+                return
+            self._completing += 1
+        try:
+            self._set_outcome(task, results, error)
+        finally:
+            with self._lock:
+                self._completing -= 1
+                self._progress.notify_all()
+
+    def _set_outcome(self, task: Task, results: list[Any], error: BaseException | None) -> None:
+        self._mark_started(task)
+        if task.group is not None:
+            task.future.set_result((results, error))
+        elif error is not None:
+            task.future.set_exception(error)
+        else:
+            task.future.set_result(results[0])

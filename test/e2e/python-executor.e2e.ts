@@ -1,0 +1,111 @@
+/** Python's SkeinExecutor on three real nodes. Its cases are in python-executor/cases.py. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
+import type { Cluster } from './support/cluster.ts';
+import { programsWithoutTools } from './support/programs.ts';
+import { scenario } from './support/scenario.ts';
+import type { TestNode } from './support/test-node.ts';
+import { until } from './support/until.ts';
+
+const python = process.env['TEST_PYTHON_ML'] ?? '';
+const skip =
+  python === ''
+    ? 'TEST_PYTHON_ML does not name a Python with cloudpickle and scikit-learn'
+    : undefined;
+const repository = join(import.meta.dirname, '../..');
+const cases = join(import.meta.dirname, 'python-executor/cases.py');
+const sweep = join(repository, 'examples/sklearn-sweep/sweep.py');
+
+function launch(cluster: Cluster, name: string): Promise<TestNode> {
+  return cluster.launch(name, {
+    args: ['--label', `rack=${name}`],
+    env: { PATH: `${join(cluster.root, 'bin')}:${programsWithoutTools()}` },
+  });
+}
+
+interface Script {
+  /** Environment variables besides those with which the client finds the cluster's nodes. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Handles a line that the script prints. The script then receives the line `done`. */
+  readonly onRequest?: (words: string[]) => Promise<void>;
+}
+
+/** Runs a Python script, asserts that it succeeds, and returns the lines that it printed. */
+async function runScript(cluster: Cluster, args: string[], script: Script = {}): Promise<string[]> {
+  const child = spawn(python, ['-B', ...args], {
+    env: {
+      ...cluster.environmentOf('python'),
+      PYTHONPATH: join(repository, 'clients/python/src'),
+      ...script.env,
+    },
+  });
+  const closed = once(child, 'close');
+  let errors = '';
+  child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+  const lines: string[] = [];
+  for await (const line of createInterface({ input: child.stdout })) {
+    lines.push(line);
+    await script.onRequest?.(line.split(' ')).then(() => child.stdin.write('done\n'));
+  }
+  assert.deepEqual(await closed, [0, null], errors);
+  return lines;
+}
+
+scenario('SkeinExecutor', { skip }, async (cluster, step) => {
+  mkdirSync(join(cluster.root, 'bin'));
+  symlinkSync(python, join(cluster.root, 'bin/python3'));
+  const first = await launch(cluster, 'n0');
+  await until('the first node', () => first.event('leader-elected'));
+  for (const name of ['n1', 'n2']) await launch(cluster, name);
+  await cluster.ready();
+
+  await step('it behaves like the executors of the standard library', async () => {
+    await runScript(cluster, [cases, 'Calls']);
+  });
+
+  await step(
+    'a scikit-learn sweep equals the local one although the leader is killed',
+    async () => {
+      const expected = await runScript(cluster, [sweep, '--local']);
+      assert.equal(expected.length, 48);
+      const leader = await cluster.leader();
+      const [survivor] = cluster.others(leader);
+      // The client talks to the leader first, so it loses its connection as well.
+      const urls = await Promise.all(
+        [leader, survivor!].map(async (node) => (await node.status()).httpUrl),
+      );
+      const printed = runScript(cluster, [sweep], { env: { SKEIN_API: urls.join(',') } });
+      const sweeps = async (): Promise<RunListJson['runs']> =>
+        (await survivor!.get<RunListJson>('/api/v1/runs?name=sweep')).runs;
+      await Promise.race([
+        printed,
+        until('the first results', async () => ((await sweeps())[0]?.modules.succeeded ?? 0) > 0),
+      ]);
+      await cluster.kill(leader);
+      assert.deepEqual(await printed, expected);
+      const [run, ...others] = await sweeps();
+      assert.deepEqual(others, []);
+      const { moduleList } = await cluster.final(run!.runId);
+      assert.ok(
+        moduleList.some(({ losses }) => losses > 0),
+        'the leader was running calls when it was killed',
+      );
+      await launch(cluster, leader.name);
+      await cluster.ready();
+    },
+  );
+
+  await step('it survives the loss of the only copy of an argument or a result', async () => {
+    const onRequest = async ([verb, name = '']: string[]): Promise<void> => {
+      if (verb === 'kill') return cluster.kill(cluster.node(name));
+      for (const node of cluster.alive) await node.ask('DELETE', `/api/v1/blobs/${name}`);
+    };
+    const requests = await runScript(cluster, [cases, 'Losses'], { onRequest });
+    assert.equal(requests.length, 2);
+  });
+});
