@@ -24,6 +24,7 @@ import { PeerMissing } from './peers/bullmq-api.ts';
 import { compareLatency, compareThroughput, describeComparison } from './peers/compare.ts';
 import { describePlan, measurePlan } from './plan.bench.ts';
 import { describeProfile, measureProfile } from './profile.bench.ts';
+import { describePython, measurePython } from './python.bench.ts';
 import { describeScale, measureScale } from './scale.bench.ts';
 import { describeShell, measureShell } from './shell.bench.ts';
 import { describeSim, measureSim } from './sim.bench.ts';
@@ -107,6 +108,11 @@ const alone: readonly Bench[] = [
   ),
 ];
 
+/** These run only if they are named, because they need programs that few machines have. */
+const optional: readonly Bench[] = [
+  bench('python', (full) => measurePython(full ? 5000 : 2000, full ? 5 : 2), describePython),
+];
+
 const besidePeer: readonly Bench[] = [
   bench(
     'throughput',
@@ -124,7 +130,8 @@ if (values.peer !== undefined && values.peer !== 'bullmq') {
   process.stderr.write(`unknown peer ${values.peer}; the only supported peer is bullmq\n`);
   process.exit(2);
 }
-const benches = values.peer === undefined ? alone : besidePeer;
+const benches =
+  values.peer === undefined ? [...alone, ...(positionals.length > 0 ? optional : [])] : besidePeer;
 const unknown = positionals.filter((name) => !benches.some((candidate) => candidate.name === name));
 if (unknown.length > 0) {
   process.stderr.write(

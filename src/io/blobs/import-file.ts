@@ -3,6 +3,7 @@
  * CID at the end.
  */
 import { chmod, open, rm, stat, utimes, type FileHandle } from 'node:fs/promises';
+import { Readable } from 'node:stream';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { isDiskFull } from '../../ports/disk.ts';
@@ -36,6 +37,18 @@ export async function importFile(
     await incoming.drop();
     throw error;
   }
+}
+
+/**
+ * Stores `bytes` as a blob, unless it is already stored. Every missing optional output is the same
+ * empty file list, so writing it each time would cost most of a short module's time.
+ * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
+ */
+export async function importBytes(store: DirectoryBlobStore, bytes: Uint8Array): Promise<Imported> {
+  const named = await hashBytes(bytes);
+  if (!store.isDurable(named.cid)) return importFile(store, Readable.from([bytes]));
+  store.onAdded(named.cid, named.size);
+  return named;
 }
 
 /**

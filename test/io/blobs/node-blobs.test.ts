@@ -27,7 +27,7 @@ import { setTimeout } from 'node:timers/promises';
 import fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
 import type { DirectoryBlobStore } from '../../../src/io/blobs/directory-store.ts';
-import { importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
+import { importBytes, importFile, moveFilesIn } from '../../../src/io/blobs/import-file.ts';
 import { manifestFile, SEAL, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { MissingFiles } from '../../../src/io/blobs/missing-files.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
@@ -278,6 +278,20 @@ test('a file that is put again replaces one that is damaged, also for whoever ha
   writeFileSync(file, randomBytes(1000));
   await node.put(pieces(bytes, 1000));
   assert.equal(await node.verify(cid), true);
+});
+
+test('bytes that are already stored are written again only if their file has changed', async (t) => {
+  const { store } = testBlobs(folder(t));
+  const bytes = randomBytes(10);
+  const stored = await importBytes(store, bytes);
+  const file = store.fileOf(wholeFile(stored.cid));
+  const { ino } = statSync(file);
+  assert.deepEqual(await importBytes(store, bytes), stored);
+  assert.equal(statSync(file).ino, ino);
+  chmodSync(file, 0o600);
+  writeFileSync(file, 'damaged');
+  await importBytes(store, bytes);
+  assert.deepEqual(readFileSync(file), bytes);
 });
 
 test('what is stored while the same is being removed stays', async (t) => {

@@ -2,6 +2,7 @@
  * Moves an execution's output files to a staging directory, where no module can change them any
  * more.
  */
+import { opendirSync } from 'node:fs';
 import { chmod, lstat, mkdir, realpath, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
@@ -24,6 +25,7 @@ export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { fo
   return {
     async afterExit({ work }, succeeded) {
       if (!succeeded && outputsOnFailure !== true) return undefined;
+      if (outputs.every(({ optional }) => optional) && isEmptyDirectory(work)) return undefined;
       const taken = path.join(folder, `t${id}`);
       try {
         return await collectOutputs(work, outputs, taken, succeeded);
@@ -34,6 +36,20 @@ export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { fo
     },
   };
 };
+
+/** Returns false if the directory cannot be read, so that the search for outputs reports why. */
+function isEmptyDirectory(directory: string): boolean {
+  try {
+    const entries = opendirSync(directory);
+    try {
+      return entries.readSync() === null;
+    } finally {
+      entries.closeSync();
+    }
+  } catch {
+    return false;
+  }
+}
 
 interface Source {
   readonly target: string;
