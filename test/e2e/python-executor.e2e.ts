@@ -23,7 +23,7 @@ const sweep = join(repository, 'examples/sklearn-sweep/sweep.py');
 
 function launch(cluster: Cluster, name: string): Promise<TestNode> {
   return cluster.launch(name, {
-    args: ['--label', `rack=${name}`],
+    args: ['--label', `rack=${name}`, '--gpu', 'test'],
     env: { PATH: `${join(cluster.root, 'bin')}:${programsWithoutTools()}` },
   });
 }

@@ -260,10 +260,10 @@ class Calls(Case):
             self.assertRaisesRegex(CallError, "time", executor.submit(time.sleep, 600).result)
 
     def test_requirements(self) -> None:
-        names = ["OMP_NUM_THREADS"]
-        with SkeinExecutor(cpu=2, memory="64MiB", labels={"rack": "n1"}) as executor:
+        names = ["OMP_NUM_THREADS", "CUDA_VISIBLE_DEVICES"]
+        with SkeinExecutor(cpu=2, memory="64MiB", gpu=1, labels={"rack": "n1"}) as executor:
             future = executor.submit(lambda: [os.environ.get(name) for name in names])
-        self.assertEqual(future.result(), ["2"])
+        self.assertEqual(future.result(), ["2", "0"])
         module = self.get(f"runs/{future.run_id}/modules/{future.module}")
         self.assertEqual((module["node"], module["memoryAsked"]), ("n1", 64 << 20))
         for wrong in ({"memory": "a lot"}, {"retries": -1}, {"gpu": 0.5}, {"timeout": 0}):
