@@ -17,7 +17,7 @@ from typing import Any
 import skein
 
 WORKERS = 4
-ROUND_TRIPS_PER_ROUND = 40
+ROUND_TRIPS_PER_ROUND = 100
 WARM_UP_ROUNDS = 2
 
 Calls = Callable[[int], object]
