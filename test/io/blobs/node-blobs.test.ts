@@ -285,13 +285,13 @@ test('bytes that are already stored are written again only if their file has cha
   const bytes = randomBytes(10);
   const stored = await importBytes(store, bytes);
   const file = store.fileOf(wholeFile(stored.cid));
-  const { ino } = statSync(file);
-  assert.deepEqual(await importBytes(store, bytes), stored);
-  assert.equal(statSync(file).ino, ino);
   chmodSync(file, 0o600);
   writeFileSync(file, 'damaged');
   await importBytes(store, bytes);
   assert.deepEqual(readFileSync(file), bytes);
+  const { ino } = statSync(file);
+  assert.deepEqual(await importBytes(store, bytes), stored);
+  assert.equal(statSync(file).ino, ino);
 });
 
 test('what is stored while the same is being removed stays', async (t) => {
