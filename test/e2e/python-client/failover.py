@@ -17,7 +17,7 @@ class Failover(ClientTest):
         alone = skein.Client(doomed["url"], discover=False, retry_for=0)
         gate = self.root / "gate"
         module = {
-            "requires": {"labels": {"name": survivor["name"]}},
+            "requires": {"labels": f"name={survivor['name']}"},
             "run": f"echo one; until [ -e {gate} ]; do sleep 0.1; done; echo two; echo done > out",
             "outputs": {"out": "out"},
         }
