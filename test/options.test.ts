@@ -28,12 +28,12 @@ test('flag before environment before default', () => {
     SKEIN_LABEL: 'gpu,disk=ssd',
     SKEIN_GPU: 'A100:memory=80GB,A100',
   };
-  const { name, slots, mdns, vote, bootstrap, labels } = resolveOptions(
+  const { name, slots, mdns, vote, bootstrap, labels, gpus } = resolveOptions(
     { name: 'flag', bootstrap: ['c:3'] },
     env,
   );
   assert.deepEqual(
-    { name, slots, mdns, vote, bootstrap, labels },
+    { name, slots, mdns, vote, bootstrap, labels, gpus },
     {
       name: 'flag',
       slots: 3,

@@ -69,7 +69,7 @@ const optionDefinitions = [
     group: 'Node',
     fallback: 'the detected GPUs, visible to all modules',
     meaning:
-      'Declare one GPU, such as `A100` or `A100:memory=80GB:id=2`, and hide the GPUs from modules that request none. `auto` declares the detected GPUs, and `none` declares none.',
+      'Offer one GPU, such as `A100` or `A100:memory=80GB:id=2`, and hide the GPUs from modules that request none. `auto` offers the detected GPUs, and `none` offers none.',
   },
   {
     flag: 'tool',

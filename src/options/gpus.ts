@@ -1,7 +1,5 @@
 /** Parses the values of `--gpu`. */
 import { SkeinError } from '../errors.ts';
-import { GPUS_MAX, type GpuVendor } from '../records/gpus.ts';
-import { MEMORY_BYTES_MAX } from '../records/limits.ts';
 import { invalid, parseBytes } from './values.ts';
 
 /** One declared device. What it leaves out is taken from the detected device, if there is one. */
@@ -9,7 +7,7 @@ export interface DeclaredGpu {
   readonly name: string;
   readonly memory?: number;
   readonly id?: string;
-  readonly vendor?: GpuVendor;
+  readonly vendor?: 'nvidia' | 'amd';
 }
 
 const FORM =
@@ -42,8 +40,6 @@ function parseGpu(text: string, origin: string): DeclaredGpu {
       gpu = { ...gpu, vendor: value };
     else throw invalid(origin, text, FORM);
   }
-  if ((gpu.memory ?? 0) > MEMORY_BYTES_MAX)
-    throw invalid(origin, text, 'at most 1024TiB of memory');
   return gpu;
 }
 
@@ -54,8 +50,6 @@ function parseGpu(text: string, origin: string): DeclaredGpu {
  */
 export function parseGpus(texts: readonly string[]): readonly DeclaredGpu[] | 'auto' | undefined {
   if (texts.length === 0) return undefined;
-  if (texts.length > GPUS_MAX)
-    throw gpuOptionError(`declares ${texts.length} devices; the limit is ${GPUS_MAX}`);
   const gpus = texts.map((text) => parseGpu(text, '--gpu'));
   const keyword = gpus.find(({ name }) => isKeyword(name))?.name;
   if (keyword === undefined) return gpus;

@@ -8,12 +8,12 @@ import type {
   BlobFile,
   BlobFolder,
   FilesRef,
+  GpuDevice,
   Json,
   KeyedCache,
   ModuleSpec,
   Outcome,
 } from '../core/cell/spec/types.ts';
-import type { GpuDevice } from '../records/gpus.ts';
 
 /**
  * Everything that an executor needs to run a module once. All input files are already on this node.

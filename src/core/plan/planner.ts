@@ -16,7 +16,7 @@ import { Arrivals } from './arrivals.ts';
 import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
-import { frontBefore, holdGpus, isStarving } from './gpus/hold.ts';
+import { frontBefore, holdGpus, holdsBack, isStarving, type GpuHold } from './gpus/hold.ts';
 import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
 import {
@@ -76,6 +76,8 @@ export class Planner {
   private readonly stragglers: Stragglers;
   /** Whether the last plan left modules waiting for full nodes. */
   private areWaiting = false;
+  /** The capacity that the last plan withheld for starving modules. */
+  private holds: GpuHold[] = [];
 
   /**
    * @param stepsPerSlice The work budget of one `advance` call. Tests use a smaller budget.
@@ -104,6 +106,7 @@ export class Planner {
     this.placer.clear();
     this.first.clear();
     this.stragglers.clear();
+    this.holds = [];
   }
 
   /**
@@ -241,6 +244,8 @@ export class Planner {
     if (this.busy) return [];
     const run = predictedRun(state, submit, index);
     if (run === undefined || this.othersCouldBegin(state, submit.now, sessions)) return [];
+    // The temporary planner would not know about held capacity.
+    if (this.holds.length > 0) return [];
     const { unapplied, foresight, failing } = this;
     const scratch = new Planner(Infinity, { unapplied, foresight, failing });
     scratch.arrivals.add(state, run);
@@ -299,7 +304,10 @@ export class Planner {
     for (const { holding } of this.stragglers.proposals.takePlanned())
       this.unapplied.unclaim(holding);
     if (this.busy || queueIsPaused(state) || !this.stragglers.areLate(now)) return [];
-    const rooms = this.rooms(state, now, sessions).filter(({ isAvoided }) => !isAvoided);
+    const rooms = this.rooms(state, now, sessions).filter(
+      ({ isAvoided, record }) =>
+        !isAvoided && !this.holds.some(({ session }) => session === record),
+    );
     return this.stragglers.plan(
       state,
       rooms,
@@ -379,6 +387,7 @@ export class Planner {
           newPlanContext(state, now, this.rooms(state, now, sessions), this.failing),
           module,
         ),
+      holdOn: (module) => this.holds.find((hold) => holdsBack(hold, module)),
       hasWaited: (module) => this.placer.hasWaited(module),
     };
   }
@@ -430,6 +439,7 @@ export class Planner {
   ): Generator<Choice, void> {
     const rooms = queueIsPaused(state) ? [] : this.rooms(state, now, sessions);
     this.areWaiting = false;
+    if (this.holds.length > 0) this.holds = [];
     if (rooms.length === 0) return;
     const fronts = this.fronts(state, now);
     const seen = newPlanContext(state, now, rooms, this.failing);
@@ -457,8 +467,9 @@ export class Planner {
           this.ready.passOver(queue);
         else {
           fronts.pop();
-          if (isStarving(queue) && !mutant(state.hooks, 'gpus-not-held'))
-            holdGpus(choices.all(), bucket.requirement);
+          if (!isStarving(queue) || mutant(state.hooks, 'gpus-not-held')) continue;
+          const hold = holdGpus(choices.all(), queue.modules.peek()!);
+          if (hold !== undefined) this.holds.push(hold);
         }
       }
     } finally {

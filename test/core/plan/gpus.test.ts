@@ -116,6 +116,14 @@ test('devices are held for a large request that has waited', () => {
   cell.finish(small, 1);
   cell.submit([module('plain')]);
   assert.deepEqual(cell.next(), ['plain']);
+  const placements = cell.planner.placements(cell.state, cell.now, offers(cell.state));
+  assert.match(
+    new Explainer(cell.state, { placements }).module(cell.module(small, 3)).summary,
+    /^the free GPUs of node-a are held for large of \S+, which has waited longer$/,
+  );
+  const spec = { ...cell.state.runs.get(small)!.spec, modules: [module('new', [], wants(1))] };
+  const submit = { type: 'submit', now: cell.now, requestKey: 'new', spec } as const;
+  assert.deepEqual(cell.planner.planFirst(cell.state, submit, 1000, offers(cell.state), 10), []);
   cell.finish(small, 2);
   assert.deepEqual(cell.next(), ['large']);
 });

@@ -11,6 +11,7 @@ import {
   type Detected,
 } from '../../../src/io/capabilities/gpus/devices.ts';
 import { parseNvidia } from '../../../src/io/capabilities/gpus/nvidia.ts';
+import { runArguments } from '../../../src/io/executor/drivers/container/run-arguments.ts';
 import { killGpuUsers } from '../../../src/io/executor/process/kill-gpu-users.ts';
 import { gpuOptions, withGpus } from '../../../src/io/executor/shared/gpus.ts';
 import { parseGpus, type DeclaredGpu } from '../../../src/options/gpus.ts';
@@ -147,7 +148,13 @@ test('NVIDIA devices are selected by index in PCI order, and from 0 in a contain
   });
   assert.equal(withGpus(env, gpus, 'container')['CUDA_VISIBLE_DEVICES'], '0,1');
   assert.equal(withGpus(env, undefined), env);
-  assert.deepEqual(gpuOptions('docker', gpus), ['--gpus="device=2,3"']);
+  const request = { image: 'i', reference: 'i', options: [], volumes: [] };
+  const { args } = runArguments(
+    { name: 'docker', path: 'docker', isRootless: false },
+    { request, mark: 'm', sharesFiles: false, network: [], gpus },
+    { path: '/e', work: '/e/work' },
+  );
+  assert.ok(args.includes('--gpus="device=2,3"'), args.join(' '));
   assert.deepEqual(gpuOptions('podman', gpus), [
     '--device=nvidia.com/gpu=2',
     '--device=nvidia.com/gpu=3',

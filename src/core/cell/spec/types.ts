@@ -4,6 +4,7 @@
  */
 
 export type { Capabilities } from '../../../records/capabilities.ts';
+export type { GpuDevice } from '../../../records/gpus.ts';
 export type { Json } from '../../../records/json.ts';
 export type {
   CheckpointSpec,

@@ -36,6 +36,7 @@ import {
 } from './nodes.ts';
 import {
   avoidedReason,
+  gpuHoldReason,
   holderReason,
   placementView,
   type PlacementView,
@@ -186,6 +187,7 @@ export class Explainer {
       kept.push(...holderReason(this.#placements.of(module)!));
     if (!isHeld && kept.length === 0)
       kept.push(...avoidedReason(this.#placements?.avoided(module) ?? []));
+    if (!isHeld && kept.length === 0) kept.push(...gpuHoldReason(this.#placements?.holdOn(module)));
     if (!isHeld && kept.length === 0) kept.push({ code: 'soon', text: 'about to be scheduled' });
     return [...kept, ...files];
   }

@@ -206,7 +206,7 @@ function gpuShortage(
   if (free.countFor(request) >= request.count) return undefined;
   const total = capabilities.gpuDevices?.length ?? 0;
   const used = total - free.countFor({ count: 1, memory: 0 });
-  const exiting = holders.some(({ fence }) => !claims.has(fence as Fence))
+  const exiting = holders.some(({ fence }) => !claims.has(fence))
     ? '; the processes of a stopped module have not exited yet'
     : '';
   return `full (${used} of ${formatCount(total, 'GPU')} in use; needs ${gpuRequestText(request)})${exiting}`;

@@ -3,6 +3,8 @@ import type { ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { secondsText } from '../../lib/seconds-text.ts';
 import { sizeText } from '../../lib/size-text.ts';
+import { specOf } from '../../cell/state/accessors.ts';
+import type { GpuHold } from '../gpus/hold.ts';
 import type { Reason } from './reason-code.ts';
 import { formatList } from './format.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
@@ -22,6 +24,8 @@ export interface PlacementSource {
    * module's requirements.
    */
   avoided(module: ModuleRecord): readonly string[];
+  /** Returns a hold for another module on capacity that this one could use. */
+  holdOn(module: ModuleRecord): GpuHold | undefined;
 }
 
 /** The estimated cost of running the module on one node. Null means unknown. */
@@ -114,6 +118,15 @@ function why(
   if (chosen.waitMs > 0)
     return `the module finishes soonest there once capacity is free: ${secondsText(chosen.sumMs)} in total${against}`;
   return `the module finishes soonest there: ${secondsText(chosen.sumMs)} in total${against}`;
+}
+
+/** Explains that a module is waiting because free capacity is held for a module with GPUs. */
+export function gpuHoldReason(hold: GpuHold | undefined): Reason[] {
+  if (hold === undefined) return [];
+  const { module, session, holdsCpu } = hold;
+  const what = holdsCpu ? `capacity on ${session.name} is` : `the free GPUs of ${session.name} are`;
+  const name = `${specOf(module).name} of ${module.run.spec.name}`;
+  return [{ code: 'full', text: `${what} held for ${name}, which has waited longer` }];
 }
 
 /**

@@ -2,10 +2,29 @@
  * Keeps a module that needs GPUs from starving. Small modules would otherwise take each device as
  * it becomes free, or keep the CPU full while the devices are idle.
  */
-import { gpusOn, type Requirement } from '../../cell/spec/matching.ts';
+import { gpusOn } from '../../cell/spec/matching.ts';
+import { sessionFits } from '../../cell/state/node-capacity.ts';
+import type { ModuleRecord, SessionRecord } from '../../cell/state/state.ts';
 import { OVERDUE } from '../aging.ts';
 import type { NodeCapacity } from '../placement.ts';
 import { queueBefore, type Queue } from '../queues.ts';
+
+/** Capacity of one node that is withheld for a module. */
+export interface GpuHold {
+  readonly module: ModuleRecord;
+  readonly session: SessionRecord;
+  /** Whether CPU and memory are held as well. */
+  readonly holdsCpu: boolean;
+}
+
+/** Whether a hold withholds capacity that another module could use. */
+export function holdsBack(hold: GpuHold, { requirement }: ModuleRecord): boolean {
+  return (
+    requirement.key !== hold.module.requirement.key &&
+    (hold.holdsCpu || requirement.usesGpus) &&
+    sessionFits(hold.session, requirement)
+  );
+}
 
 /** Whether a queue needs GPUs and has gone unserved for at least one aging step. */
 export function isStarving({ bucket, level, priority }: Queue): boolean {
@@ -28,9 +47,13 @@ export function frontBefore(a: Queue, b: Queue): boolean {
  * Withholds capacity from the modules that rank behind one that cannot be placed, for the rest of
  * this plan. It uses the node that lacks the fewest devices. That node only gains free devices, so
  * later plans choose it too. Its CPU and memory are held only once enough devices are free.
- * @param rooms The nodes that meet the requirement.
+ * @param rooms The nodes that meet the module's requirement.
  */
-export function holdGpus(rooms: readonly NodeCapacity[], requirement: Requirement): void {
+export function holdGpus(
+  rooms: readonly NodeCapacity[],
+  module: ModuleRecord,
+): GpuHold | undefined {
+  const { requirement } = module;
   let best: NodeCapacity | undefined;
   let fewest = Infinity;
   for (const room of rooms) {
@@ -41,9 +64,12 @@ export function holdGpus(rooms: readonly NodeCapacity[], requirement: Requiremen
     best = room;
     fewest = lacking;
   }
-  if (best === undefined) return;
+  if (best === undefined) return undefined;
   best.gpus!.take(gpusOn(requirement, best.record.capabilities)!);
-  if (fewest > 0) return;
-  best.milliCpu -= requirement.milliCpu;
-  best.memory -= requirement.memory;
+  const holdsCpu = fewest === 0;
+  if (holdsCpu) {
+    best.milliCpu -= requirement.milliCpu;
+    best.memory -= requirement.memory;
+  }
+  return { module, session: best.record, holdsCpu };
 }

@@ -1,6 +1,7 @@
 /** Decides which GPUs the node assigns, from detection, its own environment and `--gpu`. */
 import { gpuOptionError, type DeclaredGpu } from '../../../options/gpus.ts';
 import { GPUS_MAX, type GpuDevice, type GpuVendor } from '../../../records/gpus.ts';
+import { MEMORY_BYTES_MAX } from '../../../records/limits.ts';
 import type { DetectedAmdGpu } from './amd.ts';
 import type { DetectedGpu } from './nvidia.ts';
 
@@ -35,6 +36,10 @@ export function declaredDevices(
   detected: Detected,
   env: Environment,
 ): GpuDevice[] {
+  if (declared.length > GPUS_MAX)
+    throw gpuOptionError(`declares ${declared.length} devices; the limit is ${GPUS_MAX}`);
+  if (declared.some(({ memory = 0 }) => memory > MEMORY_BYTES_MAX))
+    throw gpuOptionError('declares a device with more than 1024 TiB of memory');
   const vendor = vendorOf(declared, detected);
   const all: readonly (DetectedGpu & { isBuiltIn?: boolean })[] = detected[vendor];
   // Without detection, assume that every index and UUID that is mentioned exists.
