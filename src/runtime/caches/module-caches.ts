@@ -41,11 +41,13 @@ export function* restoreCaches(
   const keys =
     context.ports.evaluateCacheKeys?.(execution) ??
     own.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
+  // The module's own image comes first.
+  const image = spec.container && context.ports.imageNames?.(execution)[0]?.name;
   const taken: ExecutionCache[] = [];
   const told: string[] = [];
   for (const [at, cache] of own.entries()) {
     const key = keys[at]![0]!;
-    const { scope, about } = scopeOf(context.capabilities, spec, cache);
+    const { scope, about } = scopeOf(context.capabilities, spec, cache, image);
     const askedAt = context.now();
     const found =
       cache.policy === 'push'
@@ -113,19 +115,20 @@ function entryOf({ cache: { node: _node, name: _name, ...entry } }: ChosenCache)
 }
 
 /**
- * Returns the scope of a cache. Caches may contain binaries, so each platform and each version of a
- * required tool has its own scope.
+ * Returns the scope of a cache. Caches may contain binaries, so each platform, each version of a
+ * required tool and each image name has its own scope.
  */
 function scopeOf(
   { os, arch, tools }: Capabilities,
   { requires }: ModuleSpec,
   { paths }: KeyedCache,
+  image: string | undefined,
 ): { readonly scope: string; readonly about: string } {
   const versions = Object.keys(requires.tools)
     .filter((tool) => !isOwnTool(tool))
     .sort()
     .map((tool) => ` ${tool} ${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
-  const platform = `${os}/${arch}${versions.join('')}`;
+  const platform = `${os}/${arch}${versions.join('')}${image === undefined ? '' : ` ${image}`}`;
   const named = paths.toSorted().join(', ');
   return {
     scope: new Hasher().text(platform).text(named).hex(),

@@ -32,7 +32,7 @@ export function answerPinRequest(
       (image) => image.id !== '' && pinOf(run, image) === undefined,
     );
     if (offered.length > 0 && mayPropose)
-      return void replica.propose(
+      return replica.propose(
         { type: 'pin', now: replica.stamp(), run: run.number, images: offered },
         (answer) => {
           if (answer?.reply.type === 'ok') attempt(false);

@@ -45,13 +45,18 @@ export function requestContainers(
   services: readonly ServiceSpec[],
   env: Variables,
 ): ContainersHead & { readonly env: Variables } {
-  const { spec, images = {} } = task.execution;
+  const { spec, images } = task.execution;
   if (containersOf(spec).length === 0) return { env };
   const request = (written: ContainerSpec, sharesFiles: boolean): ContainerRequest => {
     const container = withContainerTemplates(written, task.evaluate);
     checkValues(container, sharesFiles);
     const { image, options, volumes } = container;
-    const reference = Object.hasOwn(images, image) ? images[image]! : expandImageName(image);
+    if (images !== undefined && !Object.hasOwn(images, image))
+      throw new SkeinError(
+        'MODULE_SPAWN',
+        '`container`: the name of an image must not depend on a secret or on a path of the execution',
+      );
+    const reference = images?.[image] ?? expandImageName(image);
     return { image, options, volumes, reference, engine: knownEngine() };
   };
   const rest = { ...env };
