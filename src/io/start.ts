@@ -87,8 +87,11 @@ export interface StartExtras {
    * @default true
    */
   readonly http?: boolean;
-  /** Whether to keep the data directory out of those in which commands look for a node. */
-  readonly isUnlisted?: boolean;
+  /**
+   * Whether the node serves a single command. Other commands then do not find its data directory,
+   * and it detects only the tools that the run requires.
+   */
+  readonly isPrivate?: boolean;
   /** Handles `skein stop`. Without it, the node refuses such requests. */
   readonly onStopRequest?: (mode: StopMode) => void;
 }
@@ -277,7 +280,7 @@ async function settle(
   const { observer } = extras;
   const dataDir = await acquireDataDir(options.dataDir === '' ? {} : { dataDir: options.dataDir });
   opened.push(() => dataDir.release());
-  if (dataDir.slot === undefined && extras.isUnlisted !== true) rememberDataDir(dataDir.path);
+  if (dataDir.slot === undefined && extras.isPrivate !== true) rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
     observer.notify({ level: 'warn', event: 'data-dir-open', message });
   const { key, keyring } = chooseKey(dataDir.path, { key: options.key, keyFile: options.keyFile });
@@ -296,6 +299,7 @@ async function settle(
   const probed =
     extras.capabilities ??
     (await probeCapabilities({
+      skipsStandardTools: extras.isPrivate === true,
       slots,
       memory: offered.memory,
       labels: options.labels,

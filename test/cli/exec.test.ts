@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { planRun } from '../../src/cli/commands/exec/compile.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX } from '../../src/cli/limits.ts';
 import { fourModulesYaml, TestBed } from './harness.ts';
 
@@ -42,6 +43,33 @@ test('without items, exec runs nothing', async (t) => {
   const { code, stdout, stderr } = await new TestBed(t).run(['exec', 'rm', '{}'], { stdin: '\n' });
   assert.deepEqual([code, stdout], [0, '']);
   assert.match(stderr, /no items, so nothing was run/);
+});
+
+test('a list that is too long for one foreach keeps every item and their order', async () => {
+  const items = Array.from({ length: 10_002 }, (_, at) => ({ argument: String(at) }));
+  const { batches, tasks } = await planRun(
+    {
+      words: ['echo', '{}'],
+      isShell: false,
+      env: new Map(),
+      directory: 'files',
+      hasStdin: false,
+      capturesStdout: true,
+    },
+    { root: '/', files: [], folders: [], outputs: [], items },
+    {},
+  );
+  const byModule = new Map(
+    batches.flatMap(({ name, items: own }) => own.map((item, at) => [`${name}[${at}]`, item])),
+  );
+  assert.deepEqual(
+    batches.map((batch) => batch.items.length),
+    [10_000, 2],
+  );
+  assert.deepEqual(
+    tasks.map(({ module }) => byModule.get(module)),
+    items,
+  );
 });
 
 test('without a node, run and exec suggest --local', async (t) => {

@@ -90,7 +90,7 @@ scenario('exec', { size: 2 }, async (cluster, step, t) => {
       '../o/abs.txt',
     ];
     const user = new Workspace(cluster, Object.fromEntries(names.map((name) => [name, name])));
-    const items = [...names.with(-1, join(user.cwd, names.at(-1)!)), 'no file'];
+    const items = [...names.slice(0, -1), join(user.cwd, names.at(-1)!), 'no file'];
     const script = `echo {} $(find "$SKEIN_WORK_DIR" -name '*.txt' -exec echo \\; | wc -l); ! test -f {} || tr a-z A-Z < {} > {.}.up`;
     const result = await exec(user, ['-0', '--shell', script], { stdin: items.join('\0') });
     const shown = names.with(1, './-x.txt').map((name) => `${name} 1\n`);

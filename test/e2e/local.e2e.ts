@@ -1,7 +1,7 @@
 /** `--local` starts a private node, which meets no other node and leaves nothing behind. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { MARK, markedProcesses } from './support/processes.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';
@@ -11,11 +11,12 @@ const PIPELINE = `params: { then: { default: "true" } }
 modules:
   make: { env: { KEY: "\${{ secrets.TOKEN }}" }, run: "echo $KEY; echo made > result", outputs: { result: result } }
   next: { after: make, run: 'sh -c "\${{ params.then }}"' }
-  tidy: { needs: next, if: always(), run: echo tidied }
+  tidy: { needs: next, requires: { tools: { node: "*" } }, if: always(), run: echo tidied }
 `;
 
 scenario('--local', { size: 1 }, async (cluster, step) => {
   const user = new Workspace(cluster, { 'pipeline.yaml': PIPELINE });
+  user.env['PATH'] += `:${dirname(process.execPath)}`;
   user.env['TOKEN'] = 'a-long-secret';
   const leftovers = (): unknown[] => [
     ...markedProcesses(user.env[MARK]!),
@@ -49,8 +50,10 @@ scenario('--local', { size: 1 }, async (cluster, step) => {
 
   await step('the node is private, and ends after kill -9 of the command line', async () => {
     const member = cluster.node('n0');
+    const script = `test $CUDA_VISIBLE_DEVICES = 0 && ${hold('b')}`;
+    user.env['SKEIN_GPU'] = 'stand-in';
     user.env['SKEIN_BOOTSTRAP'] = `127.0.0.1:${await cluster.port('n0')}`;
-    const { child, done } = user.start(`exec skein exec --local --shell '${hold('b')}'`);
+    const { child, done } = user.start(`exec skein exec --local --gpu 1 --shell '${script}'`);
     await began('b');
     assert.ok(leftovers().length > 3);
     assert.ok(!existsSync(join(cluster.env['XDG_DATA_HOME']!, 'skein', 'named')));

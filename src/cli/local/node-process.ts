@@ -42,7 +42,7 @@ async function serve(): Promise<void> {
   tuneGcForBuffers();
   const node = await startNode(privateOptions(dataDir), {
     observer: { notify: () => undefined },
-    isUnlisted: true,
+    isPrivate: true,
   });
   await report({ dataDir });
   await Promise.race([released, node.exited]);
@@ -72,8 +72,8 @@ function privateOptions(dataDir: string): NodeOptions {
     p2pHost: ['127.0.0.1'],
     p2pPort: { port: 0, fixed: true },
     httpPort: { port: 0, fixed: true },
-    // There is no cluster to look for.
-    timing: { ...options.timing, seekMs: 1, seekStepMs: 1 },
+    // There is no cluster to look for, and the node learns from keepalives which tools to detect.
+    timing: { ...options.timing, seekMs: 1, seekStepMs: 1, keepaliveMs: 200 },
   };
 }
 

@@ -8,6 +8,8 @@ import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
 
 export interface CapabilityOptions {
+  /** Whether to skip the standard tools. The node still finds a tool when a run requires it. */
+  readonly skipsStandardTools?: boolean;
   /**
    * The number of CPU slots.
    * @default the cores available to this process
@@ -38,7 +40,10 @@ export interface CapabilityOptions {
  */
 export async function probeCapabilities(options: CapabilityOptions): Promise<Capabilities> {
   const [tools, gpus] = await Promise.all([
-    probeTools([...standardTools, ...(options.tools ?? [])]),
+    probeTools([
+      ...(options.skipsStandardTools === true ? [] : standardTools),
+      ...(options.tools ?? []),
+    ]),
     probeGpus(options.gpus),
   ]);
   return {
