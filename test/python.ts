@@ -25,7 +25,7 @@ try {
   for (const [name, [program = '', ...args]] of Object.entries(checks)) {
     const cwd = path.dirname(import.meta.dirname);
     const { status, error } = spawnSync(program, args, { cwd, stdio: 'inherit' });
-    const isMissing = (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
+    const isMissing = error !== undefined && 'code' in error && error.code === 'ENOENT';
     if (isMissing) process.stdout.write(`Skipped: ${name} # ${program} is not installed\n`);
     counts[isMissing ? 'skipped' : status === 0 ? 'pass' : 'fail']++;
   }

@@ -26,7 +26,9 @@ const layers = {
   ],
   'src/io/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':
-    'text expressions params fields git files reusable check print compile import'.split(' '),
+    'text expressions params fields git files python reusable check print compile import'.split(
+      ' ',
+    ),
 };
 
 function list(pattern: string): string[] {

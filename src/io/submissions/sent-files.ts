@@ -3,8 +3,8 @@ import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { SentFiles } from '../../pipeline/compile/compile.ts';
-import { fileActionOf } from '../../pipeline/fields/module/action/action.ts';
-import { bundleFiles } from '../../pipeline/files/function-files.ts';
+import { fileActionOf, isPythonPath } from '../../pipeline/fields/module/action/action.ts';
+import { bundleFiles } from '../../pipeline/compile/function-files.ts';
 import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
 import { sourceTree } from '../../pipeline/files/source-tree.ts';
 import { putTree } from '../../pipeline/files/submit-files.ts';
@@ -12,7 +12,6 @@ import { SOURCE_BYTES_MAX, SOURCE_DIRECTORIES_MAX } from '../../pipeline/limits.
 import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType, readGivenFiles } from '../../pipeline/params/given-files.ts';
 import { resolveParams } from '../../pipeline/params/resolve.ts';
-import { isPythonPath } from '../../pipeline/python/python-files.ts';
 import { Problems, quote, type Span } from '../../pipeline/text/problems.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { inParallel } from '../in-parallel.ts';

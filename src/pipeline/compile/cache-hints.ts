@@ -12,7 +12,7 @@ import { Hasher } from '../../core/lib/hash.ts';
 import { own } from '../../core/lib/own.ts';
 import { FOREACH_ITEMS_MAX, PATTERN_LENGTH_MAX } from '../../records/limits.ts';
 import type { CacheHints } from '../../records/module.ts';
-import { fileActionOf } from '../fields/module/action/action.ts';
+import { fileActionOf, isPythonPath } from '../fields/module/action/action.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
 import type { Bundle } from '../files/bundle.ts';
 import type { FoundSource } from '../files/find-source.ts';
@@ -21,7 +21,6 @@ import { isIn } from '../files/source-tree.ts';
 import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { pythonReads } from '../python/context-reads.ts';
-import { isPythonPath } from '../python/python-files.ts';
 import { listParamsOf } from './list-params.ts';
 
 /** Larger source files are taken for data, and are not searched for the names of variables. */

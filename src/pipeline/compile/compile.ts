@@ -11,7 +11,7 @@ import { withAwaitedStop } from '../fields/module/condition.ts';
 import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import type { Bundle } from '../files/bundle.ts';
-import { bundleFiles } from '../files/function-files.ts';
+import { bundleFiles } from './function-files.ts';
 import { checkMissingSources } from '../files/missing-sources.ts';
 import { unfetchedSources, withRemoteSource, type FetchOptions } from '../files/remote-source.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';

@@ -129,8 +129,10 @@ class Bundler {
       const inner = path.join(directory, part);
       if (names.has(`${part}/`) && (await this.#list(inner)).has(INIT))
         this.#add(path.join(inner, INIT));
-      else if (names.has(`${part}.py`)) return void this.#add(`${inner}.py`);
-      else if (!names.has(`${part}/`)) return undefined;
+      else if (names.has(`${part}.py`)) {
+        this.#add(`${inner}.py`);
+        return undefined;
+      } else if (!names.has(`${part}/`)) return undefined;
       directory = inner;
     }
     return directory;

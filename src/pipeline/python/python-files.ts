@@ -1,6 +1,7 @@
 /** Where the Python bundler reads from: the local disk, or files that arrived with a request. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { isPythonPath } from '../fields/module/action/action.ts';
 
 /** Paths are absolute. */
 export interface PythonFiles {
@@ -10,10 +11,6 @@ export interface PythonFiles {
    */
   list(directory: string): Promise<readonly string[]>;
   read(file: string): Promise<Uint8Array>;
-}
-
-export function isPythonPath(file: string): boolean {
-  return file.endsWith('.py');
 }
 
 export const filesOnDisk: PythonFiles = {

@@ -9,7 +9,7 @@ import { accessCluster, createToken, OWNER } from './access-cluster.ts';
  */
 const granted = {
   anyone: `
-    GET /livez /readyz /healthz /health /api/health ~/health
+    GET /livez /readyz /healthz /health /api/health ~/health /client/skein.py
     POST ~/session`,
   viewer: `
     GET ~/runs ~/runs/{run} ~/runs/{run}/table ~/runs/{run}/explain ~/runs/{run}/progress

@@ -7,7 +7,6 @@ import { templatesOfSteps, withStepTemplates } from '../../../../records/steps.t
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { COMMAND_BYTES_MAX, NAME_LENGTH_MAX } from '../../../limits.ts';
 import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
-import { isPythonPath } from '../../../python/python-files.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate, valuesOf } from '../../references.ts';
@@ -190,6 +189,10 @@ export function fileActionOf(action: PipelineAction): UsesAction | undefined {
 /** Whether a value of `uses` names a reusable pipeline. */
 export function isReusablePath(text: string): boolean {
   return /^\.\.?\/.*\.(?:ya?ml|json)$/.test(text);
+}
+
+export function isPythonPath(file: string): boolean {
+  return file.endsWith('.py');
 }
 
 const functionPattern = /^[A-Za-z_$][A-Za-z0-9_$.:/-]*$/;

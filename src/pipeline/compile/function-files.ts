@@ -1,17 +1,17 @@
 /** Bundles the files that modules name in `uses`, and checks that they have the named functions. */
 import path from 'node:path';
 import { SkeinError } from '../../errors.ts';
-import { fileActionOf } from '../fields/module/action/action.ts';
+import { fileActionOf, isPythonPath } from '../fields/module/action/action.ts';
 import { BUNDLES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { bundlePython, type PythonBundle } from '../python/bundle.ts';
-import { filesOnDisk, isPythonPath, type PythonFiles } from '../python/python-files.ts';
+import { filesOnDisk, type PythonFiles } from '../python/python-files.ts';
 import { syntaxProblems } from '../python/syntax-check.ts';
 import { isFile } from '../reusable/load.ts';
 import { suggestFile } from '../reusable/suggest-file.ts';
 import { didYouMean, NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
-import { bundleWithin, type Bundle } from './bundle.ts';
+import { bundleWithin, type Bundle } from '../files/bundle.ts';
 
 export interface FunctionFileOptions {
   /**
@@ -85,7 +85,8 @@ async function scriptBundle(
 ): Promise<Bundle | undefined> {
   if (await isFile(file)) return bundleWithin(file, module, written);
   const hint = await suggestFile(file, written, /\.(?:[cm]?[jt]s|py)$/);
-  return void report(`file ${quote(written)} does not exist`, { hint });
+  report(`file ${quote(written)} does not exist`, { hint });
+  return undefined;
 }
 
 async function pythonBundle(
@@ -99,7 +100,8 @@ async function pythonBundle(
   if (names.includes(name)) return bundlePython(file, written, files);
   const near = suggest(name, names);
   const hint = near === undefined ? undefined : didYouMean(written.slice(0, -name.length) + near);
-  return void report(`file ${quote(written)} does not exist`, { hint });
+  report(`file ${quote(written)} does not exist`, { hint });
+  return undefined;
 }
 
 function checkFunction(bundle: Bundle, written: string, name: string, report: Report): void {
