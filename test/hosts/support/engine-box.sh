@@ -108,7 +108,7 @@ add_user() {
   echo 'tester:300000:65536' | tee /run/subuid > /run/subgid
   for file in passwd group subuid subgid; do mount --bind /run/$file /etc/$file; done
   install -d -o $uid -g $uid -m 700 "$BOX_DIR/home" /run/user/$uid
-  chown $uid "$BOX_DIR" /etc/containers
+  chown $uid:$uid "$BOX_DIR" /etc/containers
   as=(setpriv --reuid $uid --regid $uid --init-groups env "HOME=$BOX_DIR/home" XDG_RUNTIME_DIR=/run/user/$uid)
 }
 

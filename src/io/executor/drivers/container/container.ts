@@ -28,7 +28,7 @@ import {
 } from './leftovers.ts';
 import type { ContainerRequest } from './request.ts';
 import { runArguments, type ContainerSettings } from './run-arguments.ts';
-import { commandScript, quoted } from './scripts.ts';
+import { commandScript, quoted, WATCHER_COMMAND } from './scripts.ts';
 
 /** A container that has not ended this long after it was told to is removed by force. */
 const CLOSE_MS = 5_000;
@@ -128,7 +128,7 @@ export class Container implements Enclosure {
     const { mark, isEffectful } = this.#init;
     // podman would take two control characters in a value for a request to detach.
     const keys = engine.name === 'podman' ? ['--detach-keys='] : [];
-    const args = ['exec', '--interactive', ...keys, containerName(mark), 'sh'];
+    const args = ['exec', '--interactive', ...keys, containerName(mark), ...WATCHER_COMMAND];
     return new ContainerShell(this.#scriptOf(init), init, {
       exec: (onData) => new Client(engine, args, onData),
       signal: (name, group) => client.write(`${name} ${group}\n`),

@@ -26,14 +26,31 @@ export function keeperScript(restore?: { readonly owner: string; readonly path: 
     String.raw`printf 'bash=%s\nsh=%s\npath=%s\nready=\n' "$(command -v bash)" "$(command -v sh)" "$PATH"`,
     'while read -r signal group; do',
     '[ "$signal" != end ] || { echo closed=; break; }',
-    'kill "-$signal" "-$group" 2> /dev/null',
+    'kill "-$signal" "-$group" && continue',
+    // If the watching shell leads no group, the processes that share its output stand in for one.
+    // They are stopped meanwhile, so that none sees another's exit before its own signal.
+    'set --; output=/proc/$group/fd/1',
+    'for each in /proc/[0-9]*; do',
+    '  if [ $each/fd/1 -ef $output ] || [ $each/fd/2 -ef $output ]; then set -- "$@" ${each#/proc/}; fi',
     'done',
+    'for each in STOP "$signal" CONT; do kill "-$each" "$@"; done',
+    'done 2> /dev/null',
   ].join('\n');
 }
 
 /**
- * Returns the first input of the shell that watches one command. That shell leads a process group.
- * It reports in the same stream as the command's output, so that no report overtakes any output.
+ * The command that starts a watching shell in a process group of its own, if the image allows it.
+ * Older versions of crun, which podman uses, do not create one.
+ */
+export const WATCHER_COMMAND = [
+  'sh',
+  '-c',
+  'read -r _ _ _ _ group _ < /proc/$$/stat; [ "$group" = $$ ] || ! command -v setsid > /dev/null || exec setsid sh; exec sh',
+];
+
+/**
+ * Returns the first input of the shell that watches one command. It reports in the same stream as
+ * the command's output, so that no report overtakes any output.
  *
  * `skein_left` sets its variable to `group` if the group has other processes, to `output` if only
  * processes outside the group can still write to the stream, and to `nothing` otherwise.
@@ -50,6 +67,7 @@ skein_left() {
     if [ "$3" = $$ ]; then skein_left=group; return; fi
     for skein_fd in 1 2; do [ "$skein_process/fd/$skein_fd" -ef /proc/$$/fd/1 ] && skein_left=output; done
   done 2> /dev/null
+  [ $skein_left = nothing ] || kill -0 -$$ 2> /dev/null || skein_left=group
 }
 skein_report start $$
 `;

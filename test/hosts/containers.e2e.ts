@@ -1,0 +1,21 @@
+/** Runs the tests of containers beside real Docker and real podman, each engine in a box. */
+import { join } from 'node:path';
+import test from 'node:test';
+import { skipUnlessBox, testInBox, type BoxEngine } from './support/engine-box.ts';
+
+const CONFORMANCE = '../io/executor/conformance/drivers.test.ts';
+
+/** Starting a container is expensive, so each engine gets the tests that depend on it most. */
+const boxes: readonly (readonly [engine: BoxEngine, file: string, pattern?: string])[] = [
+  ['docker', CONFORMANCE, 'command in a container'],
+  ['podman', CONFORMANCE, 'steps in a container'],
+  ['docker', 'containers/executor.ts'],
+  ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine'],
+  ['rootless', 'containers/executor.ts', 'owner'],
+  ['docker', 'containers/node.ts'],
+];
+
+for (const [engine, file, pattern = '.'] of boxes)
+  test(`${engine}: ${file}`, { skip: skipUnlessBox(engine) }, () =>
+    testInBox(engine, join(import.meta.dirname, file), [`--test-name-pattern=${pattern}`]),
+  );
