@@ -418,6 +418,8 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly services?: Readonly<Record<string, ServiceDefinition>>;
   /** The image in which `run` or all `steps` run, with Docker or podman. */
   readonly container?: ContainerDefinition;
+  /** Whether `run` or `steps` get a throwaway home directory and a read-only system. */
+  readonly sandbox?: boolean;
   /**
    * A TypeScript or Python function (`./file.ts#function`, `./file.py#function`), a reusable
    * pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the

@@ -437,6 +437,8 @@ export const moduleTemplate = struct({
   container: added(5, container),
   /** The containers of the services that have one. */
   serviceContainers: added(5, list(serviceContainer, limits.SERVICES_MAX)),
+  /** Whether the module's shells get a throwaway home directory and a read-only system. */
+  sandbox: added(5, flag),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -4,11 +4,12 @@
  * including one that ignores its options.
  */
 import { statSync } from 'node:fs';
-import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
 import { findEngine } from '../containers/engine.ts';
 import { inParallel } from '../in-parallel.ts';
+import { canSandbox } from './bubblewrap.ts';
 import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
 
 /**
@@ -57,6 +58,7 @@ export class PathToolFinder implements ToolFinder {
     // The engine has no version, so that Docker and podman share cached results.
     if (name === ENGINE_TOOL) return (await findEngine()) === undefined ? undefined : '';
     const path = this.#init.path();
+    if (name === SANDBOX_TOOL) return (await canSandbox(path)) ? '' : undefined;
     const file = findTool(name, path);
     const identity = file === undefined ? '' : identityOf(file);
     if (identity === '') return undefined;

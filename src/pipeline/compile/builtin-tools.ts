@@ -6,6 +6,7 @@ import {
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
   PYTHON_TOOL,
+  SANDBOX_TOOL,
   SECRETS_TOOL,
   SOURCE_TOOL,
   STEPS_TOOL,
@@ -32,6 +33,7 @@ export function withBuiltinTools(
       ? { [SOURCE_TOOL]: '*' }
       : {}),
     ...(containersOf(module).length === 0 ? {} : { [ENGINE_TOOL]: '*' }),
+    ...(module.sandbox === true ? { [SANDBOX_TOOL]: '*' } : {}),
     ...(needsLevel3(module) ? { [LEVEL_3_TOOL]: '*' } : {}),
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
     ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*', python3: '>=3.9' } : {}),

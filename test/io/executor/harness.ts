@@ -131,8 +131,8 @@ export function bench(t: TestContext, options: Partial<ExecutorInit> = {}): Benc
   return { executor, workDir, notes, run: (execution) => runOn(executor, execution) };
 }
 
-export function temporaryFolder(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-executor-'));
+export function temporaryFolder(t: TestContext, parent = tmpdir()): string {
+  const folder = mkdtempSync(join(parent, 'skein-executor-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   return folder;
 }

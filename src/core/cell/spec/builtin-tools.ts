@@ -33,6 +33,9 @@ export const PYTHON_TOOL = 'skein:python';
  */
 export const ENGINE_TOOL = 'container-engine';
 
+/** The tool that a node advertises if bubblewrap works on it. It is looked for like `ENGINE_TOOL`. */
+export const SANDBOX_TOOL = 'bubblewrap-sandbox';
+
 /**
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.

@@ -5,7 +5,7 @@ import { gpuRequestText, gpuSizesText } from '../../lib/gpus/text.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { versionFits } from '../../lib/version-range.ts';
-import { ENGINE_TOOL, isOwnTool } from './builtin-tools.ts';
+import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
 import { kindOf } from '../../../records/actions.ts';
 
@@ -110,6 +110,8 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
     if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)
       lacks.push('a running container engine (Docker or podman)');
+    else if (version === undefined && tool === SANDBOX_TOOL)
+      lacks.push('a working bubblewrap for `sandbox`');
     else if (version === undefined)
       lacks.push(range === '*' ? `tool ${tool}` : `tool ${tool} ${range}`);
     else if (!versionFits(version, range))

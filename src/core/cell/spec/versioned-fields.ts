@@ -114,6 +114,7 @@ const features: readonly VersionedFeature[] = [
   },
   { since: 5, name: '`wait`', usage: ofModules(({ wait }) => wait) },
   { since: 5, name: '`secrets`', usage: ofModules(({ secrets }) => secrets) },
+  { since: 5, name: '`sandbox`', usage: ofModules(({ sandbox }) => (sandbox ? true : undefined)) },
   {
     since: 5,
     name: '`requires.gpu`',

@@ -4,6 +4,7 @@ import { foreignModuleKeys, reservedModuleKeys } from '../unsupported-keys.ts';
 import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
 import { containerField } from './action/container.ts';
+import { sandboxField } from './action/sandbox.ts';
 import { withField } from './action/with.ts';
 import { cacheField } from './cache.ts';
 import { checkpointField } from './checkpoint.ts';
@@ -31,6 +32,7 @@ export const moduleFields = [
   withField,
   callField,
   containerField,
+  sandboxField,
   needsField,
   afterField,
   togetherField,

@@ -248,7 +248,7 @@ async function lab(t: TestContext, fixture: Fixture, graceMs: number, warmUp = f
   if (warmUp) await tools.executor.warmUp();
   await fixture.prepare?.(tools.executor);
   const start = async (behaviour: Behaviour, spec: Partial<ModuleSpec> = {}) => {
-    const env = { PIDS: emptyFile(t), STOPPED: emptyFile(t) };
+    const env = { PIDS: emptyFile(t, fixture), STOPPED: emptyFile(t, fixture) };
     const execution = fixture.execution(behaviour, { env, spec });
     const outcomes: Outcome[] = [];
     const { promise: ended, resolve } = Promise.withResolvers<Outcome>();
@@ -289,7 +289,9 @@ async function startNode(
   withEffectful: boolean,
 ): Promise<NodeProcess> {
   const workDir = temporaryFolder(t);
-  const files = withEffectful ? [emptyFile(t), emptyFile(t)] : [emptyFile(t)];
+  const files = withEffectful
+    ? [emptyFile(t, fixture), emptyFile(t, fixture)]
+    : [emptyFile(t, fixture)];
   const program = join(import.meta.dirname, '../host-program.ts');
   const child = spawn(process.execPath, [program, workDir, fixture.name, ...files], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
@@ -306,8 +308,8 @@ async function startNode(
   return { child, supervisor, workDir, messages, plain, effectful };
 }
 
-function emptyFile(t: TestContext): string {
-  const file = join(temporaryFolder(t), 'file');
+function emptyFile(t: TestContext, { directory }: Fixture): string {
+  const file = join(temporaryFolder(t, directory), 'file');
   writeFileSync(file, '');
   return file;
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
 import type { ProcessExecutor } from '../../../../src/io/executor/node/executor.ts';
 import { textOf } from '../../../../src/io/process-limits.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
@@ -41,6 +42,8 @@ export interface Fixture {
   readonly engineMs?: number;
   /** Translates a line of the file $PIDS, for a process in a process namespace of its own. */
   outerPid?(pid: number, pidsFile: string): number;
+  /** Where the files $PIDS and $STOPPED must be, if not in the temporary directory. */
+  readonly directory?: string;
   /** Runs before the first execution. */
   prepare?(executor: ProcessExecutor): Promise<unknown>;
 }
@@ -140,6 +143,19 @@ function inContainer(fixture: Fixture): Fixture[] {
   ];
 }
 
+const noSandbox = !(await canSandbox(process.env['PATH'] ?? '')) && 'needs bubblewrap';
+
+function inSandbox(fixture: Fixture): Fixture {
+  return {
+    ...fixture,
+    name: `${fixture.name} in a sandbox [full]`,
+    skip: noSandbox,
+    directory: '/dev/shm',
+    execution: (behaviour, options) =>
+      fixture.execution(behaviour, { ...options, spec: { ...options?.spec, sandbox: true } }),
+  };
+}
+
 export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>> = {
   run: [
     shell,
@@ -150,8 +166,9 @@ export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>
       prepare: (executor) => withLaunchers(executor, 2),
     },
     ...inContainer(shell),
+    inSandbox(shell),
   ],
-  steps: [sequence, ...inContainer(sequence)],
+  steps: [sequence, ...inContainer(sequence), inSandbox(sequence)],
   bundle: [
     {
       name: 'bundled function',

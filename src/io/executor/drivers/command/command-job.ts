@@ -48,6 +48,7 @@ export interface RunHead extends JobHead, ContainersHead {
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;
   readonly services?: readonly ServiceSpec[];
+  readonly sandbox?: boolean;
 }
 
 /** Starts the process of a job, like `startShell`. */

@@ -21,6 +21,7 @@ import { killQuietly } from '../../process/process-killer.ts';
 import { groupLives, recordTree } from '../../process/process-table.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
+import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
 import { shellArguments, shellPaths, type Shell } from './shell.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
@@ -33,6 +34,8 @@ export interface CommandTools extends JobTools {
   /** The shell for commands, or undefined if the node has neither bash nor sh. */
   readonly shell: Shell | undefined;
   readonly launchers: Launchers;
+  /** Whether the job that has these tools runs its shells in a sandbox. */
+  readonly isSandboxed?: boolean;
 }
 
 export interface CommandInit {
@@ -51,7 +54,10 @@ export interface CommandInit {
   /** Whether other shells have the same mark, so that killing this one must not follow the mark. */
   readonly sharesMark?: boolean;
   readonly log: Pick<OutputLog, 'append' | 'whenDrained' | 'mask'>;
-  readonly tools: Pick<CommandTools, 'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus'> & {
+  readonly tools: Pick<
+    CommandTools,
+    'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus' | 'isSandboxed'
+  > & {
     readonly launchers: Pick<Launchers, 'launch'>;
   };
   /** Called shortly after `startCommand` if the process could not be created. */
@@ -64,14 +70,10 @@ export interface CommandInit {
 /**
  * Starts the shell. Returns undefined if that fails, and calls `onStartFailed` with the reason.
  * Throws file-system errors and the errors of `spawn`.
- * @param wrap Changes how the shell is started, for an enclosure (`enclosure.ts`).
  */
-export function startCommand(
-  init: CommandInit,
-  wrap = (start: Start): Start => start,
-): ShellProcess | undefined {
+export function startCommand(init: CommandInit): ShellProcess | undefined {
   const { log, tools } = init;
-  const start = wrap(startOf(init));
+  const start = tools.isSandboxed === true ? sandboxedStartOf(init) : startOf(init);
   const pipe: OutputPipe = new OutputPipe(
     tools.pipes,
     (bytes) => {
@@ -92,7 +94,14 @@ export function startCommand(
   return process;
 }
 
-export type Start = Omit<LaunchRequest, 'output'>;
+type Start = Omit<LaunchRequest, 'output'>;
+
+function sandboxedStartOf(init: CommandInit): Start {
+  const { folder, tools } = init;
+  const env = sandboxEnvironment(tools.init.env, folder);
+  const start = startOf({ ...init, tools: { ...tools, init: { ...tools.init, env } } });
+  return { ...start, argv: sandboxArguments(start.argv, folder, tools.init) };
+}
 
 /**
  * Builds the arguments, environment and working directory of the shell. Throws file-system errors.

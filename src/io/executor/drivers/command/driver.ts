@@ -24,6 +24,7 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
         ...containers,
+        ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
       };
       return startJob({ head, body: JSON.stringify(execution.params) });
     },
@@ -32,7 +33,7 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   createJobFactory(shared) {
     const tools = commandToolsOf(shared);
     return {
-      create: (id, head) => new CommandJob(id, head as RunHead, tools),
+      create: (id, head) => new CommandJob(id, head as RunHead, toolsOfJob(head as RunHead, tools)),
       stop: closeContainers,
     };
   },
@@ -40,6 +41,10 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   // This covers the containers of modules with steps, too.
   sweep: sweepContainers,
 };
+
+export function toolsOfJob({ sandbox }: RunHead, tools: CommandTools): CommandTools {
+  return sandbox === true ? { ...tools, isSandboxed: true } : tools;
+}
 
 const toolsBySupervisor = new WeakMap<JobTools, CommandTools>();
 

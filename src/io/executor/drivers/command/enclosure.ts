@@ -6,7 +6,7 @@ import type { Shell } from './shell.ts';
 
 /**
  * One enclosure holds a module's command or all of its steps, or one service and its readiness
- * checks. An enclosure that only changes how a process is started passes `wrap` to `startCommand`.
+ * checks.
  */
 export interface Enclosure {
   /** The shell and the `PATH` inside, if they are not the node's. They are known after `open`. */

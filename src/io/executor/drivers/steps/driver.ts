@@ -5,7 +5,7 @@
 import { decodeServices } from '../../../../records/stored-services.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import { CommandJob } from '../command/command-job.ts';
-import { commandEnvironment, commandToolsOf } from '../command/driver.ts';
+import { commandEnvironment, commandToolsOf, toolsOfJob } from '../command/driver.ts';
 import { requestContainers } from '../container/request.ts';
 import type { ActionOf, Driver } from '../driver.ts';
 import { StepSequence, type StepsHead } from './step-sequence.ts';
@@ -21,6 +21,7 @@ export const stepsDriver: Driver<ActionOf<'steps'>> = {
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
         ...containers,
+        ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
         action,
         context: expressionContext(),
       };
@@ -29,10 +30,11 @@ export const stepsDriver: Driver<ActionOf<'steps'>> = {
   }),
 
   createJobFactory(shared) {
-    const tools = commandToolsOf(shared);
+    const common = commandToolsOf(shared);
     return {
       create(id, given) {
         const head = given as StepsHead;
+        const tools = toolsOfJob(head, common);
         const onRemark = (remark: string): void => tools.onRemark(id, { remark });
         return new CommandJob(
           id,
