@@ -5,8 +5,10 @@
  */
 import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
-import type { Command, ResultItem } from '../core/cell/spec/types.ts';
+import type { Command, ResultItem, RunSpec } from '../core/cell/spec/types.ts';
+import { kindOf } from '../records/actions.ts';
 import { changed } from '../records/level.ts';
+import { specAtLevel } from '../records/run.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
@@ -16,6 +18,23 @@ export function commandAtLevel(command: Command, level: number): Command {
   if (level < 1) return commandAtLevel0(known);
   if (level >= 2 || known.type !== 'results') return known;
   return { ...known, items: changed(known.items, withoutTimes) };
+}
+
+/** Stands in for a newer kind of action. Such a module requires a tool that older nodes lack. */
+const UNKNOWN_ACTION = {
+  type: 'run',
+  command: 'echo "This module needs a newer version of Skein" >&2; exit 1',
+} as const;
+
+/**
+ * Returns a specification that a worker of this level can decode. The worker receives all modules of
+ * a run, including those that it could not execute.
+ */
+export function specForWorker(spec: RunSpec, level: number): RunSpec {
+  const modules = changed(spec.modules, (module) =>
+    (kindOf(module.action).since ?? 0) > level ? { ...module, action: UNKNOWN_ACTION } : module,
+  );
+  return specAtLevel(modules === spec.modules ? spec : { ...spec, modules }, level);
 }
 
 function withoutWriteId(command: Command): Command {

@@ -11,6 +11,11 @@ type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
 export interface ActionKind<Action extends ModuleAction = ModuleAction> {
   /**
+   * The first protocol level whose nodes can decode the action.
+   * @default 0
+   */
+  readonly since?: number;
+  /**
    * Whether the action can be killed, because it runs in its own process rather than on the node's
    * thread.
    */
@@ -71,6 +76,7 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
       requiredFunction: (action) => action.function,
     },
     steps: {
+      since: 5,
       killable: true,
       hasFiles: true,
       cacheable: true,
@@ -84,6 +90,7 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
         ].join('\n'),
     },
     python: {
+      since: 5,
       killable: true,
       hasFiles: true,
       cacheable: true,

@@ -7,13 +7,21 @@ import test from 'node:test';
 import { nodeId, type Cid, type Fence, type SessionId } from '../../src/core/lib/ids.ts';
 import { inputsHashOf } from '../../src/core/cell/state/inputs.ts';
 import type { Command, ResultItem, RunningClaim } from '../../src/core/cell/spec/types.ts';
+import { decodeSpec } from '../../src/protocol/spec-codec.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import { InventoryRequests } from '../../src/runtime/blobs/inventory-requests.ts';
 import { Leader } from '../../src/runtime/leader/leader.ts';
 import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import { SLICE_BYTES } from '../../src/runtime/paced-sender.ts';
-import { cellName, module, succeeded, TestCell, type ModuleSketch } from '../core/cell/cells.ts';
+import {
+  cellName,
+  module,
+  spec,
+  succeeded,
+  TestCell,
+  type ModuleSketch,
+} from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
 const [one, two] = [nodeId('one'), nodeId('two')];
@@ -130,6 +138,23 @@ test('what is ready is claimed, committed, then assigned, and the specification 
     ['one runSpec', 'one assign'],
   );
   assert.equal(fixture.commands('claimBatch').length, 1);
+});
+
+test('an older worker gets no kind of action that it cannot decode', () => {
+  const kindsSent = (level: number): string[] => {
+    const fixture = new Fixture();
+    fixture.cell.apply({ type: 'level', level: 5 });
+    for (const node of [one, two]) fixture.fake.levels.set(node, level);
+    const python = { type: 'python', bundle: 'b', export: 'f', sourceName: './f.py' } as const;
+    const modules = [module('plain'), module('function', [0], { action: python })];
+    const run = { ...spec(modules), bundles: { b: '{}' } };
+    fixture.cell.apply({ type: 'submit', requestKey: 'key', spec: run });
+    fixture.leader.applied(fixture.cell.index, fixture.cell.events);
+    const { bytes } = fixture.take('runSpec')[0]!.message;
+    return decodeSpec(bytes).modules.map(({ action }) => action.type);
+  };
+  assert.deepEqual(kindsSent(4), ['run', 'run']);
+  assert.deepEqual(kindsSent(5), ['run', 'python']);
 });
 
 test('a large specification crosses a slow link once, though the worker keeps asking for it', () => {

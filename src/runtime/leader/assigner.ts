@@ -30,7 +30,7 @@ import type { FilesRef, Outcome, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText, utf8Length } from '../../core/lib/json-text.ts';
 import { own } from '../../core/lib/own.ts';
 import { absentSources } from '../../core/plan/absent-inputs.ts';
-import { specAtLevel } from '../../records/run.ts';
+import { specForWorker } from '../../protocol/downgrade.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -171,7 +171,7 @@ export class Assigner {
     const { spec } = module.run;
     const level = Math.min(LEVEL, this.#levelOf(session.node));
     if (this.#encoded?.spec !== spec || this.#encoded.level !== level) {
-      this.#encoded = { spec, level, bytes: encodeSpec(specAtLevel(spec, level)) };
+      this.#encoded = { spec, level, bytes: encodeSpec(specForWorker(spec, level)) };
     }
     const { bytes } = this.#encoded;
     const { runId } = module.run;
