@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type Cid, type Fence, type NodeId, type RunId } from '../../src/core/lib/ids.ts';
 import type { FilesRef, Outcome, RunSpec } from '../../src/core/cell/spec/types.ts';
+import { ENGINE_TOOL } from '../../src/core/cell/spec/builtin-tools.ts';
 import type { Execution, Executor } from '../../src/ports/executor.ts';
 import type { WantedTool } from '../../src/core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../src/ports/tools.ts';
@@ -387,6 +388,51 @@ test('a node looks for what runs require, tells what it finds in a new session, 
   for (let second = 0; second < 4; second++) answered();
   assert.deepEqual(opened(), [[true, [1]]]);
 });
+
+for (const { name, failing, isDown, offersSlots } of [
+  {
+    name: 'a node whose container engine is down offers its slots to other modules',
+    failing: [1],
+    isDown: true,
+    offersSlots: true,
+  },
+  {
+    name: 'a node backs off if a module with a container exhausts it while the engine answers',
+    failing: [1],
+    isDown: false,
+    offersSlots: false,
+  },
+  {
+    name: 'a dead engine does not end a back-off that another module has caused',
+    failing: [2, 1],
+    isDown: true,
+    offersSlots: false,
+  },
+]) {
+  test(name, () => {
+    const fixture = new Fixture();
+    const tools = [{ name: ENGINE_TOOL, withVersion: false }];
+    const requires = { tools: { [ENGINE_TOOL]: '*' } };
+    fixture.spec = spec([module('enclosed', [], { requires }), module('plain')]);
+    fixture.installed.set(ENGINE_TOOL, '');
+    fixture.open();
+    fixture.fake.pass(1000);
+    fixture.ack({ tools });
+    fixture.open(8);
+    fixture.assign(1, 0, 8);
+    fixture.assign(2, 1, 8);
+    if (isDown) fixture.installed.clear();
+    for (const fence of failing) {
+      const { done } = fixture.executor.started.get(fence)!;
+      fixture.fake.process.run(() => done({ ...failed('NODE_EXHAUSTED'), tail: '' }));
+    }
+    fixture.ack({ tools });
+    if (isDown) fixture.open(9);
+    fixture.fake.pass(1000);
+    const { slots } = fixture.take('keepalive').at(-1)!;
+    assert.equal(slots === fixture.fake.context.capabilities.slots, offersSlots);
+  });
+}
 
 test('a claim that waits for its specification is begun when that comes, and given up with its session', () => {
   const fixture = new Fixture();

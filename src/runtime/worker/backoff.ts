@@ -16,14 +16,18 @@ export class Backoff {
   #until = -Infinity;
   #lengthMs = 0;
   #slots = 0;
+  /** Whether only modules with containers have caused the current back-off. */
+  #isForContainers = false;
 
   /**
    * Starts a back-off.
    * @param slotsUsed The slots of the modules that are still running.
+   * @param isForContainers Whether the failure may be that of the container engine.
    * @returns The remaining back-off time in milliseconds.
    */
-  begin(reason: BackoffReason, now: number, slotsUsed: number): number {
+  begin(reason: BackoffReason, now: number, slotsUsed: number, isForContainers = false): number {
     const used = Math.floor(slotsUsed);
+    this.#isForContainers = isForContainers && (now >= this.#until || this.#isForContainers);
     if (now < this.#until) {
       this.#slots = Math.min(this.#slots, used);
       return this.#until - now;
@@ -36,6 +40,11 @@ export class Backoff {
     this.#until = now + this.#lengthMs;
     this.#slots = used;
     return this.#lengthMs;
+  }
+
+  /** Ends the back-off if only modules with containers have caused it. */
+  endForContainers(): void {
+    if (this.#isForContainers) this.#until = -Infinity;
   }
 
   /** Returns how many of `slots` the node currently offers. */

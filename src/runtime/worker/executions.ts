@@ -10,6 +10,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { Outcome, ResultItem, RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
+import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { NodeContext } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
@@ -37,6 +38,8 @@ interface Running {
   readonly cpu: number;
   gpus: GpuGrant;
   readonly exclusive: boolean;
+  /** Whether the module is assigned only to nodes that advertise a container engine. */
+  readonly needsEngine: boolean;
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number;
   /** When the execution was asked to stop, in monotonic ms. */
@@ -77,6 +80,8 @@ export interface ExecutionsInit {
   readonly voidSession: () => void;
   /** Called when the offered slots or the free GPUs have changed and should be reported soon. */
   readonly changed: () => void;
+  /** Called when a module may have failed because the container engine is down. */
+  readonly doubtEngine: () => void;
 }
 
 export class Executions {
@@ -140,6 +145,15 @@ export class Executions {
     if (closed) return 0;
     const { slots } = this.#init.context.capabilities;
     return this.#rest.slotsOf(Math.max(0, slots - this.#slotsOfStopping(now)), now);
+  }
+
+  /**
+   * Ends a back-off that a dead container engine has caused. A node that no longer advertises the
+   * engine gets no more modules with containers, and can run all others.
+   */
+  toolsChanged(): void {
+    if (!Object.hasOwn(this.#init.context.capabilities.tools, ENGINE_TOOL))
+      this.#rest.endForContainers();
   }
 
   #slotsOfStopping(now: number): number {
@@ -332,7 +346,8 @@ export class Executions {
     if (!mayBegin()) return this.#decline([claimOf(item)], false);
     const opened = module.secrets && this.#secrets.open(module.secrets, item.secrets?.list);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
-    const gpus = this.gpus.take({ action: module.action, requires: requiresOfClaim(module, item) });
+    const requires = requiresOfClaim(module, item);
+    const gpus = this.gpus.take({ action: module.action, requires });
     if (gpus === undefined) return this.#decline([claimOf(item)], false);
     this.#reportGpus(gpus);
     const running: Running = {
@@ -340,6 +355,7 @@ export class Executions {
       cpu,
       gpus,
       exclusive,
+      needsEngine: Object.hasOwn(requires.tools, ENGINE_TOOL),
       graceMs: graceMsOf(module),
       stoppedAt: Infinity,
       copies: copiesWanted(spec, templateOf(item)),
@@ -411,7 +427,8 @@ export class Executions {
       outcome = { ...outcome, error: { ...outcome.error, code: 'NODE_STOPPING' } };
     }
     const code = outcome.error?.code;
-    if (code === 'NODE_EXHAUSTED') this.#takeRest('exhausted', outcome.error?.message ?? '');
+    if (code === 'NODE_EXHAUSTED')
+      this.#takeRest('exhausted', outcome.error?.message ?? '', running.needsEngine);
     if (
       (code === 'NODE_STOPPING' || code === 'MODULE_FENCED' || code === 'NODE_EXHAUSTED') &&
       outcome.tail === '' &&
@@ -436,8 +453,10 @@ export class Executions {
   }
 
   /** Offers fewer slots for a while, and reports the reason as a node condition. */
-  #takeRest(reason: BackoffReason, why: string): void {
-    const restMs = this.#rest.begin(reason, this.#init.context.now(), this.#cpuUsed);
+  #takeRest(reason: BackoffReason, why: string, needsEngine = false): void {
+    const restMs = this.#rest.begin(reason, this.#init.context.now(), this.#cpuUsed, needsEngine);
+    if (needsEngine) this.#init.doubtEngine();
+    this.toolsChanged();
     this.#init.context.troubles.report(reason, why, Math.max(restMs, TROUBLE_SHOWN_MS_MIN));
     this.#init.changed();
   }

@@ -39,6 +39,11 @@ export class ToolWatch {
     });
   }
 
+  /** Makes the next call of `want` search again. */
+  expire(): void {
+    this.#lookedAt = -Infinity;
+  }
+
   #found(asked: readonly WantedTool[], found: ReadonlyMap<string, string>): void {
     const { capabilities } = this.#context;
     const before = capabilities.tools;

@@ -102,7 +102,10 @@ export class Worker {
     this.#hooks = hooks;
     this.#word = new WorkerLease(context, () => hooks.checkSuspended());
     this.#requestId = context.firstId();
-    this.#tools = new ToolWatch(context, () => this.#keepalive());
+    this.#tools = new ToolWatch(context, () => {
+      this.#executions.toolsChanged();
+      this.#keepalive();
+    });
     const send: DeliveriesHooks['send'] = (message) =>
       void (
         this.#cell !== '' &&
@@ -127,6 +130,7 @@ export class Worker {
         this.#session = { state: 'none' };
       },
       changed: () => this.#keepalive(),
+      doubtEngine: () => this.#tools.expire(),
     });
     context.every(
       () => context.timing.keepaliveMs,
