@@ -31,6 +31,7 @@ import { inParallel } from '../in-parallel.ts';
 import { diskSpaceFromStatfs } from '../disk/disk-space.ts';
 import { FileHandles } from '../disk/file-handles.ts';
 import { writeWithHoles } from '../disk/sparse-files.ts';
+import { setAccessTime } from './access-time.ts';
 import { codeOf, moveTo, readAt, syncDirectory } from './file-operations.ts';
 import { syncFileSystem } from './sync-file-system.ts';
 import { SyncAhead } from './sync-ahead.ts';
@@ -347,13 +348,8 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   touch(cid: Cid, usedAt = Date.now()): void {
-    // Errors are ignored, because the blob may be removed concurrently. A file whose modification
-    // time shows an unexpected write is left alone, so that the write remains detectable.
-    const file = this.fileOf(wholeFile(cid));
-    fs.stat(file, (error, stats) => {
-      if (error === null && (isSealed(stats) || isUnsynced(stats) || isUnsealed(stats)))
-        utimes(file, new Date(usedAt), stats.mtime).catch(() => undefined);
-    });
+    // Errors are ignored, because the blob may be removed concurrently.
+    setAccessTime(this.fileOf(wholeFile(cid)), new Date(usedAt)).catch(() => undefined);
   }
 
   sealed(cid: Cid, done: (seal: SealState) => void): void {
