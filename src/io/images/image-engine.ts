@@ -1,7 +1,7 @@
 /** The real `ImageEngine`. It does nothing until an image is needed. */
 import { ImageError, type EngineDone, type ImageEngine } from '../../ports/image-engine.ts';
 import type { DirectoryBlobStore } from '../blobs/directory-store.ts';
-import { findEngine, forgetEngine } from '../containers/engine.ts';
+import { findEngine, forgetEngine, knownEngine } from '../containers/engine.ts';
 import { EngineImages } from './engine-images.ts';
 
 /** @param signal Ends the engine's clients when the node stops. */
@@ -29,8 +29,9 @@ export function realImageEngine(store: DirectoryBlobStore, signal: AbortSignal):
 
 /** A failure is the node's if its disk is full or its engine no longer answers. */
 async function classified(error: Error): Promise<ImageError> {
+  // The node must stop advertising an engine that has died.
+  if (knownEngine() !== undefined) forgetEngine();
   if (error instanceof ImageError) return error;
-  forgetEngine();
   const isOwn = /no space left/i.test(error.message) || (await findEngine()) === undefined;
   return new ImageError(isOwn ? 'unavailable' : 'missing', error.message);
 }
