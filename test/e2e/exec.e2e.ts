@@ -50,7 +50,7 @@ scenario('exec', { size: 2 }, async (cluster, step, t) => {
   });
 
   await step("the exit code is the command's", async () => {
-    const user = new Workspace(cluster, { plain: 'text', unsent: '' });
+    const user = new Workspace(cluster, { plain: 'text', unsent: '', 'build/old': '' });
     const own = await exec(user, [
       '--shell',
       'echo out; echo err >&2; echo 2 >/dev/stdout; exit 3',
@@ -61,6 +61,9 @@ scenario('exec', { size: 2 }, async (cluster, step, t) => {
       [127, /not found/, 'no-such-program'],
       [126, /cannot be executed|not executable/, '--in', 'plain', './plain'],
       [1, /unsent exists here but was not sent/, 'cat', 'unsent'],
+      [1, /unsent exists here but was not sent/, '--shell', 'cat <unsent'],
+      [1, /directory build exists here but not on the node/, 'touch', 'build/new'],
+      [127, /add --shell/, 'echo a | cat'],
       [124, /failed on n\d/, '--timeout', '300ms', 'sleep', '60'],
       [125, /no file that matches --out result/, '--out', 'result', 'true'],
       [125, /--no-out/, 'ln', '-s', '/bin/sh', 'link'],
@@ -138,6 +141,43 @@ scenario('exec', { size: 2 }, async (cluster, step, t) => {
       user.find('**/same').map((name) => user.read(name)),
       ['x\n', 'y\n'],
     );
+  });
+
+  await step('a directory before a placeholder exists on the node, but is empty', async () => {
+    const user = new Workspace(cluster, {
+      'a.in': 'A',
+      'a.sub': '',
+      'o/old': '',
+      '../far/old': '',
+    });
+    const script = 'ls o; cp {} o/{.}.x && cp {} "../far/{.}.y"';
+    const result = await exec(user, ['--shell', script], { stdin: 'a.in' });
+    assert.deepEqual(result, { code: 0, stdout: '', stderr: '' });
+    assert.deepEqual([user.read('o/a.x'), user.read('../far/a.y')], ['A', 'A']);
+    const { stderr } = await exec(user, ['cat', '{}', '{.}.sub'], { stdin: 'a.in' });
+    assert.match(stderr, /skein: a\.sub exists here but was not sent/);
+  });
+
+  await step('a file that is written above the current directory is not lost', async () => {
+    const user = new Workspace(cluster);
+    const script = 'mkdir ../results; printf 1 > ../results/model; printf 2 > ../../top';
+    const { code, stderr } = await exec(user, ['--shell', script]);
+    assert.equal(code, 125);
+    assert.match(stderr, /wrote \.\.\/results\/model, .*name it with --out/);
+    assert.deepEqual(
+      ['skein-*/parent/results/model', 'skein-*/parent/parent/top'].map((pattern) =>
+        user.read(user.find(pattern)[0]!),
+      ),
+      ['1', '2'],
+    );
+    assert.equal((await exec(user, ['--out', '../results', '--shell', script])).code, 0);
+    assert.equal(user.read('../results/model'), '1');
+  });
+
+  await step('a {} in the command of a script does not skip it', async () => {
+    const { code, stderr } = await empty.run(`skein exec -- awk 'BEGIN {}' < /dev/null`);
+    assert.equal(code, 125);
+    assert.match(stderr, /nothing is piped to it\nhint: .*--literal/);
   });
 
   await step('the example compresses each file', async () => {

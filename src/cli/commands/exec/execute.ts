@@ -26,6 +26,8 @@ import { hasPlaceholder, type Invocation } from './script.ts';
 import { watchRun } from './watch.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
+/** The placeholders of GNU parallel that would otherwise reach the command as text. */
+const FOREIGN_PLACEHOLDER = /(?<!\$)\{(?:\/[./]?|#)\}/;
 
 interface Job {
   readonly flags: ExecFlags;
@@ -50,12 +52,13 @@ export async function execute(
     line(io.stderr, `skein: standard input has no items, so nothing was run.${advice}`);
     return exitCodes.ok;
   }
-  const local = await findLocalFiles(io.cwd, flags, lines);
+  const local = await findLocalFiles(io.cwd, typed, flags, lines);
   const invocation: Invocation = {
     words: hasItems && !isPlaced ? [...typed, '{}'] : typed,
     isShell: flags.shell === true,
     env,
     directory: remotePath(local.root, io.cwd),
+    directories: local.directories.map((directory) => remotePath(local.root, directory)),
     hasStdin: flags.stdin === true,
     // A log mixes both streams and repeats after a lost node, which suits only a terminal.
     capturesStdout: !(io.stdout.isTTY && io.stderr.isTTY),
@@ -68,7 +71,7 @@ export async function execute(
   });
 }
 
-function checkWords(words: readonly string[], { shell }: ExecFlags): void {
+function checkWords(words: readonly string[], { shell, literal }: ExecFlags): void {
   // Node.js has already replaced the bytes that are not UTF-8.
   if (words.some((word) => word.includes('\ufffd')))
     throw refusal('An argument is not UTF-8 text', 'Put it into a file, and send that with --in.');
@@ -76,6 +79,12 @@ function checkWords(words: readonly string[], { shell }: ExecFlags): void {
     throw refusal(
       `${JSON.stringify(words[0])} is not the name of a program`,
       'Options of `skein exec` go before `--`.',
+    );
+  const foreign = literal === true ? null : FOREIGN_PLACEHOLDER.exec(words.join(' '));
+  if (foreign !== null)
+    throw refusal(
+      `${foreign[0]} is not a placeholder of \`skein exec\`, which has only {} and {.}`,
+      'With --shell, write "$(basename {})" or "$(dirname {})". To pass the text as it is, add --literal.',
     );
 }
 
@@ -99,15 +108,17 @@ function environmentOf(io: CliIo, { env = [], secret = [] }: ExecFlags): Map<str
 function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
   const { fd, isTTY } = io.stdin as { readonly fd?: number; readonly isTTY?: boolean };
   const literal = 'To pass {} to the command as it is, add --literal.';
+  const hint = `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`. ${literal}`;
   if (hasItems && flags.stdin === true)
     throw refusal('Standard input cannot hold both the items for {} and --stdin', literal);
   if (hasItems && isTTY === true)
-    throw refusal(
-      'The items for {} come from standard input, which is a terminal',
-      `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`. ${literal}`,
-    );
-  if (hasItems || flags.stdin === true || fd === undefined) return;
+    throw refusal('The items for {} come from standard input, which is a terminal', hint);
+  if (flags.stdin === true || fd === undefined) return;
   const stats = fstatSync(fd);
+  // Scripts and CI jobs have /dev/null. Taking it for an empty list would skip their command.
+  if (hasItems && stats.isCharacterDevice())
+    throw refusal('The items for {} come from standard input, but nothing is piped to it', hint);
+  if (hasItems) return;
   if (stats.isFIFO() || (stats.isFile() && stats.size > 0))
     line(io.stderr, 'skein: standard input is not sent to the command; to send it, add --stdin');
 }
@@ -190,7 +201,7 @@ async function run(
     // Files come first, so that they exist when a reader of standard output learns their names.
     const isComplete = await downloadChanges(delivery);
     await writeStdout(delivery);
-    const code = reportFailures(delivery, invocation.words);
+    const code = reportFailures(delivery, invocation);
     return isComplete ? code : EXEC_FAILED;
   } catch (error) {
     if (!isLocal)

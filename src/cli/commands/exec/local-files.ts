@@ -10,7 +10,8 @@ import { inParallel } from '../../../io/in-parallel.ts';
 import { FilesProblem, findFiles, type FoundFile } from '../../../pipeline/files/find-files.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
 import type { ExecFlags } from './flags.ts';
-import { FILES, hasPlaceholder } from './script.ts';
+import { itemDirectories } from './mentioned-paths.ts';
+import { hasPlaceholder, MIRROR } from './script.ts';
 
 export interface Item {
   /** The text that replaces `{}`. */
@@ -20,13 +21,15 @@ export interface Item {
 }
 
 export interface LocalFiles {
-  /** The local directory that `FILES` mirrors. */
+  /** The local directory that `MIRROR` mirrors. */
   readonly root: string;
   /** The files and directories of `--in`, with absolute paths. */
   readonly files: readonly FoundFile[];
   readonly folders: readonly BlobFolder[];
   /** The absolute paths and patterns of `--out`. */
   readonly outputs: readonly string[];
+  /** The existing directories that precede a placeholder, with absolute paths. */
+  readonly directories: readonly string[];
   /** It is undefined if the command runs once. */
   readonly items: readonly Item[] | undefined;
 }
@@ -34,6 +37,7 @@ export interface LocalFiles {
 /** @throws SkeinError OPTION_INVALID */
 export async function findLocalFiles(
   cwd: string,
+  words: readonly string[],
   flags: ExecFlags,
   lines: readonly string[] | undefined,
 ): Promise<LocalFiles> {
@@ -59,8 +63,14 @@ export async function findLocalFiles(
   await inParallel([...(lines ?? []).entries()], async ([at, text]) => {
     items[at] = flags.values === true ? { argument: text } : await itemOf(cwd, text, inputs);
   });
+  const directories = new Set<string>();
+  for (const named of lines === undefined ? [] : itemDirectories(words)) {
+    const local = path.resolve(cwd, named);
+    if ((await stat(local).catch(() => undefined))?.isDirectory() === true) directories.add(local);
+  }
+  const itemFiles = items.flatMap(({ file }) => file?.path ?? []);
   let root = cwd;
-  for (const used of [...inputs, ...outputs, ...items.flatMap(({ file }) => file?.path ?? [])])
+  for (const used of [...inputs, ...outputs, ...directories, ...itemFiles])
     while (!isWithin(root, used)) {
       if (root === path.dirname(root)) throw refusal(`${used} is on another drive than ${cwd}`);
       root = path.dirname(root);
@@ -70,18 +80,19 @@ export async function findLocalFiles(
     files: [...files.values()],
     folders: [...folders.values()],
     outputs,
+    directories: [...directories],
     items: lines && items,
   };
 }
 
 /** Returns the path in the module's working directory that mirrors a local path. */
 export function remotePath(root: string, local: string): string {
-  return path.posix.join(FILES, withSlashes(path.relative(root, local)));
+  return path.posix.join(MIRROR, withSlashes(path.relative(root, local)));
 }
 
 /** The inverse of `remotePath`. */
 export function localPath(root: string, remote: string): string {
-  return path.join(root, path.posix.relative(FILES, remote));
+  return path.join(root, path.posix.relative(MIRROR, remote));
 }
 
 function resolveOption(cwd: string, option: string, given: string): string {

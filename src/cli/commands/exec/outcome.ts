@@ -4,15 +4,19 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import { isWithin } from '../../../pipeline/files/links.ts';
 import { waitForBlobQuietly } from '../../download/download.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { hasColour, line } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { EXEC_FAILED } from './flags.ts';
-import { nameOf, type Delivery } from './results.ts';
-import { STDOUT } from './script.ts';
+import { mentionedPaths } from './mentioned-paths.ts';
+import { nameOf, type Delivery, type EndedTask } from './results.ts';
+import { STDOUT, type Invocation } from './script.ts';
 
 const FAILURES_SHOWN_MAX = 10;
+/** The exit code of a shell that did not find the program. */
+const NOT_FOUND = 127;
 
 /** Writes the recorded standard output of each command, in the order of the items. */
 export async function writeStdout({ io, client, ended, signal }: Delivery): Promise<void> {
@@ -44,9 +48,8 @@ export async function writeStdout({ io, client, ended, signal }: Delivery): Prom
 /**
  * Describes the failures, and returns the exit code of the first. A failure of Skein takes
  * precedence.
- * @param words The command as typed.
  */
-export function reportFailures(delivery: Delivery, words: readonly string[]): number {
+export function reportFailures(delivery: Delivery, { words, isShell }: Invocation): number {
   const { io, ended, plan } = delivery;
   const failed = ended.filter(({ result }) => result.phase !== 'succeeded');
   if (failed.length === 0) return exitCodes.ok;
@@ -64,9 +67,12 @@ export function reportFailures(delivery: Delivery, words: readonly string[]): nu
   if (plan.local.items !== undefined) say(`${failed.length} of ${ended.length} items failed`);
   if (failed.some(({ result }) => result.error?.code === 'MODULE_OUTPUT'))
     say('name the files to download with --out, or use --no-out');
-  const unsent = words.find((word) => isUnsent(delivery, word));
-  if (unsent !== undefined) say(`${unsent} exists here but was not sent; to send it, use --in`);
   const codes = failed.map(({ result }) => exitCodeOf(result));
+  const advice =
+    codes[0] === NOT_FOUND && !isShell && /[\s=|;]/.test(words[0]!)
+      ? 'the first argument was taken as the name of a program; to run it as a script, add --shell'
+      : missingPathAdvice(delivery, words, failed[0]!);
+  if (advice !== undefined) say(advice);
   return codes.includes(EXEC_FAILED) ? EXEC_FAILED : codes[0]!;
 }
 
@@ -83,10 +89,34 @@ function exitCodeOf({ error, exitCode }: ModuleJson): number {
   return isOwn && exitCode !== null && exitCode > 0 ? exitCode : EXEC_FAILED;
 }
 
-function isUnsent({ io, plan }: Delivery, word: string): boolean {
-  if (path.isAbsolute(word) || /^\.{0,2}$/.test(word)) return false;
-  const local = path.resolve(io.cwd, word);
-  const { files, outputs } = plan.local;
-  const isKnown = (known: string): boolean => `${known}${path.sep}`.startsWith(local + path.sep);
-  return existsSync(local) && !outputs.some(isKnown) && !files.some((file) => isKnown(file.path));
+/** Explains a failure by a local file or directory that the command mentions but did not have. */
+function missingPathAdvice(
+  { io, plan }: Delivery,
+  words: readonly string[],
+  { item }: EndedTask,
+): string | undefined {
+  const { files, folders, outputs, directories } = plan.local;
+  const present = [io.cwd, ...[...files, ...folders].map((entry) => entry.path)];
+  if (item?.file !== undefined) present.push(item.file.path);
+  const isMissing = (text: string, known: readonly string[]): boolean => {
+    const local = path.resolve(io.cwd, text);
+    return existsSync(local) && !known.some((other) => isWithin(local, other));
+  };
+  const paths = mentionedPaths(words).map((text) => (item ? expanded(text, item.argument) : text));
+  const sentOrExpected = [...present, ...outputs];
+  const unsent = paths.find((text) => !path.isAbsolute(text) && isMissing(text, sentOrExpected));
+  if (unsent !== undefined) return `${unsent} exists here but was not sent; to send it, use --in`;
+  const created = [...present, ...directories];
+  const parent = paths
+    .map((text) => path.dirname(text))
+    .find((text) => !path.isAbsolute(text) && isMissing(text, created));
+  return (
+    parent &&
+    `the directory ${parent} exists here but not on the node; create it in the command, or send it with --in`
+  );
+}
+
+function expanded(text: string, argument: string): string {
+  const stem = argument.slice(0, argument.length - path.posix.extname(argument).length);
+  return text.replaceAll(/\{\.?\}/g, (placeholder) => (placeholder === '{}' ? argument : stem));
 }

@@ -58,7 +58,7 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
   const placed = placeable(delivery, changes, problems);
   const staging = path.join(io.cwd, `.skein-${randomBytes(6).toString('hex')}`);
   const saver = new FileSaver(signal);
-  let setAside = 0;
+  const setAside: string[] = [];
   try {
     await ensureDirectory(changes.length === 0 ? io.cwd : staging);
     const files: DownloadFile[] = [];
@@ -79,11 +79,9 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
           problems.push((error as Error).message);
         }
       const own = change.task.item === undefined ? '' : String(change.position + 1);
-      await move(
-        from,
-        path.join(io.cwd, aside, own, path.relative(plan.local.root, change.target)),
-      );
-      setAside++;
+      const parts = path.relative(plan.local.root, change.target).split(path.sep);
+      await move(from, path.join(io.cwd, aside, own, ...parts.map(withoutParent)));
+      setAside.push(path.join(aside, own));
     }
   } catch (error) {
     if (isSkeinError(error) || signal.aborted) throw error;
@@ -96,12 +94,17 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
     line(io.stderr, `skein: ${oneLine(problem)}`);
   if (problems.length > PROBLEMS_SHOWN_MAX)
     line(io.stderr, `skein: … and ${problems.length - PROBLEMS_SHOWN_MAX} more problems`);
-  if (setAside > 0)
-    line(
-      io.stderr,
-      `skein: ${setAside === 1 ? '1 file' : `${setAside} files`} of failed or conflicting commands went to ${aside}/${plan.local.items === undefined ? '' : 'ITEM-NUMBER/'}`,
-    );
+  if (setAside.length > 0) {
+    const count = setAside.length === 1 ? '1 file' : `${setAside.length} files`;
+    const where = new Set(setAside).size === 1 ? `${setAside[0]}/` : `${aside}/, by item number`;
+    line(io.stderr, `skein: ${count} that may be incomplete or misplaced went to ${where}`);
+  }
   return problems.length === 0;
+}
+
+/** Keeps a file that was written above the mirrored directory inside the directory `aside`. */
+function withoutParent(part: string): string {
+  return part === '..' ? 'parent' : part;
 }
 
 /** Lists the files of all tasks, except those that came back as they were sent. */
@@ -146,10 +149,12 @@ function placeable(
   changes: readonly Change[],
   problems: string[],
 ): ReadonlySet<Change> {
-  const { root, files, outputs, items = [] } = plan.local;
+  const { root, files, outputs, directories, items = [] } = plan.local;
   const sent = [...files, ...items.flatMap(({ file }) => file ?? [])];
   const allowed = new Set(
-    outputs.length > 0 ? [root] : [io.cwd, ...sent.map((file) => path.dirname(file.path))],
+    outputs.length > 0
+      ? [root]
+      : [io.cwd, ...directories, ...sent.map((file) => path.dirname(file.path))],
   );
   const placed = new Set<Change>();
   const whole = changes.filter(({ task }) => task.result.phase === 'succeeded');

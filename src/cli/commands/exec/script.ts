@@ -9,6 +9,11 @@ import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.
 import { EXEC_FAILED } from './flags.ts';
 
 export const FILES = 'files';
+/**
+ * The directory that mirrors `LocalFiles.root`. It has spare parents below `FILES`, so that a file
+ * that the command writes to `../results` is noticed instead of lost.
+ */
+export const MIRROR = `${FILES}/_/_/_`;
 export const STDIN = 'stdin';
 export const STDOUT = 'stdout';
 
@@ -28,6 +33,8 @@ export interface Invocation {
   readonly env: ReadonlyMap<string, string>;
   /** The directory in which the command starts. */
   readonly directory: string;
+  /** Further directories to create before the command starts. */
+  readonly directories: readonly string[];
   readonly hasStdin: boolean;
   /** Whether standard output goes to the file `STDOUT` instead of the log. */
   readonly capturesStdout: boolean;
@@ -70,14 +77,14 @@ export SKEIN_ITEM SKEIN_ITEM_STEM; unset EXEC_ITEM EXEC_FILE`;
 
 /** @throws SkeinError OPTION_INVALID if a placeholder is where a shell cannot take a value */
 export function scriptOf(invocation: Invocation, kind: ModuleKind): string {
-  const { env, directory, hasStdin, capturesStdout } = invocation;
+  const { env, directory, directories, hasStdin, capturesStdout } = invocation;
   const exports = Array.from(env, ([name, value]) => `export ${name}=${quoted(value)}; `).join('');
   const input = hasStdin ? ` < "$skein_work/${STDIN}"` : '';
   // `exec` runs the program itself, even if the shell has a builtin of that name.
   const run = `(${exports}exec ${commandLine(invocation, kind !== 'command')})${input}`;
   return [
     'set +e; skein_work=$PWD',
-    `mkdir -p ${quoted(directory)} && cd ${quoted(`./${directory}`)} || exit ${EXEC_FAILED}`,
+    `mkdir -p ${[directory, ...directories].map(quoted).join(' ')} && cd ${quoted(`./${directory}`)} || exit ${EXEC_FAILED}`,
     ...(invocation.isShell ? ['skein_shell=$(command -v bash) || skein_shell=sh'] : []),
     ...(kind === 'command'
       ? []
