@@ -287,7 +287,7 @@ function usesAction(text: string, fields: Fields): PipelineAction | undefined {
   if (node === undefined) return undefined;
   if (text.startsWith('fn:')) return callAction(text.slice(3), 'uses', fields);
   const allowed =
-    './file.ts#function, fn:NAME for a registered function, or ./other.yaml for a reusable pipeline';
+    './file.ts#function, ./file.py#function, fn:NAME for a registered function, or ./other.yaml for a reusable pipeline';
   // This action is a placeholder. `expandReusable` later replaces the module with the reusable
   // pipeline's modules.
   if (isReusablePath(text)) return { type: 'uses', file: text, export: 'default' };
