@@ -110,7 +110,7 @@ export function describePython({ versions, calls, rates, roundTrips }: PythonFig
     `  ${name.padEnd(26)}${range(value).padEnd(28)}${range(ratio)}`;
   return [
     `empty Python functions with four workers each (${versions}); minimum / median / maximum`,
-    `calls per second for ${calls} calls, and relative to Ray`,
+    `calls per second for ${calls} calls (at most 1000 for Dask and \`submit\`), and relative to Ray`,
     ...rates.map(line),
     '  `map` uses its default chunks, 128 in all. Every other row schedules each call separately',
     'milliseconds for one call, and relative to Dask',

@@ -18,7 +18,10 @@ import skein
 
 WORKERS = 4
 ROUND_TRIPS_PER_ROUND = 100
-WARM_UP_ROUNDS = 2
+WARM_UP_ROUNDS = 1
+#: The slowest rows make fewer calls, because they would otherwise take most of the time.
+SLOW_ROWS = ("Dask", "submit")
+SLOW_CALLS_MAX = 1000
 
 Calls = Callable[[int], object]
 
@@ -79,7 +82,8 @@ def measure(
     trips: dict[str, list[float]] = {name: [] for name in singles}
     for _ in range(WARM_UP_ROUNDS + rounds):
         for name, calls in batches.items():
-            rates[name].append(count / seconds(calls, count))
+            made = min(count, SLOW_CALLS_MAX) if name.endswith(SLOW_ROWS) else count
+            rates[name].append(made / seconds(calls, made))
             print(f"{name}: {rates[name][-1]:.0f} calls/s", file=sys.stderr)
         for name, calls in singles.items():
             times = sorted(seconds(calls, 1) for _ in range(ROUND_TRIPS_PER_ROUND))
