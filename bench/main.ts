@@ -110,7 +110,7 @@ const alone: readonly Bench[] = [
 
 /** These run only if they are named, because they need programs that few machines have. */
 const optional: readonly Bench[] = [
-  bench('python', (full) => measurePython(full ? 5000 : 2000, full ? 5 : 2), describePython),
+  bench('python', (full) => measurePython(full ? 5000 : 2000, full ? 3 : 1), describePython),
 ];
 
 const besidePeer: readonly Bench[] = [

@@ -26,7 +26,7 @@ def accuracy(setting: tuple[float, float]) -> float:
     """The images travel with this function, once for the whole sweep."""
     penalty, gamma = setting
     model = SVC(C=penalty, gamma=gamma)
-    return float(cross_val_score(model, images[:900], digits[:900], cv=3).mean())
+    return float(cross_val_score(model, images[:600], digits[:600], cv=3).mean())
 
 
 if __name__ == "__main__":

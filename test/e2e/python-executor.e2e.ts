@@ -23,7 +23,8 @@ const sweep = join(repository, 'examples/sklearn-sweep/sweep.py');
 
 function launch(cluster: Cluster, name: string): Promise<TestNode> {
   return cluster.launch(name, {
-    args: ['--label', `rack=${name}`, '--gpu', 'test'],
+    // Each slot imports scikit-learn, which is most of this test's time. One case needs two slots.
+    args: ['--slots', name === 'n1' ? '2' : '1', '--label', `rack=${name}`, '--gpu', 'test'],
     env: { PATH: `${join(cluster.root, 'bin')}:${programsWithoutTools()}` },
   });
 }

@@ -9,7 +9,12 @@ import { cidOf } from '../../src/protocol/cid.ts';
 import { decodeWork, encodeWork } from '../../src/protocol/work-codec.ts';
 import { AwaitingCopies } from '../../src/runtime/worker/awaiting-copies.ts';
 import type { CopyOutcome, CopyRequest } from '../../src/runtime/blobs/copy-requests.ts';
-import { COMMIT_AGAIN_MS, COPY_REPORT_MS, COPY_WAIT_MS } from '../../src/runtime/blobs/limits.ts';
+import {
+  COMMIT_AGAIN_MS,
+  COPY_REPORT_MS,
+  COPY_WAIT_MS,
+  EMPTY_COPY_TRUSTED_MS,
+} from '../../src/runtime/blobs/limits.ts';
 import { cellName, succeeded } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
@@ -128,4 +133,21 @@ test('the leader hears of copies that take long, once for all of them, and not o
   assert.equal(slow.waits, 0);
   slow.fake.pass(2 * COPY_REPORT_MS);
   assert.equal(slow.waits, 1);
+});
+
+test('a confirmed copy of the empty file list briefly counts for other results without files', () => {
+  const o = { ...item.outcome.files!['o']!, kind: 'tree', size: 0, count: 0 } as const;
+  const empty = { ...item, outcome: { ...item.outcome, files: { o } } };
+  const bench = new Bench(1, () => 'whole');
+  let fence = 0;
+  const requestsFor = (result: ResultItem): number => {
+    const before = bench.asked.length;
+    bench.awaitingCopies.add({ ...result, fence: ++fence }, 2);
+    bench.fake.pass(1);
+    assert.deepEqual([bench.heard().fence, bench.heard().holders], [fence, ['self', 'n0']]);
+    return bench.asked.length - before;
+  };
+  assert.deepEqual([item, empty, empty, item].map(requestsFor), [1, 1, 0, 1]);
+  bench.fake.pass(EMPTY_COPY_TRUSTED_MS);
+  assert.deepEqual([empty, empty].map(requestsFor), [1, 0]);
 });

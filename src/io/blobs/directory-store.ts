@@ -59,6 +59,9 @@ import {
  */
 const HASHED_HERE_BYTES_MAX = 32 * 1024;
 
+/** Repeated uses of one blob within this time are written to disk only once. */
+const TOUCH_AGAIN_MS = 1000;
+
 const DIRECTORIES = [WHOLE, MANIFESTS, PARTS, PINS, NEW];
 
 /** A hashed file that is ready to be moved into the store. */
@@ -106,6 +109,7 @@ export class DirectoryBlobStore implements BlobStore {
     readonly reject: (error: Error) => void;
   }[] = [];
   #placing = false;
+  #lastTouch: { readonly cid: Cid; readonly usedAt: number } | undefined;
   /**
    * Called when an uploaded file or a module's output has been stored. It is not called for blobs
    * fetched from other nodes, which `finish` completes.
@@ -348,6 +352,9 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   touch(cid: Cid, usedAt = Date.now()): void {
+    const last = this.#lastTouch;
+    if (last?.cid === cid && Math.abs(usedAt - last.usedAt) < TOUCH_AGAIN_MS) return;
+    this.#lastTouch = { cid, usedAt };
     // Errors are ignored, because the blob may be removed concurrently.
     setAccessTime(this.fileOf(wholeFile(cid)), new Date(usedAt)).catch(() => undefined);
   }
@@ -355,13 +362,20 @@ export class DirectoryBlobStore implements BlobStore {
   sealed(cid: Cid, done: (seal: SealState) => void): void {
     this.#small.look(cid, (outcome) => {
       if (typeof outcome === 'number') return done(this.#sealOf(cid, { mtimeMs: outcome }));
-      fs.stat(this.fileOf(wholeFile(cid)), (error, stats) => {
-        if (error === null) done(this.#sealOf(cid, stats));
-        // ENOENT means that the file was deleted externally. Any other error will surface when the
-        // file is read.
-        else done(error.code === 'ENOENT' ? 'missing' : 'whole');
-      });
+      // The batch is small, and a round trip to the thread pool would take longer than the lookup.
+      done(this.#sealNow(cid));
     });
+  }
+
+  #sealNow(cid: Cid): SealState {
+    try {
+      const stats = fs.statSync(this.fileOf(wholeFile(cid)));
+      return this.#sealOf(cid, stats);
+    } catch (error) {
+      // ENOENT means that the file was deleted externally. Any other error will surface when the
+      // file is read.
+      return (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'missing' : 'whole';
+    }
   }
 
   #sealOf(cid: Cid, times: Pick<fs.Stats, 'mtimeMs'>): SealState {
@@ -527,8 +541,10 @@ export class DirectoryBlobStore implements BlobStore {
   }
 }
 
-/** Computes SHA-256 on the thread pool. */
+/** Computes SHA-256, on the thread pool unless the input is small. */
 export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
+  if (bytes.byteLength <= HASHED_HERE_BYTES_MAX)
+    return new Uint8Array(hash('sha256', bytes, 'buffer'));
   return new Uint8Array(await webcrypto.subtle.digest('SHA-256', bytes));
 }
 

@@ -124,6 +124,8 @@ export async function moveFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
 ): Promise<Imported[]> {
+  // Without this, a module whose optional outputs are all missing would wait for a directory sync.
+  if (files.length === 0) return [];
   const read: (Imported & HashedFile)[] = [];
   const taken = new Map<Cid, HashedFile>();
   await inParallel([...files.entries()], async ([at, file]) => {

@@ -202,6 +202,11 @@ export const COPY_WAIT_MS = 60_000;
  */
 export const COPY_REPORT_MS = 200;
 /**
+ * How long a node's confirmation that it has the empty file list also counts for later results. It
+ * is shorter than COPY_RESEND_MS, so it is no older than a confirmation in transit can be.
+ */
+export const EMPTY_COPY_TRUSTED_MS = 1000;
+/**
  * If the leader rejects a result because its files have too few copies, and no other node is
  * available or responds, the result is sent again after this delay.
  */

@@ -10,7 +10,12 @@ import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
-import { COMMIT_AGAIN_MS, COPY_REPORT_MS, COPY_WAIT_MS } from '../blobs/limits.ts';
+import {
+  COMMIT_AGAIN_MS,
+  COPY_REPORT_MS,
+  COPY_WAIT_MS,
+  EMPTY_COPY_TRUSTED_MS,
+} from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 interface Waiting {
@@ -46,6 +51,8 @@ export class AwaitingCopies {
   readonly #hooks: AwaitingCopiesHooks;
   readonly #waiting = new Map<Fence, Waiting>();
   #telling = false;
+  /** The latest confirmation of a copy of the empty file list. */
+  #emptyCopy: { readonly node: NodeId; readonly until: number } | undefined;
 
   constructor(context: NodeContext, hooks: AwaitingCopiesHooks) {
     this.#context = context;
@@ -95,6 +102,9 @@ export class AwaitingCopies {
       sent: false,
       giveUp: undefined,
     };
+    const known = this.#emptyCopy;
+    if (known !== undefined && waiting.since < known.until && copies > 1 && hasNoFiles(item))
+      waiting.holders.add(known.node);
     this.#waiting.set(item.fence, waiting);
     this.#step(waiting);
     if (!waiting.sent) this.#tellSoon();
@@ -163,6 +173,8 @@ export class AwaitingCopies {
       urgent: true,
       done: (end) => {
         if (!this.#lives(waiting)) return;
+        if (end === 'whole' && hasNoFiles(waiting.item))
+          this.#emptyCopy = { node, until: this.#context.now() + EMPTY_COPY_TRUSTED_MS };
         if (end === 'whole') waiting.holders.add(node);
         else if (end === 'full') waiting.unable.add(node);
         else waiting.silent.add(node);
@@ -234,6 +246,17 @@ export class AwaitingCopies {
       ...(unable.size > 0 ? { unable: [...unable].slice(0, UNABLE_MAX) } : {}),
     });
   }
+}
+
+/** Whether all outputs are the empty file list, as optional outputs that were not written are. */
+function hasNoFiles({ outcome }: ResultItem): boolean {
+  const refs = Object.values(outcome.files ?? {});
+  return (
+    refs.length > 0 &&
+    refs.every(
+      ({ kind, count, details }) => kind === 'tree' && count === 0 && details === undefined,
+    )
+  );
 }
 
 /**

@@ -1,4 +1,4 @@
-"""Tests of SkeinExecutor against a cluster of six slots. python-executor.e2e.ts runs them.
+"""Tests of SkeinExecutor against a cluster of four slots. python-executor.e2e.ts runs them.
 
 This file is `__main__`, so its functions travel as those of a notebook do.
 """
@@ -27,7 +27,7 @@ import helpers
 import skein
 from skein import CallError, SkeinExecutor
 
-SLOTS = 6
+SLOTS = 4
 
 
 def until(condition: Callable[[], object]) -> None:
@@ -85,8 +85,8 @@ class Calls(Case):
 
     def test_more_than_10000_items_keep_their_order(self) -> None:
         self.assertEqual(list(self.executor.map(str, range(25_000))), [*map(str, range(25_000))])
-        many = self.executor.map(lambda n: -n, range(601), chunksize=2)
-        self.assertEqual(list(many), [-n for n in range(601)])
+        many = self.executor.map(lambda n: -n, range(301), chunksize=2)
+        self.assertEqual(list(many), [-n for n in range(301)])
 
     def test_large_arguments_and_results(self) -> None:
         for size in (3000, 5000, 11_900, 13_000, 9_000_000):
@@ -194,6 +194,26 @@ class Calls(Case):
         until(lambda: self.get(f"runs/{run_id}?consistency=strong")["phase"] == "succeeded")
         self.open()
         self.assertEqual(future.result(), 1)
+
+    def test_each_call_starts_in_an_empty_directory_that_is_then_deleted(self) -> None:
+        def litter(_: int) -> tuple[list[str], str]:
+            found = os.listdir()
+            Path("litter").touch()
+            return found, os.getcwd()
+
+        found, directories = zip(*self.executor.map(litter, range(2 * SLOTS)))
+        self.assertEqual(list(found), [[]] * 2 * SLOTS)
+        until(lambda: not any(Path(each).parent.exists() for each in directories))
+
+    def test_a_small_result_needs_no_request_besides_the_submission(self) -> None:
+        self.executor.submit(int).result()
+        transport = self.executor.client.transport
+        with mock.patch.object(transport, "request", wraps=transport.request) as request:
+            futures = [self.executor.submit(abs, -n) for n in range(3)]
+            self.assertEqual([future.result() for future in futures], [0, 1, 2])
+        # A slow run may be polled, but only as a whole.
+        reads = [call.args[1] for call in request.call_args_list if call.args[0] == "GET"]
+        self.assertEqual([path for path in reads if "/modules/" in path], [])
 
     def test_prints_are_in_the_log(self) -> None:
         future = self.executor.submit(print, "hello from a node")

@@ -155,6 +155,21 @@ test('events: what was, what comes, then the whole run and the end', async (t) =
   );
 });
 
+test('`valuesOf` adds output values only to the events of runs with that name', async (t) => {
+  const { api, listener } = await listen(t);
+  const spec = fakeSpec({ a: [] });
+  api.play((await api.submit(spec)).runId);
+  const phasesWithValues = async (query: string): Promise<string[]> => {
+    const stream = await open(`${listener.url}/api/v1/events?after=0${query}`);
+    await stream.saw(/id: 5\n/);
+    stream.request.destroy();
+    return [...stream.text().matchAll(/"phase":"(\w+)".*"values":\{/g)].map(([, phase]) => phase!);
+  };
+  assert.deepEqual(await phasesWithValues(`&valuesOf=${spec.name}`), ['succeeded']);
+  assert.deepEqual(await phasesWithValues('&valuesOf=other'), []);
+  assert.deepEqual(await phasesWithValues(''), []);
+});
+
 test('a reader that leaves is forgotten; the number of readers is bounded', async (t) => {
   const { api, listener } = await listen(t);
   const stream = await open(`${listener.url}/api/v1/events`);

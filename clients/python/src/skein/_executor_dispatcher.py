@@ -1,8 +1,8 @@
 """Sends the tasks of a SkeinExecutor to the cluster, and completes their futures.
 
 Three threads run while there is work. The sender submits whatever has been queued since its last
-submission as one run. The watcher reads the cluster's events, which are only hints. The collector
-reads the outcomes, and also polls, so a missed event only delays a result.
+submission as one run. The watcher reads the cluster's events, which carry the small outcomes. The
+collector requests the other outcomes, and also polls, so a missed event only delays a result.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Any
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._executor_batch import BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
 from ._executor_pickling import CallError, load_outcome
-from ._executor_runs import BatchRuns
+from ._executor_runs import BatchRuns, inline_outcome
 
 #: Further tasks wait in the client, so that one executor cannot exhaust the cluster's limits.
 _OPEN_RUNS_MAX = 1000
@@ -51,6 +51,8 @@ class Dispatcher:
         self._queue: collections.deque[Task] = collections.deque()
         self._batches: dict[str, Batch] = {}
         self._sent_count = 0
+        #: The outcomes that have arrived in events, with those events.
+        self._arrived: list[tuple[Batch, Any, bytes]] = []
         #: The batches with ended tasks, and those whose events may have been missed.
         self._due: dict[Batch, None] = {}
         self._unsure: dict[Batch, None] = {}
@@ -249,6 +251,9 @@ class Dispatcher:
             pass
         elif event["phase"] in _STARTED_PHASES:
             self._mark_started(batch.tasks[event["module"]])
+        elif outcome := inline_outcome(event):
+            self._arrived.append((batch, event, outcome))
+            self._may_collect.notify()
         elif event["phase"] in _ENDED_PHASES:
             batch.ended.add(event["module"])
             self._due[batch] = None
@@ -260,18 +265,29 @@ class Dispatcher:
         busy_at = polled_at = time.monotonic()
         while not stop.is_set():
             with self._lock:
-                if not (self._due or self._abandoned or any(each.run_id for each in self._unsure)):
+                has_work = self._arrived or self._due or self._abandoned
+                if not (has_work or any(each.run_id for each in self._unsure)):
                     self._may_collect.wait(_POLL_SECONDS)
                 if self._is_busy():
                     busy_at = time.monotonic()
                 elif time.monotonic() - busy_at > _IDLE_SECONDS and not stop.is_set():
                     self._end_threads()
+            self._take_arrived()
             self._cancel_abandoned()
             self._read_unsure()
             self._read_due()
             if time.monotonic() - polled_at >= _POLL_SECONDS:
                 self._poll()
                 polled_at = time.monotonic()
+
+    def _take_arrived(self) -> None:
+        with self._lock:
+            arrived, self._arrived = self._arrived, []
+        for batch, event, outcome in arrived:
+            task = batch.tasks.get(event["module"])
+            if task is not None:
+                self._load(task, batch, event["module"], event["node"], outcome)
+                self._cancel_if_emptied(batch)
 
     def _read_unsure(self) -> None:
         with self._lock:
@@ -336,7 +352,11 @@ class Dispatcher:
         for task, module in found:
             if module["phase"] in _ENDED_PHASES:
                 self._receive(task, batch, module)
-        if batch.is_paused and found and not batch.tasks:
+        if found:
+            self._cancel_if_emptied(batch)
+
+    def _cancel_if_emptied(self, batch: Batch) -> None:
+        if batch.is_paused and not batch.tasks:
             self._runs.control(batch.run_id, "cancel", "a future was cancelled; the others moved")
 
     def _receive(self, task: Task, batch: Batch, module: Any) -> None:
@@ -349,18 +369,22 @@ class Dispatcher:
         except ApiError as refusal:
             return self._complete(task, batch, [], refusal)
         if outcome is not None:
-            try:
-                results, raised = load_outcome(outcome, f"{where}, on {module['node']}")
-            except Exception as reason:
-                results, raised = [], CallError(f"The result of {where} cannot be unpickled")
-                raised.__cause__ = reason
-            self._complete(task, batch, results, raised)
+            self._load(task, batch, module["name"], module["node"], outcome)
         elif error["code"] in ("MODULE_INPUT", "OUTPUT_LOST") or module["phase"] == "succeeded":
             self._repeat(task, batch, f"the arguments or the result of {where} were lost")
         else:
             ending = "failed" if module["phase"] == "failed" else "was cancelled"
             text = f"The call in {where} {ending}: {error['message']}\n{module['tail']}"
             self._complete(task, batch, [], CallError(text.rstrip()))
+
+    def _load(self, task: Task, batch: Batch, module: str, node: str, outcome: bytes) -> None:
+        where = f"module {module} of run {batch.run_id}"
+        try:
+            results, raised = load_outcome(outcome, f"{where}, on {node}")
+        except Exception as reason:
+            results, raised = [], CallError(f"The result of {where} cannot be unpickled")
+            raised.__cause__ = reason
+        self._complete(task, batch, results, raised)
 
     # Transitions of a task
 

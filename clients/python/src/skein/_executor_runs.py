@@ -30,6 +30,14 @@ _SINGLE_READS_MAX = 4
 _DIRECT_DOWNLOAD_BYTES_MAX = 4 * 1024 * 1024
 
 
+def inline_outcome(module: Any) -> bytes:
+    """Returns the pickle in the output values of a module or its event, or b"" if there is none."""
+    values = module.get("values", {})
+    if "outcome0" not in values:
+        return b""
+    return base64.b64decode("".join(values[f"outcome{at}"] for at in range(len(values))))
+
+
 class BatchRuns:
     def __init__(self, transport: Transport, name: str, template: Template) -> None:
         self.transport = transport
@@ -82,7 +90,8 @@ class BatchRuns:
 
         One stream serves all runs, because a node allows only few streams.
         """
-        request = Request("GET", api_path("events"), headers={"Accept": "text/event-stream"})
+        path = api_path("events", valuesOf=self.name)
+        request = Request("GET", path, headers={"Accept": "text/event-stream"})
         while not stop.is_set():
             # If the cluster cannot be reached, the other requests report that.
             with contextlib.suppress(SkeinError), self.transport.open(request) as response:
@@ -108,9 +117,8 @@ class BatchRuns:
 
     def outcome(self, module: Any) -> bytes | None:
         """Returns the pickle that a module of one of this executor's runs has left, if any."""
-        values = module["values"]
-        if "outcome0" in values:
-            return base64.b64decode("".join(values[f"outcome{at}"] for at in range(len(values))))
+        if inline := inline_outcome(module):
+            return inline
         file = module["files"].get("outcome")
         if file is None or file["kind"] == "tree":
             return None

@@ -7,7 +7,9 @@ import type { OutputLog } from '../process/output-log.ts';
 import type { EndHead, JobHead, StagedFile } from '../shared/messages.ts';
 import {
   executionDirectoryPath,
+  makeBareDirectory,
   makeExecutionDirectory,
+  removeBareDirectory,
   removeExecutionDirectory,
   type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
@@ -29,6 +31,7 @@ export class JobFiles {
   #busy = false;
   #ended = false;
   #succeeded = false;
+  #isBare = false;
   /** The path that was claimed from `HookTools.stablePaths`, if any. */
   #stablePath: string | undefined;
 
@@ -88,6 +91,16 @@ export class JobFiles {
       params,
     );
     return this.#folder;
+  }
+
+  /**
+   * Creates the directory of a function. Unlike a command, a function does not communicate through
+   * files, so it gets only a working directory unless a hook prepares more.
+   */
+  makeForFunction(): void {
+    if (this.hasBeforeStart) return void this.make('{}');
+    this.#folder = makeBareDirectory(executionDirectoryPath(this.#tools.folder, this.#id));
+    this.#isBare = true;
   }
 
   /** Returns the hooks' environment variables. Rejects if a hook throws or the execution ends first. */
@@ -183,6 +196,7 @@ export class JobFiles {
 
   #remove(isAbandoned: boolean): void {
     if (this.#succeeded) for (const hook of this.#hooks) hook.recycle?.();
+    if (this.#isBare) return removeBareDirectory(this.#made.path);
     const path =
       this.#stablePath === undefined
         ? this.#folder?.path

@@ -84,6 +84,22 @@ export function makeExecutionDirectory(path: string, params: string): ExecutionD
 }
 
 /**
+ * Creates an execution's directory with nothing but the working directory, for a function without
+ * inputs. Throws file-system errors.
+ */
+export function makeBareDirectory(path: string): ExecutionDirectory {
+  const work = join(path, 'work');
+  mkdirSync(path, { recursive: true, mode: 0o700 });
+  mkdirSync(work);
+  return { path, work, inputs: join(path, 'in'), output: join(path, 'output'), env: {} };
+}
+
+/** Deletes a directory from `makeBareDirectory` in the background. */
+export function removeBareDirectory(path: string): void {
+  leftovers.remove({ path, isAbandoned: false, folders: ['work'] });
+}
+
+/**
  * Deletes an execution's directory. Skein's own files, such as the parameters, are deleted
  * immediately, and the rest in the background. The next supervisor deletes anything that remains.
  * @param isAbandoned Whether no process can refer to the directory any more, so that it may be
@@ -98,12 +114,14 @@ export function removeExecutionDirectory(path: string, isAbandoned = false): voi
       // directory.
     }
   }
-  leftovers.remove({ path, isAbandoned });
+  leftovers.remove({ path, isAbandoned, folders: FOLDERS });
 }
 
 interface Leftover {
   readonly path: string;
   readonly isAbandoned: boolean;
+  /** The subdirectories that it was created with. */
+  readonly folders: readonly string[];
 }
 
 /**
@@ -118,7 +136,7 @@ class Leftovers {
   remove(leftover: Leftover): void {
     // If directories pile up faster than they are deleted, delete synchronously to apply
     // backpressure.
-    if (this.#waiting.length >= WAITING_MAX && removedNow(leftover.path)) return;
+    if (this.#waiting.length >= WAITING_MAX && removedNow(leftover)) return;
     this.#waiting.push(leftover);
     if (this.#lanes < LANES) void this.#work();
   }
@@ -128,7 +146,7 @@ class Leftovers {
     for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
       const { path, isAbandoned } = next;
       // Deleting a non-empty directory may take long, so `removeFilled` is not awaited.
-      await (isAbandoned ? keepUntouched(path) : removeUntouched(path)).catch(() =>
+      await (isAbandoned ? keepUntouched(path) : removeUntouched(next)).catch(() =>
         removeFilled(path),
       );
     }
@@ -156,8 +174,8 @@ async function keepUntouched(path: string): Promise<void> {
 }
 
 /** Deletes a directory that holds only its empty subdirectories. Rejects otherwise. */
-async function removeUntouched(path: string): Promise<void> {
-  for (const name of FOLDERS) await rmdir(join(path, name));
+async function removeUntouched({ path, folders }: Leftover): Promise<void> {
+  for (const name of folders) await rmdir(join(path, name));
   await rmdir(path);
 }
 
@@ -165,9 +183,9 @@ async function removeUntouched(path: string): Promise<void> {
  * Deletes a directory synchronously if it holds only its empty subdirectories. Returns whether it
  * did.
  */
-function removedNow(path: string): boolean {
+function removedNow({ path, folders }: Leftover): boolean {
   try {
-    for (const name of FOLDERS) rmdirSync(join(path, name));
+    for (const name of folders) rmdirSync(join(path, name));
     rmdirSync(path);
     return true;
   } catch {

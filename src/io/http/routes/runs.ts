@@ -317,8 +317,8 @@ function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): v
     },
     ({ query, headers }, reply) => {
       const after = headers['Last-Event-ID'] ?? query.after;
-      if (query.cluster === 'true') streams.followAll(reply, after);
-      else streams.follow(reply, '', after);
+      if (query.cluster === 'true') streams.followAll(reply, after, query.valuesOf);
+      else streams.follow(reply, '', after, 'summary', query.valuesOf);
     },
   );
 }

@@ -514,6 +514,9 @@ export const eventsQuerySchema = z.strictObject({
 });
 export const allEventsQuerySchema = eventsQuerySchema.extend({
   cluster: z.enum(['true', 'false']).optional().meta({ description: 'Include cluster events' }),
+  valuesOf: z.string().optional().meta({
+    description: 'Add `values` to the `succeeded` events of the modules of runs with this name',
+  }),
 });
 export const runEventsQuerySchema = eventsQuerySchema.extend({
   final: z.enum(['run', 'summary']).optional().meta({

@@ -4,7 +4,7 @@
  */
 import type { ClusterEvent, RunEvent } from '../../../runtime/api.ts';
 
-import { presentClusterEvent, presentEvent } from '../views/events.ts';
+import { presentClusterEvent, presentEvent, type RunEventJson } from '../views/events.ts';
 
 export type Events = readonly (RunEvent | ClusterEvent)[];
 
@@ -23,7 +23,7 @@ export class EventTexts {
   take(events: Events): EventText {
     let text = this.#texts.get(events);
     if (text === undefined) {
-      text = { bytes: Buffer.from(events.map(eventText).join('')), readers: 0 };
+      text = { bytes: Buffer.from(events.map((event) => eventText(event)).join('')), readers: 0 };
       this.#texts.set(events, text);
     }
     if (text.readers++ === 0) this.heldBytes += text.bytes.byteLength;
@@ -35,11 +35,11 @@ export class EventTexts {
   }
 }
 
-function eventText(event: Events[number]): string {
+export function eventText(event: Events[number], more: Pick<RunEventJson, 'values'> = {}): string {
   const shown = 'nodeIds' in event ? presentClusterEvent(event) : presentEvent(event);
   return `id: ${event.sequence}
 event: ${event.type}
-data: ${JSON.stringify(shown)}
+data: ${JSON.stringify(Object.assign(shown, more))}
 
 `;
 }

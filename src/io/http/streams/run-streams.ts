@@ -9,6 +9,7 @@ import type { NodeApi } from '../../../runtime/api.ts';
 import { isFinalPhase } from '../../../runtime/node-api.ts';
 import { openEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
+import { textWithValues } from './event-values.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { SSE_BUFFER_BYTES_MAX, SSE_STREAMS_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
 import { presentSummary, lazyRunJson } from '../views/runs.ts';
@@ -45,6 +46,7 @@ export class RunStreams {
    * indefinitely.
    * @param runId The run, or '' for all runs.
    * @param final How much of the run the `final` event contains.
+   * @param valuesOf The name of the runs whose modules' output values are sent with their events.
    * @throws SkeinError LIMIT_EXCEEDED
    */
   follow(
@@ -52,19 +54,20 @@ export class RunStreams {
     runId: string,
     after: number | undefined,
     final: 'run' | 'summary' = 'run',
+    valuesOf?: string,
   ): void {
     this.#refuseMore();
     reply.hijack();
     const { stream, backlog } = this.#open(reply, () => unwatch());
     const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events));
-    this.#begin(stream, backlog, unwatch, runId, final);
+    this.#begin(stream, backlog, unwatch, runId, final, valuesOf);
   }
 
   /**
    * Streams the events of all runs, cluster events and status updates.
    * @throws SkeinError LIMIT_EXCEEDED
    */
-  followAll(reply: FastifyReply, after: number | undefined): void {
+  followAll(reply: FastifyReply, after: number | undefined, valuesOf?: string): void {
     this.#refuseMore();
     reply.hijack();
     const { stream, backlog } = this.#open(reply, () => {
@@ -73,7 +76,7 @@ export class RunStreams {
     });
     const endStanding = this.#standing.follow(stream);
     const unwatch = this.#api.followAll(after, (events) => backlog.add(events));
-    this.#begin(stream, backlog, unwatch, '', 'summary');
+    this.#begin(stream, backlog, unwatch, '', 'summary', valuesOf);
   }
 
   #refuseMore(): void {
@@ -109,9 +112,10 @@ export class RunStreams {
     unwatch: () => void,
     runId: string,
     final: 'run' | 'summary',
+    valuesOf: string | undefined,
   ): void {
     if (backlog.ended) unwatch();
-    this.#tell(stream, backlog, runId, final).then(
+    this.#tell(stream, backlog, runId, final, valuesOf).then(
       () => stream.end(),
       () => stream.end(),
     );
@@ -122,12 +126,17 @@ export class RunStreams {
     backlog: Backlog,
     runId: string,
     final: 'run' | 'summary',
+    valuesOf: string | undefined,
   ): Promise<void> {
     while (!backlog.ended) {
       const next = await backlog.next();
       if (next !== undefined) {
         this.#texts.sent(next.text);
-        await stream.sendText(next.text.bytes);
+        await stream.sendText(
+          valuesOf === undefined
+            ? next.text.bytes
+            : await textWithValues(this.#api, next.events, valuesOf),
+        );
       }
       const mayBeOver = next === undefined || next.isEnd;
       if (runId === '' || !mayBeOver || !(await this.#isFinal(runId))) continue;
@@ -170,6 +179,7 @@ export class RunStreams {
 }
 
 interface Waiting {
+  readonly events: Events;
   readonly text: EventText;
   /** Whether the last event of the batch ends a run. */
   readonly isEnd: boolean;
@@ -196,7 +206,7 @@ class Backlog {
     else {
       const text = this.#texts.take(events);
       const last = events.at(-1)!;
-      this.#waiting.push({ text, isEnd: last.type === 'run' && isFinalPhase(last.phase) });
+      this.#waiting.push({ events, text, isEnd: last.type === 'run' && isFinalPhase(last.phase) });
       this.#bytes += text.bytes.byteLength;
     }
     if (this.#bytes > SSE_BUFFER_BYTES_MAX || this.#texts.heldBytes > SSE_TOTAL_BYTES_MAX)

@@ -30,6 +30,10 @@ export const runEventSchema = z
       description:
         'Number of items that the module has expanded into: NAME[0], NAME[1], …, all ready to run',
     }),
+    values: z
+      .record(z.string(), z.unknown())
+      .exactOptional()
+      .meta({ description: 'With `valuesOf`: the output values of a module that has succeeded' }),
   })
   .meta({ id: 'RunEvent' });
 

@@ -155,7 +155,7 @@ export class CallJob implements Job {
     this.context = context;
     try {
       this.#made = this.#tools.root.ensure();
-      this.#files?.make('{}');
+      this.#files?.makeForFunction();
     } catch (error) {
       return this.lost(codeOfError(error), messageOfError(error), null);
     }
