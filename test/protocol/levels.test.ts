@@ -78,7 +78,9 @@ for (const { commit, level, said } of releases) {
       const [type, ...fields] = decode(bytesOf(text)) as unknown[];
       known.set(type, Math.max(fields.length, known.get(type) ?? 0));
     }
-    for (const message of workMessages) {
+    // These concern only the claims of containers, which an older node neither grants nor holds.
+    const aboutImages = ['pin', 'pinReply'];
+    for (const message of workMessages.filter(({ type }) => !aboutImages.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);
     }
@@ -183,9 +185,19 @@ test('from level 3 on messages of Raft leave out the nodes, which the receiver k
 });
 
 test('fields that a later version appended to a message are skipped', () => {
+  const fieldsOf = (message: (typeof workMessages)[number]) =>
+    decode(encodeWork(message, LEVEL)) as unknown[];
   for (const message of workMessages) {
-    const fields = decode(encodeWork(message, LEVEL)) as unknown[];
-    assert.deepEqual(decodeWork(encode([...fields, 'more', [1]])), message, message.type);
+    const fields = fieldsOf(message);
+    // A later version writes null for the absent optional fields that precede its own.
+    const alike = workMessages.filter(({ type }) => type === message.type);
+    const known = Math.max(...alike.map((each) => fieldsOf(each).length));
+    const absent = Array.from({ length: known - fields.length }, () => null);
+    assert.deepEqual(
+      decodeWork(encode([...fields, ...absent, 'more', [1]])),
+      message,
+      message.type,
+    );
   }
 });
 
