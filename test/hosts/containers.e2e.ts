@@ -10,7 +10,7 @@ const boxes: readonly (readonly [engine: BoxEngine, file: string, pattern?: stri
   ['docker', CONFORMANCE, 'command in a container'],
   ['podman', CONFORMANCE, 'steps in a container'],
   ['docker', 'containers/executor.ts'],
-  ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine'],
+  ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine|GPUs'],
   ['rootless', 'containers/executor.ts', 'owner'],
   ['docker', 'containers/node.ts'],
 ];

@@ -136,6 +136,55 @@ test('an image needs nothing but sh, uses its bash if it has one, and gets SIGTE
   }
 });
 
+test("a failure in a pipe fails the module if the image's sh has pipefail", async (t) => {
+  const { run } = lab(t);
+  const container = TEST_IMAGE;
+  const services = { idle: { container, run: 'sleep 600', ready: 'false | true', timeout: '30s' } };
+  const ended = await Promise.all([
+    run({ container, run: 'false | cat' }),
+    run({ container, steps: [{ run: 'false | cat' }] }),
+    run({ container, shell: 'sh', run: 'false | cat', services }),
+  ]);
+  assert.deepEqual(
+    ended.map(({ exitCode }) => exitCode),
+    [1, 1, 0],
+  );
+});
+
+test('a missing program or interpreter is blamed on the image, even if the node has it', async (t) => {
+  const { run } = lab(t);
+  const [program, interpreter] = await Promise.all([
+    run({ container: TEST_IMAGE, run: 'bash -c true' }),
+    run({ container: TEST_IMAGE, run: `echo '#!/bin/bash' > job; chmod +x job; ./job` }),
+  ]);
+  assert.equal(
+    program.error?.message,
+    `exit code 127: command not found in the image ${TEST_IMAGE}`,
+  );
+  assert.equal(
+    interpreter.error?.message,
+    `exit code 127: ./job needs the interpreter /bin/bash, which cannot be started in the image ${TEST_IMAGE}`,
+  );
+});
+
+test("Docker's warning about an option that it ignores is logged once", async (t) => {
+  const container = { image: TEST_IMAGE, options: '--publish 127.0.0.1:8000:80' };
+  const { tail } = await lab(t).run({ container, steps: [{ run: 'true' }, { run: 'true' }] });
+  assert.match(tail, /^docker: WARNING: Published ports are discarded.*\n$/);
+});
+
+test('a node that cannot pass GPUs into a container says what it lacks', async (t) => {
+  const { compile, executor } = lab(t);
+  const gpus = [
+    { vendor: 'nvidia', id: '63', name: 'A100', memory: 0, uuid: '', path: '' },
+  ] as const;
+  const { error } = await runOn(executor, {
+    ...(await compile({ container: TEST_IMAGE, run: 'true' })),
+    gpus,
+  });
+  assert.match(error?.message ?? '', /; the node needs the NVIDIA Container Toolkit/);
+});
+
 test("exit 125 is told from the engine's failures, and no missing directory is created", async (t) => {
   const { run, shared } = lab(t);
   const absent = join(shared, 'absent');

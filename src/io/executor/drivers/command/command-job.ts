@@ -357,6 +357,7 @@ export class CommandJob implements Job {
       exit: process.exit,
       memory: process.memory,
       head: this.#head,
+      image: this.#head.container?.image,
       files: this.#files,
       printed: () => this.#tailOf(process),
       error: this.#engineFailure(process) ?? process.failedStep?.error,

@@ -37,6 +37,8 @@ export interface EndedCommand {
   readonly error?: { readonly code: ErrorCode; readonly message: string } | undefined;
   readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
   readonly head: JobHead;
+  /** The image of the command's container. */
+  readonly image?: string | undefined;
   readonly files: JobFiles;
   /** Returns the tail of the command's output. */
   readonly printed: () => string;
@@ -130,13 +132,14 @@ function stoppedFromOutside({ tools, startedAt }: Circumstances): boolean {
 }
 
 /** Explains the exit codes that have a special meaning in shells. */
-function exitMessage(code: number, { files, printed }: EndedCommand): string {
+function exitMessage(code: number, { files, printed, image }: EndedCommand): string {
   if (hasBomBeforeShebang(printed()))
     return `exit code ${code}: a script has a byte order mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
-  const why = code === 126 || code === 127 ? whyNotExecuted(printed(), files) : undefined;
+  const why = code === 126 || code === 127 ? whyNotExecuted(printed(), files, image) : undefined;
   if (why !== undefined) return `exit code ${code}: ${why}`;
   if (code === 126) return 'exit code 126: the command was found but cannot be executed';
-  if (code === 127) return 'exit code 127: command not found';
+  if (code === 127)
+    return `exit code 127: command not found${image === undefined ? '' : ` in the image ${image}`}`;
   const name = Object.entries(constants.signals).find(([, number]) => number === code - 128)?.[0];
   return name === undefined
     ? `exit code ${code}`

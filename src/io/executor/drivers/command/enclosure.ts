@@ -10,7 +10,7 @@ import type { Shell } from './shell.ts';
  */
 export interface Enclosure {
   /** The shell and the `PATH` inside, if they are not the node's. They are known after `open`. */
-  readonly inside?: { readonly shell: Shell['name']; readonly path: string } | undefined;
+  readonly inside?: { readonly shell: Shell; readonly path: string } | undefined;
   /** Why the enclosure ended by itself, if it did. It is known after `close`. */
   readonly loss?: SkeinError | undefined;
   /** Prepares the enclosure, once the directory has its files. Rejects with the module's error. */

@@ -8,6 +8,8 @@ import { isAbsolute, resolve } from 'node:path';
 
 /** Matches a shell's `NAME: line 3: FILE: reason` in any locale. dash omits the word "line". */
 const COMPLAINT = /: (?:\S+ )?\d+ ?: (.+?) ?: /;
+/** Matches BusyBox's message, which has no line number for a simple command. */
+const BUSYBOX_COMPLAINT = /^\S*sh: (\S+): (?:not found|Permission denied)$/;
 /** Matches the error of `env` for a `#!` line with a Windows line ending: env: ‘python3\r’: … */
 const ENV_COMPLAINT = /\benv: .*\\r\W/;
 /**
@@ -24,17 +26,20 @@ const windowsLines = 'has Windows line endings (CRLF): save it with Unix line en
  * Returns the reason a program could not be executed, or undefined if no reason is found.
  * @param printed The tail of the command's output.
  * @param script The file that holds the command, if it has a `#!` line.
+ * @param image The image in which the command ran. It shares only the module's files with the node.
  */
 export function whyNotExecuted(
   printed: string,
   { work, script }: { readonly work: string; readonly script: string },
+  image?: string,
 ): string | undefined {
   for (const line of printed.trimEnd().split('\n').slice(-LINES_MAX).toReversed()) {
     if (ENV_COMPLAINT.test(line)) return `a script ${windowsLines}`;
-    const name = COMPLAINT.exec(line)?.[1];
+    const name = (COMPLAINT.exec(line) ?? BUSYBOX_COMPLAINT.exec(line))?.[1];
     if (name === undefined) continue;
     const file = isAbsolute(name) ? name : resolve(work, name);
-    const why = diagnoseFile(file);
+    if (image !== undefined && file !== script && !file.startsWith(`${work}/`)) continue;
+    const why = diagnoseFile(file, image);
     if (why !== undefined) return `${file === script ? 'the command' : name} ${why}`;
   }
   return undefined;
@@ -49,15 +54,18 @@ export function hasBomBeforeShebang(printed: string): boolean {
   return printed.includes(': \ufeff#!');
 }
 
-function diagnoseFile(file: string): string | undefined {
+function diagnoseFile(file: string, image: string | undefined): string | undefined {
   try {
     const stats = statSync(file);
     if (!stats.isFile()) return undefined;
     if ((stats.mode & 0o111) === 0) return 'is not executable: run `chmod +x` on it';
     const program = /^#![ \t]*([^ \t\n]+)/.exec(firstBytes(file))?.[1];
-    if (program === undefined || existsSync(program)) return undefined;
-    return program.endsWith('\r')
-      ? windowsLines
+    if (program === undefined) return undefined;
+    if (program.endsWith('\r')) return windowsLines;
+    if (image !== undefined)
+      return `needs the interpreter ${program}, which cannot be started in the image ${image}`;
+    return existsSync(program)
+      ? undefined
       : `needs the interpreter ${program}, which is not installed on this node`;
   } catch {
     // The module may have deleted the file or made it unreadable.

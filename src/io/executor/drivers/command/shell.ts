@@ -1,7 +1,7 @@
 /**
  * Chooses the shell for `run:` modules. Like `shell: bash` in GitHub Actions, it is bash with `-eo
  * pipefail` and without the user's startup files, so the first failing command, even in a pipe,
- * ends the module. Without bash it is `sh -e`, which has no pipefail.
+ * ends the module. Without bash it is `sh -e`, with pipefail only in an image whose `sh` has it.
  */
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { delimiter, isAbsolute, join, posix, win32 } from 'node:path';
@@ -27,7 +27,7 @@ const scripts = {
   sh: 'REPLY=$1; set --; . "$REPLY"',
 } as const;
 
-const flags = { bash: ['--noprofile', '--norc', '-eo', 'pipefail'], sh: ['-e'] } as const;
+const flags = { bash: ['--noprofile', '--norc'], sh: [] } as const;
 
 /** Longer commands are always read from a file, because Linux limits one argument to 128 KiB. */
 const PLAIN_LENGTH_MAX = 4096;
@@ -48,8 +48,12 @@ const builtins: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
-export function shellAt(name: Shell['name'], path: string): Shell {
-  return { name, path, arguments: flags[name] };
+export function shellAt(name: Shell['name'], path: string, hasPipefail = name === 'bash'): Shell {
+  return {
+    name,
+    path,
+    arguments: [...flags[name], ...(hasPipefail ? ['-eo', 'pipefail'] : ['-e'])],
+  };
 }
 
 /** Returns bash or, failing that, sh. Returns undefined if neither is found. */

@@ -43,9 +43,14 @@ export class Client {
   get errors(): string {
     const lines = this.#errors.text().split('\n');
     return lines
-      .filter((line) => !line.includes(" --help'"))
+      .filter((line) => !line.includes(" --help'") && !line.startsWith('Usage:'))
       .join(' ')
       .trim();
+  }
+
+  /** The warnings that the client has printed. */
+  get warnings(): string[] {
+    return this.#errors.text().match(/^WARNING: .*/gm) ?? [];
   }
 
   write(text: string): void {

@@ -72,13 +72,14 @@ export class Container implements Enclosure {
   #defaults: Readonly<Record<string, string>> = {};
   #closing: Promise<void> | undefined;
   #loss: SkeinError | undefined;
+  #hasWarned = false;
 
   constructor(init: ContainerInit) {
     this.#init = init;
   }
 
   get inside(): Enclosure['inside'] {
-    return { shell: this.#shell.name, path: this.#fact('path') ?? '' };
+    return { shell: this.#shell, path: this.#fact('path') ?? '' };
   }
 
   get loss(): SkeinError | undefined {
@@ -87,7 +88,8 @@ export class Container implements Enclosure {
 
   get #shell(): Shell {
     const bash = this.#fact('bash') ?? '';
-    return bash === '' ? shellAt('sh', this.#fact('sh') || 'sh') : shellAt('bash', bash);
+    if (bash !== '') return shellAt('bash', bash);
+    return shellAt('sh', this.#fact('sh') || 'sh', this.#fact('pipefail') !== undefined);
   }
 
   #fact(name: string): string | undefined {
@@ -126,6 +128,11 @@ export class Container implements Enclosure {
     assert(this.#started !== undefined, 'a container must be opened before a shell starts in it');
     const { engine, client } = this.#started;
     const { mark, isEffectful } = this.#init;
+    // Docker only warns about an option that it ignores, such as a limit that the kernel lacks.
+    if (!this.#hasWarned)
+      for (const warning of client.warnings)
+        init.log.append(Buffer.from(`${engine.name}: ${warning}\n`));
+    this.#hasWarned = true;
     // podman would take two control characters in a value for a request to detach.
     const keys = engine.name === 'podman' ? ['--detach-keys='] : [];
     const args = ['exec', '--interactive', ...keys, containerName(mark), ...WATCHER_COMMAND];

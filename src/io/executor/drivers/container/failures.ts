@@ -34,11 +34,18 @@ export async function startFailure(
     return new SkeinError('NODE_EXHAUSTED', `the disk of the container engine is full: ${said}`);
   if (!(await callEngine(engine, ['image', 'inspect', '--format={{.Id}}', reference])).ok)
     return new SkeinError('MODULE_SPAWN', `the image ${image} was not found on the node`);
-  const hint = /\bsh\b/.test(said) ? '; the image must have `sh` on its PATH' : '';
   return new SkeinError(
     'MODULE_SPAWN',
-    `${engine.name} could not start a container from ${image}: ${said}${hint}`,
+    `${engine.name} could not start a container from ${image}: ${said}${hintFor(said)}`,
   );
+}
+
+function hintFor(said: string): string {
+  if (/CDI devices nvidia/.test(said))
+    return '; the node needs the NVIDIA Container Toolkit and its CDI specification (`nvidia-ctk cdi generate`)';
+  if (/could not select device driver/.test(said))
+    return '; the node needs the NVIDIA Container Toolkit';
+  return /\bsh\b/.test(said) ? '; the image must have `sh` on its PATH' : '';
 }
 
 /**

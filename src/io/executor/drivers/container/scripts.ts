@@ -23,6 +23,7 @@ export function keeperScript(restore?: { readonly owner: string; readonly path: 
     'trap finish EXIT',
     'trap exit TERM INT HUP PIPE',
     '[ "$HOME" != / ] && [ -d "$HOME" ] && [ -w "$HOME" ] && echo home=usable',
+    '(set -o pipefail) 2> /dev/null && echo pipefail=',
     String.raw`printf 'bash=%s\nsh=%s\npath=%s\nready=\n' "$(command -v bash)" "$(command -v sh)" "$PATH"`,
     'while read -r signal group; do',
     '[ "$signal" != end ] || { echo closed=; break; }',

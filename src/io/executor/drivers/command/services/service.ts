@@ -130,7 +130,7 @@ export class Service {
     const output = new Tail();
     // As in an `if`, only the last command of the check decides.
     const lenient =
-      (enclosure?.inside?.shell ?? tools.shell?.name) === 'bash'
+      (enclosure?.inside?.shell ?? tools.shell)?.arguments.includes('pipefail') === true
         ? 'set +e +o pipefail; '
         : 'set +e; ';
     const check = this.#createProcess({
