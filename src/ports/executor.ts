@@ -60,6 +60,8 @@ export interface Execution {
    * @default the names themselves
    */
   readonly images?: Readonly<Record<string, string>>;
+  /** The module's timeout, for messages, if `spec` has only what fetching has left of it. */
+  readonly wholeTimeoutMs?: number;
   /** The output values of each dependency, by module name. */
   readonly needs: Readonly<Record<string, Readonly<Record<string, Json>>>>;
   /**

@@ -70,6 +70,21 @@ else
       assert.deepEqual(await cached(), ['succeeded', '3']);
     });
 
+    await step('a cache hit reports no lost log, and a timeout is quoted as written', async () => {
+      const file = join(project, 'messages.json');
+      const logs = async (module: object): Promise<string> => {
+        writeFileSync(file, JSON.stringify({ modules: { test: { container: 'app', ...module } } }));
+        const argv = ['run', file, '--logs', '--data-dir', node.dataDir];
+        const { stdout, stderr } = await runCli(cluster, argv);
+        return stdout + stderr;
+      };
+      await logs({ cache: true, run: 'echo built' });
+      const hit = await logs({ cache: true, run: 'echo built' });
+      assert.match(hit, /cached: this output is from an earlier run/);
+      assert.doesNotMatch(hit, /discarded/);
+      assert.match(await logs({ timeout: '2s', run: 'sleep 600' }), /its timeout of 2 s/);
+    });
+
     await step('images with different names do not share a dependency cache', async () => {
       const caches = { key: 'packages', paths: ['packages'] };
       const command = 'BUILD=$(cat packages || echo none); echo built > packages';

@@ -249,6 +249,8 @@ export class LogFollower {
    * replaced it.
    */
   #unrecorded(followed: ExecutionLog, { phase, executions }: ModuleLogs): void {
+    // A module with a container learns of a cache hit on its node, so it had no output to lose.
+    if (phase === 'cached' && this.#offset === 0) return this.#finished();
     const at = this.#init.context.now();
     this.#missingSince ??= at;
     const replaced =

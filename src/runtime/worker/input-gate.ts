@@ -249,7 +249,12 @@ export class InputGate {
     if (!told.mayBegin()) return this.#fence(gathering);
     this.#end(gathering);
     const timeoutMs = this.#timeLeft(gathering);
-    const ready = { ...complete, caches: taken.caches, spec: { ...spec, timeoutMs } };
+    const ready = {
+      ...complete,
+      caches: taken.caches,
+      spec: { ...spec, timeoutMs },
+      wholeTimeoutMs: spec.timeoutMs,
+    };
     const done = (outcome: Outcome): void =>
       told.done({
         ...(taken.caches.length === 0 ? outcome : withRemarks(outcome, taken.statusLines())),

@@ -143,10 +143,15 @@ export function treeOf(group: number | undefined, mark: string): TreeQuery {
 }
 
 /** Returns the error message for an execution that Skein stopped with this code. */
-export function stopMessage(code: ErrorCode, timeoutMs: number): string {
+export function stopMessage(
+  code: ErrorCode,
+  { timeoutMs, wholeTimeoutMs = timeoutMs }: Pick<JobHead, 'timeoutMs' | 'wholeTimeoutMs'> = {
+    timeoutMs: 0,
+  },
+): string {
   switch (code) {
     case 'MODULE_TIMEOUT':
-      return `ran longer than its timeout of ${timeoutMs / 1000} s`;
+      return `ran longer than its timeout of ${wholeTimeoutMs / 1000} s`;
     case 'MODULE_CANCELLED':
       return 'cancelled while running';
     case 'MODULE_FENCED':

@@ -146,7 +146,7 @@ class NodeExecutor implements ProcessExecutor {
         `this node is already running the maximum of ${EXECUTIONS_MAX} modules`,
       );
     if (isExclusive(spec) && this.#supervised.fenced)
-      return this.#refuse(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED', 0));
+      return this.#refuse(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED'));
     this.#active.set(fence, active);
     this.#begin(active);
   }

@@ -129,6 +129,7 @@ export class SupervisedExecutions {
       const head: JobHead = {
         ...request.head,
         ...headOf(execution.spec),
+        wholeTimeoutMs: execution.wholeTimeoutMs,
         ...(active.outputs === undefined ? {} : { outputs: active.outputs }),
         ...(execution.keepFailed === true && {
           keepAs: keptName(execution.runId, execution.spec.name, execution.module),
@@ -176,9 +177,9 @@ export class SupervisedExecutions {
     // cancel, so the node fails the execution itself.
     if (active.recording === 'files')
       this.#init.clock.defer(
-        () => this.#told.has(active.id) && this.#fail(active, code, stopMessage(code, 0)),
+        () => this.#told.has(active.id) && this.#fail(active, code, stopMessage(code)),
       );
-    else if (this.#parked.delete(active)) this.#fail(active, code, stopMessage(code, 0));
+    else if (this.#parked.delete(active)) this.#fail(active, code, stopMessage(code));
     // The supervisor has not received this execution yet, so remember the cancellation.
     else if (active.sendingFiles !== undefined)
       active.sendingFiles.stop = mergeCancels(active.sendingFiles.stop, word);
@@ -211,7 +212,7 @@ export class SupervisedExecutions {
     this.#deadline = monotonicMs;
     for (const active of this.#parked) {
       if (passed && isExclusive(active.execution.spec) && this.#parked.delete(active))
-        this.#fail(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED', 0));
+        this.#fail(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED'));
     }
     // The supervisor does not yet have executions whose file lists are still being sent, so it
     // cannot kill them at the deadline. Cancel the exclusive ones here.
@@ -225,7 +226,7 @@ export class SupervisedExecutions {
   stopAll(done: () => void): void {
     this.#link.stop(() => {
       for (const active of [...this.#told.values(), ...this.#parked])
-        this.#fail(active, 'NODE_STOPPING', stopMessage('NODE_STOPPING', 0));
+        this.#fail(active, 'NODE_STOPPING', stopMessage('NODE_STOPPING'));
       this.#parked.clear();
       done();
     });

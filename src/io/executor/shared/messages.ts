@@ -44,6 +44,8 @@ export const CHECKPOINT_VARIABLE = 'SKEIN_CHECKPOINT_DIR';
 export interface JobHead {
   readonly driver: ModuleAction['type'];
   readonly timeoutMs: number;
+  /** See `Execution.wholeTimeoutMs`. */
+  readonly wholeTimeoutMs?: number | undefined;
   /**
    * The module's grace period.
    * @default `InitHead.graceMs`

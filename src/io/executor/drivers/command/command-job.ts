@@ -418,7 +418,7 @@ export class CommandJob implements Job {
   }
 
   #stopped(code: ErrorCode): Verdict {
-    return { code, message: stopMessage(code, this.#head.timeoutMs) };
+    return { code, message: stopMessage(code, this.#head) };
   }
 
   /** Performs a state transition, asserting that the current state is one of `from`. */

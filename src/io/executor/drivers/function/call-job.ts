@@ -217,7 +217,7 @@ export class CallJob implements Job {
   ) {
     this.#become({ name: 'stopping', host, startedAt, code }, 'running');
     if (mode === 'now') return host.kill();
-    host.abort(this.id, code, stopMessage(code, this.head.timeoutMs));
+    host.abort(this.id, code, stopMessage(code, this.head));
     const { graceMs = this.#tools.init.graceMs } = this.head;
     this.#after(graceMs, () => host.kill());
   }
@@ -341,7 +341,7 @@ export class CallJob implements Job {
   }
 
   #stopped(code: ErrorCode): void {
-    this.#fail(code, stopMessage(code, this.head.timeoutMs), null);
+    this.#fail(code, stopMessage(code, this.head), null);
   }
 
   #headOf(code: ErrorCode | '', message: string, exitCode: number | null): EndHead {

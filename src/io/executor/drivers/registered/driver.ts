@@ -141,7 +141,8 @@ class RegisteredCall implements ModuleContext {
 
   stop(code: ErrorCode): void {
     if (this.#done === undefined) return;
-    const message = stopMessage(code, this.#task.execution.spec.timeoutMs);
+    const { spec, wholeTimeoutMs } = this.#task.execution;
+    const message = stopMessage(code, { timeoutMs: spec.timeoutMs, wholeTimeoutMs });
     this.#reason = new SkeinError(code, message);
     const controller = this.#controller;
     this.#end(code, message);
