@@ -187,8 +187,8 @@ class Calls(Case):
         future = self.executor.submit(hold, self.directory, 1)
         until(future.running)
         other = base64.b64encode(pickle.dumps((["other"], None))).decode()
-        modules = {"hold": {"foreach": [0], "run": f'echo outcome0={other} >> "$SKEIN_OUTPUT"'}}
-        self.assertEqual(future.module, "hold[0]")
+        modules = {"hold": {"run": f'echo outcome0={other} >> "$SKEIN_OUTPUT"'}}
+        self.assertEqual(future.module, "hold")
         body = {"pipeline": json.dumps({"name": "python", "modules": modules})}
         run_id = self.executor.client.request("POST", "/api/v1/runs", body)["runId"]
         until(lambda: self.get(f"runs/{run_id}?consistency=strong")["phase"] == "succeeded")

@@ -1,4 +1,8 @@
-"""Turns the tasks of a SkeinExecutor into runs. Each task is one item of a `foreach`."""
+"""Turns the tasks of a SkeinExecutor into runs. Each task is one item of a `foreach`.
+
+A task that is alone in its run is a plain module instead. The cluster can then start it in the
+commit of the submission, which saves one commit in three.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,7 @@ class TaskFuture(concurrent.futures.Future[CallResult]):
 
     def __init__(self) -> None:
         super().__init__()
-        #: The name of the module, such as `train[3]`. It is valid once `run_id` is set.
+        #: The name of the module, such as `train` or `train[3]`. It is valid once `run_id` is set.
         self.module = ""
         #: The ID of the run, or None until the cluster has accepted it.
         self.run_id: str | None = None
@@ -172,7 +176,8 @@ def name_modules(tasks: Sequence[Task]) -> Batch:
         module = items[0].function_name + (f"-{number + 1}" if len(groups) > 1 else "")
         batch.modules[module] = items
         for index, task in enumerate(items):
-            task.batch, task.future.module, task.future.run_id = batch, f"{module}[{index}]", None
+            task.batch, task.future.run_id = batch, None
+            task.future.module = module if len(tasks) == 1 else f"{module}[{index}]"
             batch.tasks[task.future.module] = task
     return batch
 
@@ -185,15 +190,16 @@ def batch_spec(
 ) -> dict[str, Any]:
     """Returns the compiled run. `cids` has the CID of each uploaded payload, by its digest.
 
-    The calls are in the items, because modules with different environment variables would not
-    share a warm process.
+    The calls are in the items or a parameter, because modules with different environment variables
+    would not share a warm process.
     """
 
     def reference(payload: Payload, file: str) -> dict[str, Any]:
         cid, size = cids[payload.digest], len(payload.data)
         return {"kind": "file", "cid": cid, "name": file, "size": size, "count": 1}
 
-    share = _INLINE_OUTCOMES_BYTES_MAX // sum(map(len, modules.values()))
+    count = sum(map(len, modules.values()))
+    share = _INLINE_OUTCOMES_BYTES_MAX // count
     params = {**template.params, "inline": min(_INLINE_OUTCOME_BYTES_MAX, share)}
     outputs = [{"name": "outcome", "pattern": "outcome.pickle", "optional": True}]
     bundles, specs = {}, []
@@ -207,17 +213,19 @@ def batch_spec(
         bundle = cids[tasks[0].bundle.digest]
         bundles[bundle] = reference(tasks[0].bundle, WORKER_FILE)
         action = {"type": "python", "bundle": bundle, "export": "run_calls"}
-        source = {"type": "list", "values": [_item_of(task) for task in tasks]}
-        specs.append(
-            {
-                **template.module,
-                "name": module,
-                "action": {**action, "sourceName": WORKER_FILE},
-                "files": {"inputs": inputs, "outputs": outputs},
-                "foreach": {"source": source, "failFast": False, "parallelMax": 0},
-                "itemNames": [task.title for task in tasks],
-            }
-        )
+        spec = {
+            **template.module,
+            "name": module,
+            "action": {**action, "sourceName": WORKER_FILE},
+            "files": {"inputs": inputs, "outputs": outputs},
+        }
+        if count == 1:
+            params["call"] = _item_of(tasks[0])
+        else:
+            source = {"type": "list", "values": [_item_of(task) for task in tasks]}
+            spec["foreach"] = {"source": source, "failFast": False, "parallelMax": 0}
+            spec["itemNames"] = [task.title for task in tasks]
+        specs.append(spec)
     return {"name": name, "params": params, "env": {}, "modules": specs, "bundles": bundles}
 
 

@@ -56,8 +56,9 @@ def run_calls(ctx: Any) -> dict[str, str]:
 
 
 def _load_payload(ctx: Any, name: str) -> Any:
-    if name in ctx.item:
-        return pickle.loads(base64.b64decode(ctx.item[name]))
+    inline = ctx.params.get("call", ctx.item)
+    if name in inline:
+        return pickle.loads(base64.b64decode(inline[name]))
     with open(ctx.inputs[f"SKEIN_CALL_{name.upper()}"], "rb") as file:
         return pickle.load(file)
 
