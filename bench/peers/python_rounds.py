@@ -19,6 +19,8 @@ import skein
 WORKERS = 4
 ROUND_TRIPS_PER_ROUND = 100
 WARM_UP_ROUNDS = 1
+#: A node needs a few hundred runs until its code is optimised.
+WARM_UP_ROUND_TRIPS = 300
 #: The slowest rows make fewer calls, because they would otherwise take most of the time.
 SLOW_ROWS = ("Dask", "submit")
 SLOW_CALLS_MAX = 1000
@@ -80,13 +82,14 @@ def measure(
     """Returns the calls per second, and the median round trip in milliseconds, of each round."""
     rates: dict[str, list[float]] = {name: [] for name in batches}
     trips: dict[str, list[float]] = {name: [] for name in singles}
-    for _ in range(WARM_UP_ROUNDS + rounds):
+    for number in range(WARM_UP_ROUNDS + rounds):
+        repeats = WARM_UP_ROUND_TRIPS if number < WARM_UP_ROUNDS else ROUND_TRIPS_PER_ROUND
         for name, calls in batches.items():
             made = min(count, SLOW_CALLS_MAX) if name.endswith(SLOW_ROWS) else count
             rates[name].append(made / seconds(calls, made))
             print(f"{name}: {rates[name][-1]:.0f} calls/s", file=sys.stderr)
         for name, calls in singles.items():
-            times = sorted(seconds(calls, 1) for _ in range(ROUND_TRIPS_PER_ROUND))
+            times = sorted(seconds(calls, 1) for _ in range(repeats))
             trips[name].append(1000 * times[len(times) // 2])
             print(f"{name}: {trips[name][-1]:.1f} ms", file=sys.stderr)
     return {
