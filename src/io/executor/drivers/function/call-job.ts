@@ -227,9 +227,9 @@ export class CallJob implements Job {
     if (this.#state.name === 'stopping') return this.#stopped(this.#state.code);
     // The process may report the end more than once. Only the first report counts.
     if (this.#state.name !== 'running') return;
-    const excuse = this.#excuse;
-    if (excuse !== undefined && !isSuccess(head))
-      return this.lost(excuse.code, excuse.message, null);
+    // Looking for an excuse takes several system calls, and a success needs none.
+    const excuse = isSuccess(head) ? undefined : this.#excuse;
+    if (excuse !== undefined) return this.lost(excuse.code, excuse.message, null);
     const told = this.#withStarved(head);
     if (this.#files !== undefined) return this.#leave(this.#files, told, values);
     const tail = this.#finalTail();
