@@ -11,6 +11,7 @@ import { CallJob } from './call-job.ts';
 import { HostPool } from './host-pool.ts';
 import type { Language } from './language.ts';
 import type { BundleHead, CallHead } from './messages.ts';
+import { ResultBatch } from './result-batch.ts';
 import { SentBundles } from './sent-bundles.ts';
 import { itemBase } from '../../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../../core/lib/paths/item-file.ts';
@@ -72,6 +73,11 @@ function createRunner(
 
 function createJobFactory(tools: JobTools, language: Language): JobFactory {
   const pool = new HostPool(tools, language);
+  const results = new ResultBatch();
+  const callTools: JobTools = {
+    ...tools,
+    onEnd: (id, ...end) => results.end(id, () => tools.onEnd(id, ...end)),
+  };
   const onWriteFailed = (error: unknown): void =>
     tools.notify({
       level: 'error',
@@ -81,7 +87,8 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
   return {
     create(id, given, headText) {
       const head = given as CallHead;
-      return new CallJob(id, head, headText, tools, pool, language.variantOf?.(head));
+      results.begin(id);
+      return new CallJob(id, head, headText, callTools, pool, language.variantOf?.(head));
     },
     receive(message, body) {
       const { hash, file, drop } = message as BundleHead;

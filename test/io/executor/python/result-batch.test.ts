@@ -1,0 +1,44 @@
+/** When the supervisor reports the results of function calls. */
+import assert from 'node:assert/strict';
+import test, { type TestContext } from 'node:test';
+import { HOLD_MS, ResultBatch } from '../../../../src/io/executor/drivers/function/result-batch.ts';
+
+function calls(t: TestContext, ...ids: readonly number[]) {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const batch = new ResultBatch(() => Date.now());
+  const reported: number[] = [];
+  for (const id of ids) batch.begin(id);
+  return { batch, reported, end: (id: number) => batch.end(id, () => reported.push(id)) };
+}
+
+test('quick calls are reported together when the last one ends', (t) => {
+  const { reported, end } = calls(t, 1, 2, 3);
+  end(2);
+  end(1);
+  assert.deepEqual([...reported], []);
+  end(3);
+  assert.deepEqual(reported, [2, 1, 3]);
+  t.mock.timers.tick(HOLD_MS);
+  assert.deepEqual(reported, [2, 1, 3]);
+});
+
+test('a result waits no longer than the limit, even if new calls keep arriving', (t) => {
+  const { batch, reported, end } = calls(t, 1, 2);
+  end(1);
+  t.mock.timers.tick(HOLD_MS - 1);
+  batch.begin(3);
+  end(2);
+  t.mock.timers.tick(1);
+  assert.deepEqual(reported, [1, 2]);
+});
+
+test('a quick call does not wait for a slow one, nor a slow call for a quick one', (t) => {
+  const { batch, reported, end } = calls(t, 1, 2);
+  t.mock.timers.tick(HOLD_MS);
+  batch.begin(3);
+  end(3);
+  assert.deepEqual([...reported], [3]);
+  batch.begin(4);
+  end(1);
+  assert.deepEqual(reported, [3, 1]);
+});
