@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import os
 import signal
 import sys
@@ -41,3 +42,22 @@ def install(on_abort: Callable[[], None], on_fork: Callable[[], None]) -> None:
         unblock()
 
     os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=reset)
+
+    # `spawn` forks without those hooks. Where it has no vfork, it returns before the child's
+    # `exec`, so the child needs the default handlers from the start.
+    native = importlib.import_module("_posixsubprocess")
+    fork_exec: Callable[..., int] = native.fork_exec
+
+    def fork_exec_with_defaults(*arguments: object) -> int:
+        is_main = threading.current_thread() is threading.main_thread()
+        ignored = [number for number in stops if is_main and signal.getsignal(number) is ignore]
+        for number in ignored:
+            signal.signal(number, signal.SIG_DFL)
+        try:
+            return fork_exec(*arguments)
+        finally:
+            for number in ignored:
+                signal.signal(number, ignore)
+
+    if sys.platform != "linux" or sys.version_info < (3, 10):
+        vars(native)["fork_exec"] = fork_exec_with_defaults
