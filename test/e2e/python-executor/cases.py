@@ -281,10 +281,20 @@ class Calls(Case):
 
     def test_requirements(self) -> None:
         names = ["OMP_NUM_THREADS", "CUDA_VISIBLE_DEVICES"]
+
+        def variables(directory: Path) -> list[str | None]:
+            hold(directory, 1)
+            return [os.environ.get(name) for name in names]
+
         with SkeinExecutor(cpu=2, memory="64MiB", gpu=1, labels={"rack": "n1"}) as executor:
-            future = executor.submit(lambda: [os.environ.get(name) for name in names])
+            future = executor.submit(variables, self.directory)
+            try:
+                # A finished module shows its reservation only if its memory use was sampled.
+                until(future.running)
+                module = self.get(f"runs/{future.run_id}/modules/{future.module}")
+            finally:
+                self.open()
         self.assertEqual(future.result(), ["2", "0"])
-        module = self.get(f"runs/{future.run_id}/modules/{future.module}")
         self.assertEqual((module["node"], module["memoryAsked"]), ("n1", 64 << 20))
         for wrong in ({"memory": "a lot"}, {"retries": -1}, {"gpu": 0.5}, {"timeout": 0}):
             self.assertRaises(skein.ConfigurationError, SkeinExecutor, **wrong)
