@@ -113,6 +113,7 @@ export function describePython({ versions, calls, rates, roundTrips }: PythonFig
     `calls per second for ${calls} calls (at most 1000 for Dask and \`submit\`), and relative to Ray`,
     ...rates.map(line),
     '  `map` uses its default chunks, 128 in all. Every other row schedules each call separately',
+    '  `cpu: 0.1` is a foreach whose items reserve a tenth of a slot, so that they queue on the node',
     'milliseconds for one call, and relative to Dask',
     ...roundTrips.map(line),
   ].join('\n');

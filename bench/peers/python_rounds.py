@@ -25,6 +25,8 @@ WARM_UP_ROUND_TRIPS = 300
 SLOW_ROWS = ("Dask", "submit")
 SLOW_CALLS_MAX = 1000
 
+SETTLE_SECONDS = 0.5
+
 Calls = Callable[[int], object]
 
 
@@ -32,7 +34,7 @@ def empty(_: int) -> None:
     return None
 
 
-def run_foreach(client: skein.Client, count: int) -> None:
+def run_foreach(client: skein.Client, cpu: float, count: int) -> None:
     """Runs one module for each item, and reads all their results."""
     files = {"steps.py": "def empty(ctx):\n    return None\n"}
     bundle = json.dumps({"entry": "steps.py", "files": files})
@@ -43,7 +45,7 @@ def run_foreach(client: skein.Client, count: int) -> None:
         "needs": [],
         "action": {"type": "python", "bundle": digest, "export": "empty", "sourceName": "steps.py"},
         "env": {},
-        "requires": {"cpu": 1, "memory": 0, "labels": [], "tools": {}, "os": [], "arch": []},
+        "requires": {"cpu": cpu, "memory": 0, "labels": [], "tools": {}, "os": [], "arch": []},
         "timeoutMs": 1_800_000,
         "retry": {"attempts": 1, "backoffMs": 5000, "factor": 2, "jitter": True, "capMs": 300_000},
         "effectful": False,
@@ -85,6 +87,8 @@ def measure(
     for number in range(WARM_UP_ROUNDS + rounds):
         repeats = WARM_UP_ROUND_TRIPS if number < WARM_UP_ROUNDS else ROUND_TRIPS_PER_ROUND
         for name, calls in batches.items():
+            # Let the previous system release its results first.
+            time.sleep(SETTLE_SECONDS)
             made = min(count, SLOW_CALLS_MAX) if name.endswith(SLOW_ROWS) else count
             rates[name].append(made / seconds(calls, made))
             print(f"{name}: {rates[name][-1]:.0f} calls/s", file=sys.stderr)
@@ -119,7 +123,8 @@ def main(count: int, rounds: int, urls: list[str]) -> None:
             executor = skein.SkeinExecutor(client)
             nodes = client.request("GET", "/api/v1/status")["nodes"]
             name = "Skein, 1 node" if nodes == 1 else f"Skein, {nodes} nodes"
-            batches[f"{name}, foreach"] = partial(run_foreach, client)
+            batches[f"{name}, foreach"] = partial(run_foreach, client, 1)
+            batches[f"{name}, cpu: 0.1"] = partial(run_foreach, client, 0.1)
             batches[f"{name}, map"] = partial(map_all, executor)
             batches[f"{name}, submit"] = singles[name] = partial(submit_all, executor)
         versions = f"Ray {ray.__version__}, Dask {distributed.__version__}"
