@@ -418,6 +418,8 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly services?: Readonly<Record<string, ServiceDefinition>>;
   /** The image in which `run` or all `steps` run, with Docker or podman. */
   readonly container?: ContainerDefinition;
+  /** What must be edited first. The module and all modules behind it fail instead of running. */
+  readonly todo?: string | readonly string[];
   /** Whether `run` or `steps` get a throwaway home directory and a read-only system. */
   readonly sandbox?: boolean;
   /**
@@ -653,6 +655,8 @@ export interface PipelineDefinition<
   readonly concurrency?: string | ConcurrencyDefinition;
   /** The receivers of notifications about the runs of this pipeline. */
   readonly notify?: NotifyDefinition | readonly NotifyDefinition[];
+  /** What must be edited first. Every module fails instead of running. */
+  readonly todo?: string | readonly string[];
   /**
    * What starts the pipeline after `skein trigger add` has registered it. `skein run` ignores it.
    * @default only `skein trigger run` starts it

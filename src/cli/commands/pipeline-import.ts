@@ -3,7 +3,7 @@
  * workflow, into a pipeline file.
  */
 import { readFile, stat, writeFile } from 'node:fs/promises';
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -19,6 +19,7 @@ interface ImportFlags {
   readonly burn?: boolean;
   readonly out?: string;
   readonly force?: boolean;
+  readonly strict?: boolean;
 }
 
 export function addImport(pipeline: DocumentedCommand, context: CommandContext): void {
@@ -27,7 +28,7 @@ export function addImport(pipeline: DocumentedCommand, context: CommandContext):
     .document({
       summary: 'Convert a GitHub Actions, GitLab CI or Argo workflow',
       details: [
-        'The format is detected automatically. Recorded workflows in WfFormat are also accepted; their modules sleep for the recorded run times. Anything that cannot be converted is listed on stderr with its line number.',
+        'The format is detected automatically. Recorded workflows in WfFormat are also accepted; their modules sleep for the recorded run times. Anything that is not translated exactly is listed on stderr with its line number. If it could change what runs, its module gets a `todo` and fails until you edit it.',
       ],
       arguments: { file: 'A workflow file, or `-` for standard input' },
       examples: [
@@ -49,6 +50,7 @@ export function addImport(pipeline: DocumentedCommand, context: CommandContext):
     .option('--burn', 'Make the modules of a recorded workflow use the CPU instead of sleeping')
     .option('--out <file>', 'Write to this file instead of standard output (`-`)')
     .option('--force', 'Overwrite the output file if it exists')
+    .option('--strict', 'Exit with 1 if anything needs your attention')
     .action(
       action(context, (file: string, flags: ImportFlags) => importFile(context.io, file, flags)),
     );
@@ -57,7 +59,7 @@ export function addImport(pipeline: DocumentedCommand, context: CommandContext):
 async function importFile(
   io: CliIo,
   file: string,
-  { scale, burn, out: given, force = false }: ImportFlags,
+  { scale, burn, out: given, force = false, strict = false }: ImportFlags,
 ): Promise<ExitCode> {
   const out = given === '-' ? undefined : given;
   const [{ importWorkflow }, { isRecorded }] = await Promise.all([
@@ -77,7 +79,7 @@ async function importFile(
           hint: `Omit these options: ${shown} is not in WfFormat.`,
         },
       );
-    return importWritten(io, { text, shown, file, out, force });
+    return importWritten(io, { text, shown, file, out, force, strict });
   }
   const { yaml, workflow, notes } = importWorkflow(text, {
     file: shown,
@@ -101,82 +103,84 @@ interface Written {
   readonly file: string;
   readonly out: string | undefined;
   readonly force: boolean;
+  readonly strict: boolean;
 }
 
-/**
- * Converts a GitHub Actions, GitLab CI or Argo workflow, and lists everything that could not be
- * converted.
- */
+/** Converts a GitHub Actions, GitLab CI or Argo workflow, and prints the report. */
 async function importWritten(
   io: CliIo,
-  { text, shown, file, out, force }: Written,
+  { text, shown, file, out, force, strict }: Written,
 ): Promise<ExitCode> {
-  const { importPipeline } = await import('../../pipeline/import/import-definition.ts');
-  const [first, ...parts] = importPipeline(
-    text,
-    shown,
-    file === '-' ? () => undefined : besideOf(resolve(io.cwd, file)),
-  );
+  const [{ importPipeline }, { projectNameOf }, { reportOf }] = await Promise.all([
+    import('../../pipeline/import/import-definition.ts'),
+    import('../../pipeline/import/project-name.ts'),
+    import('../../pipeline/import/report.ts'),
+  ]);
+  const workflow = file === '-' ? undefined : resolve(io.cwd, file);
+  const project = await projectNameOf(workflow === undefined ? io.cwd : rootOf(workflow));
+  const readBeside = workflow === undefined ? () => undefined : besideOf(workflow);
+  const files = importPipeline(text, shown, readBeside, project);
+  const [first, ...parts] = files;
   if (first === undefined) return exitCodes.ok;
+  const targetOf = ({ name }: ImportedFile): string | undefined =>
+    out === undefined || name === '' ? out : join(dirname(out), name);
   if (out === undefined) io.stdout.writeEncoded(first.yaml);
-  else {
-    for (const { name, yaml } of parts) {
-      const beside = join(dirname(out), name);
-      await writeOut(resolve(io.cwd, beside), beside, yaml, force);
-    }
-    await writeOut(resolve(io.cwd, out), out, first.yaml, force);
+  else await writeAll(io, new Map(files.map((each) => [each, targetOf(each)!])), force);
+  for (const each of files) {
+    const count = each.modules === 1 ? '1 module' : `${each.modules} modules`;
+    const into = out === undefined ? '' : ` into ${targetOf(each)}`;
+    line(io.stderr, `Imported ${count} from ${each.file} (${each.format})${into}`);
   }
-  for (const { modules, format, file: from, notes, name } of [first, ...parts]) {
-    const to = name === '' ? out : out === undefined ? undefined : join(dirname(out), name);
-    line(
-      io.stderr,
-      `Imported ${modules === 1 ? '1 module' : `${modules} modules`} from ${from} (${format})${to === undefined ? '' : ` into ${to}`}`,
-    );
-    for (const note of together(notes)) line(io.stderr, `${note.file || from}:${note.text}`);
-  }
-  if (out === undefined && parts.length > 0)
-    line(
-      io.stderr,
-      `The pipeline uses ${parts.map(({ name }) => name).join(', ')}; pass --out FILE to write those files next to it`,
-    );
-  else await printProblems(io, first, out);
-  return exitCodes.ok;
+  for (const each of reportOf(files)) line(io.stderr, each);
+  const problem =
+    out === undefined && parts.length > 0
+      ? `The pipeline uses ${parts.map(({ name }) => name).join(', ')}; pass --out FILE to write those files next to it`
+      : await problemOf(first, resolve(io.cwd, out ?? 'pipeline.yaml'));
+  if (problem !== undefined) line(io.stderr, `\n${problem}`);
+  const needsAttention =
+    problem !== undefined ||
+    files.some(({ notes }) => notes.some(({ level }) => level === 'attention'));
+  return strict && needsAttention ? exitCodes.runFailed : exitCodes.ok;
 }
 
-/** Merges identical notes within a file into one that lists all their line numbers. */
-function together(
-  notes: ImportedFile['notes'],
-): { readonly file: string; readonly text: string }[] {
-  const lines = new Map<string, { file: string; text: string; all: Set<number> }>();
-  for (const { file, line: at, what, instead } of notes) {
-    const text = `${what}: ${instead}`;
-    const key = `${file}\n${text}`;
-    const known = lines.get(key) ?? { file, text, all: new Set() };
-    lines.set(key, known);
-    known.all.add(at);
-  }
-  return Array.from(lines.values(), ({ file, text, all }) => ({
-    file,
-    text: `${[...all].join(', ')} ${text}`,
-  }));
-}
-
-/**
- * Validates the imported pipeline and prints its problems, so that the user sees them before the
- * first run.
- */
-async function printProblems(
+/** Writes the pipelines, unless one would replace another, or an existing file without `force`. */
+async function writeAll(
   io: CliIo,
-  { yaml }: ImportedFile,
-  out: string | undefined,
+  targets: ReadonlyMap<ImportedFile, string>,
+  force: boolean,
 ): Promise<void> {
+  const paths = new Map<string, string>();
+  for (const [{ file }, target] of targets) {
+    const path = resolve(io.cwd, target);
+    if (paths.has(path))
+      throw new SkeinError(
+        'OPTION_INVALID',
+        `${paths.get(path)} and ${file} would both be written to ${target}`,
+        { hint: 'Choose another name for --out, or rename one of the workflows.' },
+      );
+    if (!force && existsSync(path)) throw fileExists(target);
+    paths.set(path, file);
+  }
+  for (const [{ yaml }, target] of targets)
+    await writeOut(resolve(io.cwd, target), target, yaml, force);
+}
+
+/** Validates the imported pipeline, so that the user sees its problems before the first run. */
+async function problemOf({ yaml }: ImportedFile, file: string): Promise<string | undefined> {
   const { loadPipeline } = await import('../../pipeline/load.ts');
   try {
-    await loadPipeline({ text: yaml, file: resolve(io.cwd, out ?? 'pipeline.yaml') });
+    await loadPipeline({ text: yaml, file });
+    return undefined;
   } catch (error) {
     if (!isSkeinError(error)) throw error;
-    line(io.stderr, `The imported pipeline needs manual fixes:\n${error.message}`);
+    return `The imported pipeline needs manual fixes:\n${error.message}`;
   }
+}
+
+/** Returns the root of the repository that a workflow belongs to. */
+function rootOf(workflow: string): string {
+  const folder = dirname(workflow);
+  return folder.endsWith(sep + join('.github', 'workflows')) ? resolve(folder, '../..') : folder;
 }
 
 /**
@@ -185,14 +189,15 @@ async function printProblems(
  */
 function besideOf(workflow: string): (file: string) => string | undefined {
   const folder = dirname(workflow);
-  const workflows = join('.github', 'workflows');
-  const root = folder.endsWith(sep + workflows) ? folder.slice(0, -workflows.length) : folder;
+  const root = rootOf(workflow);
   return (file) => {
     const path = resolve(root, file.replace(/^\/+/, ''));
     const isInside = !relative(root, path).startsWith('..');
-    // If the file is not at its path in the repository, look for it next to the workflow file, in
-    // case both were copied to one directory.
-    return (isInside ? readWhole(path) : undefined) ?? readWhole(join(folder, basename(file)));
+    const found = isInside ? readWhole(path) : undefined;
+    // A reusable workflow may have been copied to one directory with its caller. For any other
+    // file, one of the same name could be a different one.
+    const isWorkflow = /^(?:\.\/)?\.github\/workflows\/[^/]+$/.test(file);
+    return found ?? (isWorkflow ? readWhole(join(folder, basename(file))) : undefined);
   };
 }
 
@@ -222,12 +227,15 @@ async function writeOut(path: string, out: string, yaml: string, force: boolean)
     await writeFile(path, yaml, { flag: force ? 'w' : 'wx' });
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'EEXIST')
-      throw new SkeinError('OPTION_INVALID', `--out ${out}: the file exists`, {
-        hint: 'Choose another file, or overwrite it with --force.',
-      });
+    if (code === 'EEXIST') throw fileExists(out);
     throw new SkeinError('OPTION_INVALID', `--out ${out} cannot be written: ${message}`);
   }
+}
+
+function fileExists(out: string): SkeinError {
+  return new SkeinError('OPTION_INVALID', `--out ${out}: the file exists`, {
+    hint: 'Choose another file, or overwrite it with --force.',
+  });
 }
 
 function positive(value: string): number {

@@ -86,6 +86,7 @@ export function checkPipeline(
     source: draft.pipeline.source,
     env: draft.env,
     envFiles,
+    todo: draft.todo,
     run: draft.run,
     parts: reusable,
   };

@@ -38,6 +38,7 @@ import { cacheHintsOf } from './cache-hints.ts';
 import { withOnlyItems } from './only-items.ts';
 import { onlyModules, selectedItems } from './only.ts';
 import type { AttachedFiles } from './origin.ts';
+import { withTodos } from './todo.ts';
 import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
@@ -185,13 +186,20 @@ async function compileWith(
     params: { ...params, ...sources },
     env: withWrittenNumbers(expanded.env, context.numbers),
     modules: new WorkLimit().run(expanded.origin.file, () =>
-      withItemFiles(
-        expanded.modules.map((module) => {
-          const cacheHints = hints.get(module.name);
-          const compiled = { ...compileModule(module, context), ...(cacheHints && { cacheHints }) };
-          return withOnlyItems(compiled, module, items.get(module.name), standIns);
-        }),
-        paths,
+      withTodos(
+        withItemFiles(
+          expanded.modules.map((module) => {
+            const cacheHints = hints.get(module.name);
+            const compiled = {
+              ...compileModule(module, context),
+              ...(cacheHints && { cacheHints }),
+            };
+            return withOnlyItems(compiled, module, items.get(module.name), standIns);
+          }),
+          paths,
+        ),
+        expanded.modules,
+        onDoubt,
       )
         .map(secretsLister(expanded.env))
         .map((module) => withoutExecution(withBuiltinTools(module, uvBundles))),

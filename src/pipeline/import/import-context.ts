@@ -12,6 +12,8 @@ export type ImportReusable = (
 
 export interface ImportContext {
   readonly notes: Notes;
+  /** A short name that keeps this project's cache keys and concurrency groups apart from others. */
+  readonly project: string;
   /**
    * Reads other files of the repository whose content is inlined, such as includes and local
    * actions.

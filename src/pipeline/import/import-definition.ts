@@ -7,12 +7,12 @@ import type { InputNode } from '../text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
 import { WorkLimit } from '../work-limit.ts';
 import { isArgo, readArgo } from './argo/argo.ts';
-import type { Draft } from './draft.ts';
+import { Draft } from './draft.ts';
 import { isGithubWorkflow, readGithubWorkflow } from './github/workflow.ts';
 import { isGitlab, readGitlab } from './gitlab/gitlab.ts';
 import { withInputs } from './gitlab/inputs.ts';
 import { entriesOf, has } from './yaml-access.ts';
-import { Notes, oneLine, type ImportNote } from './notes.ts';
+import { Notes, oneLine, reasonOf, type ImportNote } from './notes.ts';
 import type { ImportContext, ImportReusable } from './import-context.ts';
 import { Sources, type ReadRepositoryFile } from './sources.ts';
 
@@ -62,6 +62,7 @@ export function importPipeline(
   text: string,
   file: string,
   readBeside: ReadRepositoryFile,
+  project = 'project',
 ): ImportedFile[] {
   const found = new Map<string, ImportedFile | undefined>();
   const readPart: ImportReusable = (beside) => {
@@ -72,12 +73,30 @@ export function importPipeline(
       // Register the file first, so that a workflow that uses itself does not recurse forever.
       // Pipeline validation reports the cycle later.
       found.set(beside, undefined);
-      found.set(beside, { ...importOne(content, beside, readBeside, readPart), name });
+      found.set(beside, { ...importOne(content, beside, readBeside, readPart, project), name });
     }
     return { name, hasSource: found.get(beside)?.yaml.includes('\nsource: ') === true };
   };
-  const first = new WorkLimit().run(file, () => importOne(text, file, readBeside, readPart));
+  const first = new WorkLimit().run(file, () =>
+    importOne(text, file, readBeside, readPart, project),
+  );
   return [first, ...[...found.values()].filter((part) => part !== undefined)];
+}
+
+/** Makes sure that whatever needs attention stops something: if no module, then the pipeline. */
+function addRemainingTodos(draft: Draft, notes: Notes): void {
+  const todoOf = (value: unknown): string[] => [value ?? []].flat() as string[];
+  const modules = draft.get('modules');
+  const written = new Set(
+    (modules instanceof Draft ? modules.values : []).flatMap((module) =>
+      module instanceof Draft ? todoOf(module.get('todo')) : [],
+    ),
+  );
+  const remaining = notes
+    .all()
+    .flatMap((note) => (note.level === 'attention' ? [reasonOf(note)] : []))
+    .filter((reason) => !written.has(reason));
+  draft.prepend('todo', [...new Set([...todoOf(draft.take('todo')), ...remaining])]);
 }
 
 function importOne(
@@ -85,6 +104,7 @@ function importOne(
   file: string,
   readBeside: ReadRepositoryFile,
   readPart: ImportReusable,
+  project: string,
 ): ImportedFile {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
     throw new SkeinError(
@@ -106,7 +126,8 @@ function importOne(
   }
   const format = formats.find(({ is }) => is(root))!;
   const notes = new Notes(sources);
-  const draft = format.read(root, { notes, sources, importReusable: readPart });
+  const draft = format.read(root, { notes, project, sources, importReusable: readPart });
+  addRemainingTodos(draft, notes);
   const modules = draft.count('modules');
   if (modules === 0)
     throw new SkeinError(
@@ -121,7 +142,7 @@ function importOne(
   for (const other of roots)
     // A GitLab `spec` header only declares inputs, whose defaults have already been substituted.
     if (other !== root && !has(other, 'spec'))
-      notes.add(
+      notes.info(
         other,
         'this YAML document was not imported',
         'move it to its own file and import that',

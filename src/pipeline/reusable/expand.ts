@@ -246,6 +246,7 @@ class Assembly {
           ...upstreamModulesOf(name, inner, pipeline.modules),
         }),
         writtenCondition: writtenOf([user, inner]),
+        ...(user.todo && { todo: [...user.todo, ...(inner.todo ?? [])] }),
         name: `${name}/${inner.name}`,
         action: this.#actionOf(rewritten, part),
         files: { ...rewritten.files, inputs },

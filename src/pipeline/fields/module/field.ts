@@ -107,6 +107,7 @@ export interface EnclosingPipeline {
   readonly source: readonly string[];
   readonly env: WrittenValues;
   readonly envFiles: EnvFiles;
+  readonly todo?: readonly string[];
   /** The pipeline's `defaults` for commands. */
   readonly run: RunSettings;
   /** The reusable pipelines, by their path as written in `uses`. */

@@ -24,6 +24,7 @@ import { requiresField } from './requires.ts';
 import { retryField } from './retry.ts';
 import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
+import { todoField } from './todo.ts';
 import { waitField } from './action/wait.ts';
 
 export const moduleFields = [
@@ -56,6 +57,7 @@ export const moduleFields = [
   declaredField,
   deferredField,
   waitField,
+  todoField,
 ] as const;
 
 export const moduleKeys = keysOf(moduleFields);

@@ -15,9 +15,11 @@ import { paramsField } from './params.ts';
 import { runPolicyField } from './policy.ts';
 import { schemaField } from './schema.ts';
 import { pipelineSourceField } from './source.ts';
+import { pipelineTodoField } from './todo.ts';
 
 export const pipelineFields = [
   pipelineNameField,
+  pipelineTodoField,
   paramsField,
   pipelineEnvField,
   defaultsField,

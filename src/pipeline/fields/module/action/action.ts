@@ -202,7 +202,7 @@ const exportPattern = /^[A-Za-z_$][A-Za-z0-9_$]*$/;
 const pythonNamePattern = /^[\p{XID_Start}_]\p{XID_Continue}{0,127}$/u;
 
 const NO_ACTION: PipelineAction = { type: 'run', command: 'true' };
-/** The placeholder action of a module with `wait`, which is never assigned to a node. */
+/** The placeholder action of a module with `wait`, or with only a `todo`. It never runs. */
 const NEVER_RUN: PipelineAction = { type: 'run', command: 'false' };
 
 function checkAction(
@@ -215,6 +215,8 @@ function checkAction(
   const given = ['run', 'steps', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
   const [key, second] = given;
   if (fields.get('wait') !== undefined) return { action: NEVER_RUN, actionSpan: keySpan };
+  if (key === undefined && fields.get('todo') !== undefined)
+    return { action: NEVER_RUN, actionSpan: keySpan };
   if (key === undefined) {
     problems.add(keySpan, `${where} has nothing to run`, {
       allowed: '`run`, `steps`, `uses` or `call`',

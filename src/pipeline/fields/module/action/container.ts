@@ -34,7 +34,8 @@ export const containerField = defineField({
   read(fields, problems): Containment {
     const container = readContainer(fields, true, problems);
     if (container === undefined) return {};
-    if ((fields.get('run') ?? fields.get('steps')) !== undefined) return { container };
+    if ((fields.get('run') ?? fields.get('steps') ?? fields.get('todo')) !== undefined)
+      return { container };
     problems.add(
       fields.keySpan('container'),
       `${fields.label('container')} can only be used with \`run\` or \`steps\``,

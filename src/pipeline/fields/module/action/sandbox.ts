@@ -24,7 +24,7 @@ export const sandboxField = defineField({
     };
     if (fields.get('container') !== undefined)
       return refuse('cannot be used with `container`', 'a container is already disposable');
-    if ((fields.get('run') ?? fields.get('steps')) === undefined)
+    if ((fields.get('run') ?? fields.get('steps') ?? fields.get('todo')) === undefined)
       return refuse(
         'can only be used with `run` or `steps`',
         'start the code with `run`. In a reusable pipeline, set `sandbox` on the modules',

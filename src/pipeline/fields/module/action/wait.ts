@@ -36,6 +36,7 @@ const APPROVAL: Wait = { kind: 'approval', event: '', durationMs: 0, message: ''
 const companions: readonly string[] = [
   'name',
   'description',
+  'todo',
   'needs',
   'dependsOn',
   'after',
