@@ -68,6 +68,7 @@ const keys: readonly string[] = [
   'fail-fast',
   'max-parallel',
   'description',
+  'todo',
 ];
 
 /**
