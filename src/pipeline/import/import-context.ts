@@ -1,14 +1,26 @@
 /** The context that is passed to the importer of each workflow format. */
+import type { Draft } from './draft.ts';
 import type { Notes } from './notes.ts';
 import type { Sources } from './sources.ts';
 
+/** The expressions that a caller passes for the secrets of a workflow, by name in upper case. */
+export type PassedSecrets = Readonly<Record<string, string>> | 'inherit';
+
+export interface ImportedReusable {
+  readonly name: string;
+  readonly hasSource: boolean;
+  /** The pipeline, or undefined if it is still being imported because it uses itself. */
+  readonly draft: Draft | undefined;
+}
+
 /**
- * Imports another workflow of the same repository as a reusable pipeline. Returns undefined if the
- * file does not exist.
+ * Imports another workflow of the same repository as a reusable pipeline, once for each set of
+ * secrets. Returns undefined if the file does not exist.
  */
 export type ImportReusable = (
   file: string,
-) => { readonly name: string; readonly hasSource: boolean } | undefined;
+  secrets?: PassedSecrets,
+) => ImportedReusable | undefined;
 
 export interface ImportContext {
   readonly notes: Notes;
@@ -20,4 +32,6 @@ export interface ImportContext {
    */
   readonly sources: Sources;
   readonly importReusable: ImportReusable;
+  /** Set if this file is imported because another workflow calls it. */
+  readonly passedSecrets?: PassedSecrets | undefined;
 }

@@ -5,12 +5,13 @@
 import { SkeinError } from '../../errors.ts';
 import type { InputNode } from '../text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
-import { WorkLimit } from '../work-limit.ts';
+import { chargePipeline, WorkLimit } from '../work-limit.ts';
 import { isArgo, readArgo } from './argo/argo.ts';
 import { Draft } from './draft.ts';
 import { isGithubWorkflow, readGithubWorkflow } from './github/workflow.ts';
 import { isGitlab, readGitlab } from './gitlab/gitlab.ts';
 import { withInputs } from './gitlab/inputs.ts';
+import { STEPS_PER_INCLUDE } from './limits.ts';
 import { entriesOf, has } from './yaml-access.ts';
 import { Notes, oneLine, reasonOf, type ImportNote } from './notes.ts';
 import type { ImportContext, ImportReusable } from './import-context.ts';
@@ -64,23 +65,38 @@ export function importPipeline(
   readBeside: ReadRepositoryFile,
   project = 'project',
 ): ImportedFile[] {
-  const found = new Map<string, ImportedFile | undefined>();
-  const readPart: ImportReusable = (beside) => {
-    const name = beside.replace(/^.*\//, '').replace(/\.ya?ml$/, '.yaml');
-    if (!found.has(beside)) {
+  const found = new Map<string, { readonly name: string; imported?: Imported }>();
+  const names = new Set<string>();
+  const inProgress = new Map<string, string>();
+  const importReusable: ImportReusable = (beside, passedSecrets = 'inherit') => {
+    // A workflow that uses itself must not recurse forever. Pipeline validation reports the cycle.
+    const key = inProgress.get(beside) ?? JSON.stringify([beside, passedSecrets]);
+    let part = found.get(key);
+    if (part === undefined) {
       const content = readBeside(beside);
       if (content === undefined) return undefined;
-      // Register the file first, so that a workflow that uses itself does not recurse forever.
-      // Pipeline validation reports the cycle later.
-      found.set(beside, undefined);
-      found.set(beside, { ...importOne(content, beside, readBeside, readPart, project), name });
+      chargePipeline(STEPS_PER_INCLUDE + content.length, 'importing its reusable workflows');
+      const stem = beside.replace(/^.*\//, '').replace(/\.ya?ml$/, '');
+      let name = `${stem}.yaml`;
+      for (let number = 2; names.has(name); number++) name = `${stem}-${number}.yaml`;
+      names.add(name);
+      found.set(key, (part = { name }));
+      inProgress.set(beside, key);
+      part.imported = importOne(content, beside, readBeside, { ...context, passedSecrets });
+      inProgress.delete(beside);
     }
-    return { name, hasSource: found.get(beside)?.yaml.includes('\nsource: ') === true };
+    const draft = part.imported?.draft;
+    return { name: part.name, hasSource: draft?.get('source') !== undefined, draft };
   };
-  const first = new WorkLimit().run(file, () =>
-    importOne(text, file, readBeside, readPart, project),
-  );
-  return [first, ...[...found.values()].filter((part) => part !== undefined)];
+  const context = { project, importReusable };
+  const first = new WorkLimit().run(file, () => importOne(text, file, readBeside, context));
+  const parts = [...found.values()].map(({ name, imported }) => ({ ...imported!.result, name }));
+  return [first.result, ...parts];
+}
+
+interface Imported {
+  readonly result: ImportedFile;
+  readonly draft: Draft;
 }
 
 /** Makes sure that whatever needs attention stops something: if no module, then the pipeline. */
@@ -103,9 +119,8 @@ function importOne(
   text: string,
   file: string,
   readBeside: ReadRepositoryFile,
-  readPart: ImportReusable,
-  project: string,
-): ImportedFile {
+  context: Omit<ImportContext, 'notes' | 'sources'>,
+): Imported {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
     throw new SkeinError(
       'PIPELINE_INVALID',
@@ -126,7 +141,7 @@ function importOne(
   }
   const format = formats.find(({ is }) => is(root))!;
   const notes = new Notes(sources);
-  const draft = format.read(root, { notes, project, sources, importReusable: readPart });
+  const draft = format.read(root, { ...context, notes, sources });
   addRemainingTodos(draft, notes);
   const modules = draft.count('modules');
   if (modules === 0)
@@ -147,7 +162,7 @@ function importOne(
         'this YAML document was not imported',
         'move it to its own file and import that',
       );
-  return {
+  const result = {
     file,
     name: '',
     format: format.name,
@@ -155,4 +170,5 @@ function importOne(
     modules,
     notes: notes.all(),
   };
+  return { result, draft };
 }

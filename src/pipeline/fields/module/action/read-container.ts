@@ -116,7 +116,7 @@ function wordFault(text: string): string {
  * Splits text into words as a shell would, without expanding anything. An expression stays whole.
  * Returns undefined if a quote is not closed.
  */
-function splitWords(text: string): string[] | undefined {
+export function splitWords(text: string): string[] | undefined {
   const found: string[] = [];
   let word: string | undefined;
   let quote = '';
