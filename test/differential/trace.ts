@@ -12,6 +12,8 @@ export interface Trace {
   readonly result: string;
   /** The phases of the jobs, in Skein's words. Only those that the reference lists are compared. */
   readonly jobs?: Readonly<Record<string, string>>;
+  /** The rule of the vendor's manual by which the reference tool's own run was corrected, if any. */
+  readonly correction?: string;
 }
 
 export function readLines(traceFile: string): string[] {
