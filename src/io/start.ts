@@ -404,8 +404,8 @@ function createRuntime(
   const runtime: NodeRuntime = new NodeRuntime({
     ports: {
       evaluateCondition,
-      evaluateCacheKeys: cacheKeysWith(evaluateEnv),
-      imageNames: imageNamesWith(evaluateEnv),
+      evaluateCacheKeys: cacheKeysWith(evaluateEnv, name),
+      imageNames: imageNamesWith(evaluateEnv, name),
       clock,
       random: realRandom(),
       disk,

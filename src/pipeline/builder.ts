@@ -423,6 +423,16 @@ export interface ModuleDefinition extends PassthroughFields {
   /** Whether `run` or `steps` get a throwaway home directory and a read-only system. */
   readonly sandbox?: boolean;
   /**
+   * With `temporary`, `run` or `steps` get an empty home directory that is deleted afterwards.
+   * @default 'node'
+   */
+  readonly home?: 'node' | 'temporary';
+  /**
+   * Secrets to pass as environment variables of the same names. If one does not exist, the node's
+   * own variable is used.
+   */
+  readonly secrets?: string | readonly string[];
+  /**
    * A TypeScript or Python function (`./file.ts#function`, `./file.py#function`), a reusable
    * pipeline (`./other.yaml`) or a registered function (`fn:NAME`). Paths are relative to the
    * pipeline file. Without `#function`, the default export of a TypeScript file is used.
@@ -610,6 +620,7 @@ export interface PipelineDefinition<
   /** Settings that apply to every module with `run` that does not set its own. */
   readonly defaults?: {
     readonly run?: Pick<ModuleDefinition, 'shell' | 'working-directory'>;
+    readonly home?: ModuleDefinition['home'];
   };
   /**
    * The values and artifacts that this pipeline exposes when another one includes it with `uses`,

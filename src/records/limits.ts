@@ -106,3 +106,5 @@ export const NOTIFICATION_TEXT_LENGTH_MAX = 1000;
 
 /** The maximum length of a recorded git branch or tag, which is that of a path. */
 export const GIT_NAME_LENGTH_MAX = 4096;
+/** The length of `git.message`. A longer commit message is truncated. */
+export const GIT_MESSAGE_LENGTH_MAX = 8000;

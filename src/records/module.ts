@@ -439,6 +439,16 @@ export const moduleTemplate = struct({
   serviceContainers: added(5, list(serviceContainer, limits.SERVICES_MAX)),
   /** Whether the module's shells get a throwaway home directory and a read-only system. */
   sandbox: added(5, flag),
+  /** Whether the module's shells get a throwaway home directory. */
+  temporaryHome: added(5, flag),
+  /**
+   * Those of `secrets` that are passed as environment variables of the same names. If such a secret
+   * does not exist, the node's own variable is used.
+   */
+  variableSecrets: added(
+    5,
+    values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX),
+  ),
 });
 
 export type ModuleAction = Infer<typeof action>;

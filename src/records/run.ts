@@ -73,6 +73,12 @@ const gitFacts = struct({
   commit: text(64),
   /** Whether the checkout had uncommitted changes or untracked files. */
   dirty: flag,
+  /** The branch of `origin/HEAD`. Like the next two, it is recorded only if the pipeline reads it. */
+  defaultBranch: added(5, text(limits.GIT_NAME_LENGTH_MAX)),
+  /** The path of `origin` on its server, such as `owner/name`. */
+  repository: added(5, text(limits.GIT_NAME_LENGTH_MAX)),
+  /** The message of the commit. */
+  message: added(5, text(limits.GIT_MESSAGE_LENGTH_MAX)),
 });
 
 const position = whole(0, limits.MODULES_PER_RUN_MAX);

@@ -82,7 +82,11 @@ export async function prepareLocalRun(io: CliIo, client: Client, spec: RunSpec):
       `--local cannot run module ${waiting.name}, which waits for an ${waiting.wait!.kind}: no other command can reach the private node`,
       { hint: 'Start a node with `skein`, or select other modules with --only.' },
     );
-  for (const name of new Set(spec.modules.flatMap(({ secrets = [] }) => secrets))) {
+  // The private node inherits the variables that the key `secrets` names.
+  const names = spec.modules.flatMap(({ secrets = [], variableSecrets = [] }) =>
+    secrets.filter((name) => !variableSecrets.includes(name)),
+  );
+  for (const name of new Set(names)) {
     const value = io.env[name] ?? '';
     if (value === '')
       throw new SkeinError('SECRET_UNAVAILABLE', `The secret ${name} is not set`, {

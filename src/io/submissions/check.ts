@@ -93,7 +93,7 @@ function withoutFileDefaults(pipeline: Pipeline): Pipeline {
 }
 
 function paramsOf({ params }: Pipeline): PipelineParamJson[] {
-  return Object.entries(params).map(([name, { written, ...spec }]) => ({
+  return Object.entries(params).map(([name, { written, fromGit: _fromGit, ...spec }]) => ({
     name,
     ...spec,
     default: written ?? spec.default,

@@ -88,6 +88,7 @@ export function checkPipeline(
     envFiles,
     todo: draft.todo,
     run: draft.run,
+    home: draft.home,
     parts: reusable,
   };
   const entries = source.generate === undefined ? moduleEntries(fields, root, problems) : [];

@@ -1,7 +1,9 @@
 /** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
+import { newerNamesOf } from '../../core/cell/spec/expression-names.ts';
 import {
+  CONTEXTS_TOOL,
   ENGINE_TOOL,
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
@@ -21,10 +23,12 @@ import { containersOf } from '../../records/container.ts';
  * `requires.tools`. Older nodes lack that tool, so they are not assigned a module that they would
  * run incorrectly.
  * @param uvBundles The Python bundles whose dependencies uv must install.
+ * @param env The variables of the pipeline.
  */
 export function withBuiltinTools(
   module: ModuleSpec,
   uvBundles: readonly string[] = [],
+  env: ModuleSpec['env'] = {},
 ): ModuleSpec {
   const { requires, foreach, files } = module;
   const own = {
@@ -39,6 +43,9 @@ export function withBuiltinTools(
     ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*', python3: '>=3.9' } : {}),
     ...(module.action.type === 'python' && uvBundles.includes(module.action.bundle) && { uv: '*' }),
     ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
+    ...(module.temporaryHome === true || newerNamesOf(module, env).length > 0
+      ? { [CONTEXTS_TOOL]: '*' }
+      : {}),
   };
   if (Object.keys(own).length === 0) return module;
   const withOwn = (all: Requires): Requires => ({ ...all, tools: { ...own, ...all.tools } });

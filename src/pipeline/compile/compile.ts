@@ -23,11 +23,16 @@ import {
   type ParamFiles,
 } from '../files/submit-files.ts';
 import { foundSource, putSource } from '../files/submit-source.ts';
+import { GitReader } from '../git/reader.ts';
+import type { Checkout } from '../git/remote-checkout.ts';
+import { withGitDefaults } from '../params/git-defaults.ts';
+import { refuseCachedNodeName } from './cached-node-name.ts';
 import { resolveGit, type GitContextOptions } from './git-context.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { withWrittenNumbers, writtenNumbers } from '../params/number-params.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
+import type { Params } from '../params/spec.ts';
 import { resolveParams } from '../params/resolve.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { WorkLimit } from '../work-limit.ts';
@@ -104,31 +109,78 @@ export async function compileRun(
   const { beside, isOnlySeen = false, fetch } = options;
   const isFetched = fetch !== undefined || (beside === undefined && !isOnlySeen);
   if (whole.remote === undefined || !isFetched) return compileWith(whole, given, options);
-  return withRemoteSource(whole, fetch ?? {}, ({ directory, git }) =>
-    compileWith(whole, given, { ...options, git }, directory),
+  return withRemoteSource(whole, fetch ?? {}, (checkout) =>
+    compileWith(whole, given, options, checkout),
   );
 }
 
-/** @param checkout The directory into which the remote `source` was fetched. */
+/** @param checkout The checkout into which the remote `source` was fetched. */
+export function gitReaderOf(
+  { origin }: Pipeline,
+  { git, beside, out, onDoubt }: CompileOptions,
+  checkout?: Checkout,
+): GitReader {
+  return new GitReader({
+    directory: origin.directory,
+    known: checkout?.git ?? git ?? beside?.git,
+    readDetail: checkout?.readDetail,
+    out,
+    warn: onDoubt,
+  });
+}
+
+/**
+ * Expands the reusable pipelines and resolves the parameters, which those may add to.
+ * @param reader Provides the defaults that read `git`. Without it, those parameters are required.
+ */
+async function settleParams(
+  whole: Pipeline,
+  typed: Params,
+  { isOnlySeen = false, only = [], onDoubt }: CompileOptions,
+  reader: GitReader | undefined,
+): Promise<{ readonly pipeline: Pipeline; readonly resolved: Params; readonly standIns: Params }> {
+  const fill = async (pipeline: Pipeline, given: Params) =>
+    reader === undefined ? { pipeline, given } : withGitDefaults(pipeline, given, reader);
+  const outer = await fill(whole, typed);
+  const standIns = isOnlySeen ? placeholdersFor(whole, outer.given) : {};
+  const values = { ...outer.given, ...standIns };
+  const expanded = expandReusableForParams(outer.pipeline, values, standIns, onDoubt);
+  // A reusable pipeline that is included zero times takes its parameters with it.
+  const kept = Object.entries(values).filter(
+    ([name]) => Object.hasOwn(expanded.params, name) || !Object.hasOwn(whole.params, name),
+  );
+  const { pipeline, given } = await fill(onlyModules(expanded, only), Object.fromEntries(kept));
+  return { pipeline, resolved: resolveParams(pipeline, given), standIns };
+}
+
+/** Returns the values of the parameters that the reusable pipelines of generated modules add. */
+async function addedParams(pipeline: Pipeline, known: Params, reader: GitReader): Promise<Params> {
+  const added = Object.entries(pipeline.params).filter(
+    ([name, { fromGit }]) => fromGit !== undefined && !Object.hasOwn(known, name),
+  );
+  const declared = { name: pipeline.name, params: Object.fromEntries(added) };
+  const filled = await withGitDefaults(declared, {}, reader);
+  return resolveParams(filled.pipeline, filled.given);
+}
+
+/** @param checkout The checkout into which the remote `source` was fetched. */
 async function compileWith(
   whole: Pipeline,
   given: Readonly<Record<string, Json>>,
-  { isOnlySeen = false, only = [], beside, sent, onDoubt, ...files }: CompileOptions,
-  checkout?: string,
+  options: CompileOptions,
+  checkout?: Checkout,
 ): Promise<RunSpec> {
+  const { isOnlySeen = false, only = [], beside, sent, onDoubt, ...files } = options;
   const kept = checkout === undefined ? beside : undefined;
   const isUnfetched = whole.remote !== undefined && checkout === undefined;
-  const standIns = isOnlySeen ? placeholdersFor(whole, given) : {};
-  const pipeline = onlyModules(
-    expandReusableForParams(whole, { ...given, ...standIns }, standIns, onDoubt),
-    only,
-  );
-  const resolved = resolveParams(pipeline, { ...given, ...standIns });
+  const reader = gitReaderOf(whole, options, checkout);
+  const defaults = isUnfetched && beside === undefined ? undefined : reader;
+  const { pipeline, resolved, standIns } = await settleParams(whole, given, options, defaults);
   const wanted = await findParamFiles(pipeline, resolved, given, files);
   // Report every error that can be found locally before uploading any files.
   const source =
     (kept ?? sent) === undefined && !isUnfetched
-      ? await foundSource(pipeline, files.out, checkout)
+      ? await foundSource(pipeline, files.out, checkout?.directory)
       : undefined;
   for (const warning of source?.warnings ?? []) onDoubt?.(`\`source\` ${warning}`);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
@@ -138,10 +190,14 @@ async function compileWith(
       ? (sent?.bundles ?? (await bundleFiles(pipeline, bundling)))
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
-  const { pipeline: withGit, git } = await resolveGit(
-    onlyModules(await expandPipeline(pipeline, params), only),
-    { recordsGit: source !== undefined && !isOnlySeen, ...files, earlier: beside, warn: onDoubt },
-  );
+  const generated = onlyModules(await expandPipeline(pipeline, params), only);
+  Object.assign(params, await addedParams(generated, params, reader));
+  const { pipeline: withGit, git } = await resolveGit(generated, {
+    reader,
+    recordsGit: files.recordsGit ?? (source !== undefined && !isOnlySeen),
+    isRepeated: beside !== undefined,
+    warn: onDoubt,
+  });
   const { trigger = beside?.trigger } = files;
   const expanded = trigger === undefined ? withEmptyTrigger(withGit) : withGit;
   checkSecretUses(expanded);
@@ -202,7 +258,7 @@ async function compileWith(
         onDoubt,
       )
         .map(secretsLister(expanded.env))
-        .map((module) => withoutExecution(withBuiltinTools(module, uvBundles))),
+        .map((module) => withoutExecution(withBuiltinTools(module, uvBundles, expanded.env))),
     ),
     bundles: Object.fromEntries(
       Array.from(bundles.values(), ({ name, carried }) => [name, carried]),
@@ -211,6 +267,7 @@ async function compileWith(
     ...(typeof trigger === 'object' && { trigger: { ...trigger, queued: false } }),
   };
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
+  refuseCachedNodeName(spec);
   return spec;
 }
 

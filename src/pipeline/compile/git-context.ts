@@ -5,12 +5,14 @@
  */
 import { SkeinError } from '../../errors.ts';
 import type { GitFacts } from '../../records/run.ts';
-import { literal, renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
+import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
 import type { PipelineForeach } from '../fields/module/items/foreach.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import { quote } from '../text/problems.ts';
-import { NO_CHECKOUT, readGitFacts } from '../git/facts.ts';
+import { NO_CHECKOUT } from '../git/facts.ts';
+import type { GitReader } from '../git/reader.ts';
+import { gitLiterals, gitNames, whyUnknown } from '../git/values.ts';
 import { GitFailure } from '../git/run-git.ts';
 
 export interface GitContextOptions {
@@ -28,9 +30,11 @@ export interface GitContextOptions {
   readonly out?: string;
 }
 
-interface Submission extends GitContextOptions {
-  /** The earlier run whose files are reused. Its facts describe them. */
-  readonly earlier: { readonly git?: GitFacts | undefined } | undefined;
+interface Submission {
+  readonly reader: GitReader;
+  readonly recordsGit: boolean;
+  /** Whether the files of an earlier run are reused. Its facts describe them. */
+  readonly isRepeated: boolean;
   readonly warn: ((warning: string) => void) | undefined;
 }
 
@@ -40,53 +44,80 @@ interface Submission extends GitContextOptions {
  */
 export async function resolveGit(
   pipeline: Pipeline,
-  { git: given, recordsGit = false, out, earlier, warn = () => undefined }: Submission,
+  { reader, recordsGit, isRepeated, warn = () => undefined }: Submission,
 ): Promise<{ readonly pipeline: Pipeline; readonly git: GitFacts | undefined }> {
-  const read = new Set<string>();
-  rewritten(pipeline, (context, [name = '*']) => void (context === 'git' && read.add(name)));
+  const read = propertiesOf((rename) => rewritten(pipeline, rename));
   const { file, directory } = pipeline.origin;
   const refusal = (why: string): SkeinError =>
     new SkeinError('PIPELINE_INVALID', `${file} reads \`git.*\`, but ${why}`);
   // Most expressions were checked when the file was loaded, but not those of lists.
-  const unknown = [...read].find((name) => name !== '*' && !Object.hasOwn(NO_CHECKOUT, name));
+  const unknown = [...read].find((name) => !gitNames.includes(name));
   if (unknown !== undefined)
-    throw refusal(`${quote(unknown)} is not one of ${Object.keys(NO_CHECKOUT).join(', ')}`);
-  let git = given ?? earlier?.git;
-  if (git === undefined && directory !== null && (read.size > 0 || recordsGit))
+    throw refusal(`${quote(unknown)} is not one of ${gitNames.join(', ')}`);
+  if (read.size > 0 || recordsGit)
     try {
-      git = await readGitFacts(directory, out);
+      await reader.read(read);
     } catch (error) {
       if (!(error instanceof GitFailure)) throw error;
       if (read.size > 0) throw refusal(error.message);
       if (!error.isMissing) warn(`the run's commit is not recorded, because ${error.message}`);
     }
-  if (read.size === 0) return { pipeline, git };
-  if (git === undefined && earlier !== undefined)
+  if (read.size === 0) return { pipeline, git: reader.facts };
+  if (reader.facts === undefined && isRepeated)
     throw refusal('the earlier run did not record them; submit it again with `skein run FILE`');
   // Text that arrives over HTTP has no checkout, and its sender would not see a warning.
-  if (git === undefined && directory === null)
+  if (reader.facts === undefined && directory === null)
     throw refusal('it was submitted as text; submit it from its checkout with `skein run FILE`');
-  git ??= NO_CHECKOUT;
-  if (git.commit === '')
-    warn(
-      git.branch === ''
-        ? `${file} is not in a git checkout, so \`git.branch\`, \`git.tag\` and \`git.commit\` are empty, and \`git.dirty\` is true`
-        : 'the checkout has no commits, so `git.commit` is empty and `git.dirty` is true',
-    );
-  else if (git.branch === '' && (read.has('branch') || read.has('*')))
-    warn('`git.branch` is empty, because HEAD is detached');
-  return { pipeline: rewritten(pipeline, valuesOf(git)), git };
+  const git = reader.facts ?? NO_CHECKOUT;
+  refuseUnknownDefaultBranch(pipeline, git);
+  const warning = emptyValuesWarning(file, read, git);
+  if (warning !== undefined) warn(warning);
+  return { pipeline: rewritten(pipeline, gitLiterals(git)), git };
 }
 
-function valuesOf({ branch, tag, commit, dirty }: GitFacts): Rename {
-  const values = { branch, tag, commit, dirty };
-  return (context, [name]) => {
-    if (context !== 'git') return undefined;
-    // The parentheses keep an index after the reference valid.
-    return name === undefined
-      ? { text: `fromJSON(${literal(JSON.stringify(values))})`, parts: 0 }
-      : { text: `(${literal(values[name as keyof GitFacts])})`, parts: 1 };
-  };
+/** Returns the properties of `git` that `visit` passes to its renaming. */
+function propertiesOf(visit: (rename: Rename) => unknown): ReadonlySet<string> {
+  const read = new Set<string>();
+  visit((context, [name]) => {
+    if (context === 'git')
+      for (const each of name === undefined ? gitNames : [name]) read.add(each);
+    return undefined;
+  });
+  return read;
+}
+
+/** An empty default branch would equal the empty branch of a detached HEAD, and start a release. */
+function refuseUnknownDefaultBranch({ modules }: Pipeline, git: GitFacts): void {
+  const why = whyUnknown('default-branch', git);
+  if (why === undefined) return;
+  for (const { name, condition } of modules)
+    if (propertiesOf((rename) => renamed(condition ?? '', rename)).has('default-branch'))
+      throw new SkeinError(
+        'PIPELINE_INVALID',
+        `module ${quote(name)}: \`if\` reads \`git.default-branch\`, but ${why}`,
+        {
+          hint: 'Set it with `git remote set-head origin --auto`, or make it the default of a parameter.',
+        },
+      );
+}
+
+/** Returns one warning about all the values that are read but unknown. */
+function emptyValuesWarning(
+  file: string,
+  read: ReadonlySet<string>,
+  git: GitFacts,
+): string | undefined {
+  if (git.commit === '')
+    return git.branch === ''
+      ? `${file} is not in a git checkout, so \`git.*\` is empty${read.has('dirty') ? ', and `git.dirty` is true' : ''}`
+      : 'the checkout has no commits, so `git.commit` is empty and `git.dirty` is true';
+  // Even if a tag is checked out, the user may expect a branch.
+  const untagged = { ...git, tag: '' };
+  const empty = [...read].flatMap((name) => {
+    const why = whyUnknown(name, untagged);
+    return why === undefined ? [] : [`\`git.${name}\` is empty, because ${why}`];
+  });
+  return empty.length === 0 ? undefined : empty.join('; ');
 }
 
 /** Renames the references in all expressions of a pipeline. */

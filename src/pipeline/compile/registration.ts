@@ -9,7 +9,8 @@ import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
-import { compileRun, type CompileOptions } from './compile.ts';
+import { withGitDefaults } from '../params/git-defaults.ts';
+import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
 
 export interface Registration {
@@ -33,15 +34,19 @@ export async function compileRegistration(
   const { on, params, origin } = pipeline;
   // A schedule starts the run as it is registered, so it needs every value.
   const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
-  const standIns = Object.entries(placeholdersFor(pipeline, given)).filter(([name]) =>
-    supplied.includes(name),
-  );
   const isRemote = pipeline.remote !== undefined;
+  // With a remote `source`, the defaults that read `git` come from the checkout of each run.
+  const filled = isRemote
+    ? { pipeline, given }
+    : await withGitDefaults(pipeline, given, gitReaderOf(pipeline, options));
+  const standIns = Object.entries(placeholdersFor(pipeline, filled.given)).filter(
+    ([name]) => supplied.includes(name) || (isRemote && params[name]!.fromGit !== undefined),
+  );
   const isRecompiled = isRemote || (on !== undefined && recompiles(on));
   if (isRecompiled && (origin.text === '' || pipeline.settle !== undefined))
     throw notRecompilable(pipeline);
   // Report the missing parameters that nothing supplies.
-  resolveParams(pipeline, { ...given, ...Object.fromEntries(standIns) });
+  resolveParams(filled.pipeline, { ...filled.given, ...Object.fromEntries(standIns) });
   const values = { ...given };
   for (const [name] of standIns) {
     const { type } = params[name]!;

@@ -30,8 +30,9 @@ export function checkSecretUses({ modules, env, outputs, origin }: Pipeline): vo
       { hint: SECRETS_HINT },
     );
   for (const module of modules) {
-    if (shared.size === 0 && !JSON.stringify(module).includes('secrets')) continue;
-    const [leak] = leaksOf(module, secretVariables({ ...env, ...module.env }));
+    const named = (module.variableSecrets ?? []).map((name) => name.toLowerCase());
+    if (shared.size + named.length === 0 && !JSON.stringify(module).includes('secrets')) continue;
+    const [leak] = leaksOf(module, secretVariables({ ...env, ...module.env }, named));
     if (leak !== undefined) report(`module ${quote(module.name)}: `, leak, module.name);
   }
   for (const leak of leaksIn('`outputs`', Object.values(outputs), shared)) report('', leak);
@@ -94,16 +95,29 @@ export function secretsLister(env: ModuleSpec['env']): (module: ModuleSpec) => M
   return (module) => {
     if (module.wait !== undefined) return module;
     const steps = module.action.type === 'steps' ? module.action.steps : [];
-    const secrets = secretNamesIn([
+    const { variableSecrets: named = [], ...rest } = module;
+    const read = secretNamesIn([
       ...shared.filter(([name]) => !Object.hasOwn(module.env, name)).map(([, text]) => text),
       ...Object.values(module.env),
       ...steps.flatMap((step) => [step.env, step.expressions].flatMap(Object.values<string>)),
     ]);
+    const secrets = [...new Set([...read, ...named])].sort();
     if (secrets.length > SECRETS_PER_MODULE_MAX)
       throw new SkeinError(
         'PIPELINE_INVALID',
         `module ${quote(module.name)} uses ${secrets.length} secrets; the limit is ${SECRETS_PER_MODULE_MAX}`,
       );
-    return secrets.length === 0 ? module : { ...module, secrets };
+    if (secrets.length === 0) return module;
+    // A secret that an expression reads must exist, so the node's variable cannot stand in for it.
+    const variableSecrets = named.filter((name) => !read.includes(name));
+    const required = named
+      .filter((name) => read.includes(name))
+      .map((name) => [name, `\${{ secrets.${name} }}`] as const);
+    return {
+      ...rest,
+      env: { ...module.env, ...Object.fromEntries(required) },
+      secrets,
+      ...(variableSecrets.length > 0 && { variableSecrets }),
+    };
   };
 }

@@ -33,6 +33,7 @@ import {
 } from './values.ts';
 import { triggerValues } from './trigger-values.ts';
 import type { TriggerFacts } from '../../ports/conditions.ts';
+import { executionContexts } from '../../core/cell/spec/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 
 /**
@@ -60,6 +61,10 @@ export interface ExpressionContext {
   readonly secrets?: Readonly<Record<string, string>>;
   readonly run?: { readonly id: string; readonly name: string };
   readonly trigger?: TriggerFacts | undefined;
+  /** The absolute paths of the working directory and of the execution's temporary directory. */
+  readonly paths?: { readonly work: string; readonly temp: string };
+  readonly module?: { readonly name: string };
+  readonly node?: { readonly name: string; readonly os: string; readonly arch: string };
   /** The current item of a `foreach`: a value, or a file with its path. */
   readonly item?: {
     readonly index: number;
@@ -80,16 +85,19 @@ export interface ExpressionContext {
  *
  * Null becomes '', lists and objects become JSON, and other values become their usual text.
  *
+ * @param names The variables to return. Others are evaluated only if one of these reads them.
  * @throws SkeinError MODULE_SPAWN if an expression cannot be evaluated, for example because of
  * invalid JSON in `fromJSON`, a cycle between variables, or an exceeded limit.
  */
 export function evaluateEnv(
   env: Readonly<Record<string, string>>,
   context: ExpressionContext,
+  names: readonly string[] = Object.keys(env),
 ): Record<string, string> {
   const result: Record<string, string> = {};
   let evaluation: EnvEvaluation | undefined;
-  for (const [name, template] of Object.entries(env)) {
+  for (const name of names) {
+    const template = env[name]!;
     result[name] = hasExpression(template)
       ? (evaluation ??= new EnvEvaluation(env, context)).variable(name, template)
       : template;
@@ -146,6 +154,8 @@ export class Scope {
     this.set('run', dataOf(meter, run));
     this.set('item', itemData(meter, item));
     if (context.trigger) this.set('trigger', dataOf(meter, triggerValues(context.trigger)));
+    for (const name of executionContexts)
+      if (context[name] !== undefined) this.set(name, dataOf(meter, context[name]));
   }
 
   set(name: string, value: Value): void {
@@ -159,26 +169,25 @@ export class Scope {
       if (!this.#hasSecrets || !functionsOf(expression).some(quotesArgument)) throw error;
     }
     throw new Error(
-      '`fromJSON` or `format` failed; the details are withheld, because they may quote a secret',
+      '`fromJSON`, `format` or `matches` failed; the details are withheld, because they may quote a secret',
     );
   }
 }
 
 /** Whether the errors of a function quote a part of its argument, which masking would not find. */
 function quotesArgument(name: string): boolean {
-  return name === 'fromjson' || name === 'format';
+  return name === 'fromjson' || name === 'format' || name === 'matches';
 }
+
+/** The contexts that must not silently read as null. `git` is replaced at submission. */
+const neverNull: readonly string[] = ['git', 'trigger', 'secrets', ...executionContexts];
 
 class NameTable extends data.Dictionary {
   readonly byName = new Map<string, Value>();
 
   override get(name: string): Value | undefined {
-    // `git.*` is replaced at submission. A reference that remains must not silently read as null.
-    if (name === 'git') throw new Error('`git` is not available here');
-    if (name === 'trigger' && !this.byName.has(name))
-      throw new Error('`trigger` is not available here');
-    if (name === 'secrets' && !this.byName.has(name))
-      throw new Error('`secrets` is not available here');
+    if (!this.byName.has(name) && neverNull.includes(name))
+      throw new Error(`\`${name}\` is not available here`);
     return this.byName.get(name);
   }
 }

@@ -1,12 +1,13 @@
 /**
  * Metered replacements for those functions of GitHub's expression library that can build large
- * values or take more than linear time.
+ * values or take more than linear time, and Skein's own functions `equals` and `matches`.
  */
 import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
 import { parseSpelled, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import type { Meter } from './meter.ts';
+import { compilePattern } from './patterns.ts';
 import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
 import { FROM_JSON_DEPTH_MAX } from '../limits.ts';
 
@@ -36,6 +37,7 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
   // Cache the last `fromJSON` result, because a condition often parses the same text for every
   // item.
   let parsed: { readonly text: string; readonly noted: SpelledValue } | undefined;
+  const patterns = new Map<string, (text: string) => boolean>();
   const comparing =
     (name: string) =>
     (...operands: Value[]): Value => {
@@ -54,6 +56,15 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
     join: (list, separator?: Value) => new data.StringData(join(meter, list, separator)),
     format: (form, ...values) => new data.StringData(format(meter, form.coerceString(), values)),
     contains: (whole, part) => new data.BooleanData(contains(meter, whole, part)),
+    equals: (a, b) =>
+      new data.BooleanData(
+        a instanceof data.Null === b instanceof data.Null && textOf(meter, a) === textOf(meter, b),
+      ),
+    matches: (text, written) => {
+      const pattern = textOf(meter, written);
+      if (!patterns.has(pattern)) patterns.set(pattern, compilePattern(meter, pattern));
+      return new data.BooleanData(patterns.get(pattern)!(textOf(meter, text)));
+    },
     ...more,
   };
   return new Map(

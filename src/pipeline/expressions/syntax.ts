@@ -22,6 +22,7 @@ import {
 } from '@actions/expressions/ast';
 import type { FunctionInfo } from '@actions/expressions/funcs/info';
 import { TokenType, type Token } from '@actions/expressions/lexer';
+import { executionContexts, ownFunctions } from '../../core/cell/spec/expression-names.ts';
 import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
@@ -36,12 +37,14 @@ export const contextNames = [
   'git',
   'trigger',
   'secrets',
+  ...executionContexts,
 ] as const;
 /** Names that are reserved for a later version. */
 const laterNames: readonly string[] = ['inputs'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
 const statusCalls = statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 }));
+const ownCalls = ownFunctions.map((name) => ({ name, minArgs: 2, maxArgs: 2 }));
 /** The names that are available in steps. */
 const stepNames: readonly string[] = [...contextNames, 'steps'];
 /** Hints for common mistakes, such as `and` instead of `&&`. */
@@ -58,9 +61,11 @@ const functionNames: readonly string[] = [
   'case',
   'contains',
   'endsWith',
+  'equals',
   'format',
   'fromJSON',
   'join',
+  'matches',
   'startsWith',
   'toJSON',
 ];
@@ -170,7 +175,7 @@ function parseWith(
     contexts,
   );
   try {
-    return new Parser(wholeItems(tokens), [...contexts], [...more]).parse();
+    return new Parser(wholeItems(tokens), [...contexts], [...ownCalls, ...more]).parse();
   } catch (error) {
     const offset =
       error instanceof ExpressionError ? offsetOf(text, error.pos.line, error.pos.column) : 0;
@@ -237,6 +242,7 @@ function checkNames(
     const called = tokens[index + 1]?.type === TokenType.LEFT_PAREN;
     const known = called
       ? Object.hasOwn(wellKnownFunctions, token.lexeme.toLowerCase()) ||
+        ownFunctions.includes(token.lexeme.toLowerCase()) ||
         more.includes(token.lexeme.toLowerCase())
       : contexts.includes(token.lexeme);
     if (known) return;
@@ -304,13 +310,25 @@ export function isPlainReference(expression: Expr): boolean {
 
 /** Returns the lower-case names of the functions that an expression calls. */
 export function functionsOf(expression: Expr): string[] {
-  const own =
-    expression instanceof FunctionCall ? [expression.functionName.lexeme.toLowerCase()] : [];
+  return callsOf(expression).map(({ functionName }) => functionName.lexeme.toLowerCase());
+}
+
+/** Returns the patterns that an expression passes to `matches` as literals. */
+export function literalPatternsOf(expression: Expr): string[] {
+  return callsOf(expression).flatMap(({ functionName, args: [, pattern] }) =>
+    functionName.lexeme.toLowerCase() === 'matches' && pattern instanceof Literal
+      ? [pattern.literal.coerceString()]
+      : [],
+  );
+}
+
+function callsOf(expression: Expr): FunctionCall[] {
+  const own = expression instanceof FunctionCall ? [expression] : [];
   const within =
     expression instanceof IndexAccess
       ? [expression.expr, expression.index]
       : childrenOf(expression);
-  return [...own, ...within.flatMap(functionsOf)];
+  return [...own, ...within.flatMap(callsOf)];
 }
 
 /** Returns every reference to a context in an expression. */

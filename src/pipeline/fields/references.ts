@@ -1,10 +1,15 @@
 /** Checks that the expressions of a pipeline refer only to names that exist in their scope. */
+import type { Expr } from '@actions/expressions';
+import { executionContexts } from '../../core/cell/spec/expression-names.ts';
+import { Meter } from '../expressions/meter.ts';
+import { compilePattern } from '../expressions/patterns.ts';
 import {
   contextNames,
   ExpressionProblem,
   functionsOf,
   hasExpression,
   HASH_FILES,
+  literalPatternsOf,
   parseCacheKey,
   parseCondition,
   parseExpression,
@@ -16,6 +21,8 @@ import {
   type Reference,
   type TemplatePart,
 } from '../expressions/syntax.ts';
+import { gitNames } from '../git/values.ts';
+import { PipelineTooLarge } from '../work-limit.ts';
 import { isFileType } from '../params/given-files.ts';
 import type { ParamType } from '../params/spec.ts';
 import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
@@ -54,6 +61,8 @@ export interface Scope {
   readonly isCacheKey?: true;
   /** Whether `secrets` is available, because the value is neither stored nor shown. */
   readonly allowsSecrets?: true;
+  /** Whether the value belongs to no execution, so that `paths`, `module` and `node` have none. */
+  readonly isOutsideExecution?: true;
   /** Whether the module has source files for `hashFiles()` to read. */
   readonly hasSource?: boolean;
   /** The output names of each module that includes a reusable pipeline. */
@@ -126,9 +135,9 @@ export function checkCondition(
     const isOfModule = scope.steps === undefined;
     const parsed = isOfModule ? parseCondition(expression) : parseStepCondition(expression);
     for (const reference of referencesOf(parsed, expression)) {
-      if (isOfModule && reference.context === 'env')
+      if (isOfModule && ['env', ...executionContexts].includes(reference.context))
         throw new ExpressionProblem(
-          '`env` is not available in `if`, which is evaluated before the module is assigned to a node',
+          `\`${reference.context}\` is not available in \`if\`, which is evaluated before the module is assigned to a node`,
           reference.offset,
           'use params, or the outputs of a dependency',
         );
@@ -141,6 +150,7 @@ export function checkCondition(
       // The leader evaluates conditions, and it has the whole list that the items do not get.
       checkReference(reference, isOfModule ? { ...scope, list: '' } : scope);
     }
+    checkPatterns(parsed, expression);
     const dotless = /\bitem\.ext\s*[!=]=\s*'([^.'][^']*)'/.exec(expression);
     if (scope.item === 'file' && dotless !== null)
       throw new ExpressionProblem(
@@ -200,6 +210,7 @@ function faultOf(text: string, scope: Scope): ExpressionProblem | undefined {
     const parse = scope.isCacheKey ? parseCacheKey : parseExpression;
     const expression = scope.steps === undefined ? parse(text) : parseStepExpression(text);
     for (const reference of referencesOf(expression, text)) checkReference(reference, scope);
+    checkPatterns(expression, text);
     if (scope.steps?.hasFiles === false && functionsOf(expression).includes(HASH_FILES.name))
       throw new ExpressionProblem(
         '`hashFiles()` is not available here',
@@ -217,6 +228,33 @@ function faultOf(text: string, scope: Scope): ExpressionProblem | undefined {
     if (error instanceof ExpressionProblem) return error;
     throw error;
   }
+}
+
+function checkPatterns(expression: Expr, text: string): void {
+  for (const pattern of literalPatternsOf(expression))
+    try {
+      compilePattern(new Meter(), pattern);
+    } catch (error) {
+      if (error instanceof PipelineTooLarge) throw error;
+      throw new ExpressionProblem((error as Error).message, Math.max(0, text.indexOf(pattern)));
+    }
+}
+
+const executionProperties = {
+  paths: new Set(['work', 'temp']),
+  module: new Set(['name']),
+  node: new Set(['name', 'os', 'arch']),
+};
+
+function checkExecutionContext({ context, path, offset }: Reference, scope: Scope): void {
+  if (scope.isOutsideExecution || (context === 'paths' && scope.isCacheKey))
+    throw new ExpressionProblem(
+      `\`${context}\` is not available here`,
+      offset,
+      'it can be used in `env`, `run` and steps',
+    );
+  const names = executionProperties[context as keyof typeof executionProperties];
+  known(`${context} property`, path[0], names, offset);
 }
 
 function checkReference({ context, path, offset }: Reference, scope: Scope): void {
@@ -238,9 +276,13 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
     case 'run':
       return known('run property', path[0], new Set(['id', 'name']), offset);
     case 'git':
-      return known('git property', path[0], new Set(['branch', 'tag', 'commit', 'dirty']), offset);
+      return known('git property', path[0], new Set(gitNames), offset);
     case 'trigger':
       return known('trigger property', path[0], new Set(['name', 'kind', 'time']), offset);
+    case 'paths':
+    case 'module':
+    case 'node':
+      return checkExecutionContext({ context, path, offset }, scope);
     case 'item':
       return checkItem(path, offset, scope);
     case 'matrix':

@@ -7,13 +7,7 @@
  * Keys that are reserved for a later version. They are reported as unavailable and not as unknown.
  */
 export const reservedPipelineKeys: readonly string[] = ['secrets', 'retention'];
-export const reservedModuleKeys: readonly string[] = [
-  'prefer',
-  'affinity',
-  'volumes',
-  'verify',
-  'secrets',
-];
+export const reservedModuleKeys: readonly string[] = ['prefer', 'affinity', 'volumes', 'verify'];
 
 /**
  * Hints for keys from other tools, giving the Skein equivalent. A reserved key can also have a hint
@@ -37,8 +31,6 @@ export const foreignPipelineKeys: Readonly<Record<string, string>> = {
   workflow_dispatch: 'use `params`',
 };
 export const foreignModuleKeys: Readonly<Record<string, string>> = {
-  secrets:
-    'write `env: { NAME: ${{ secrets.NAME }} }`; a reusable pipeline can read secrets itself',
   concurrency:
     'set it on the pipeline to limit whole runs, or use `mutex: NAME` to run one module at a time across all runs',
   barrier: 'set it on the pipeline',

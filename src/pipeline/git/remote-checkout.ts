@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { GitFacts } from '../../records/run.ts';
 import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
+import { messageOf, repositoryOf, type ReadDetail } from './details.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
 
 export interface CheckoutRequest {
@@ -22,6 +23,7 @@ export interface CheckoutRequest {
 export interface Checkout {
   readonly directory: string;
   readonly git: GitFacts;
+  readonly readDetail: ReadDetail;
 }
 
 type Git = (...args: string[]) => Promise<string>;
@@ -49,7 +51,13 @@ export async function withCheckout<T>(
       const message = error.message.replace(`git failed in ${directory}: `, '');
       throw new GitFailure(message + credentialsHint(message, request));
     });
-    return await use({ directory, git: facts });
+    const readDetail: ReadDetail = async (detail) => {
+      if (detail === 'message') return messageOf(directory);
+      if (detail === 'repository') return repositoryOf(request.url);
+      const head = await git('ls-remote', '--symref', '--', request.url, 'HEAD');
+      return /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(head)?.[1] ?? '';
+    };
+    return await use({ directory, git: facts, readDetail });
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

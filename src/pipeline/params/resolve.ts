@@ -40,7 +40,12 @@ export function resolveParams(
       if (converted.fault === undefined) values[name] = converted.value;
       else add(name, `parameter ${quote(name)} ${converted.fault}`, `given: ${shown(value)}`);
     } else if (spec.required) {
-      add(name, `parameter ${quote(name)} is missing`, `set it with -p ${name}=${example(spec)}`);
+      const why = spec.whyRequired === undefined ? '' : `: ${spec.whyRequired}`;
+      add(
+        name,
+        `parameter ${quote(name)} is missing${why}`,
+        `set it with -p ${name}=${example(spec)}`,
+      );
     } else {
       values[name] = spec.default;
     }

@@ -18,6 +18,13 @@ export interface ParamSpec {
    * relative to the pipeline file.
    */
   readonly default: ParamValue | null;
+  /**
+   * The `default` as written, if it has expressions over `git`. Such a parameter counts as required
+   * until the compiler has found its value (`git-defaults.ts`).
+   */
+  readonly fromGit?: string;
+  /** Why `fromGit` has no value, for the error message. */
+  readonly whyRequired?: string;
   /** The text of a numeric default that JavaScript would print differently, such as `3.10`. */
   readonly written?: string;
   /** The inclusive bounds of an `integer` or a `number`. */

@@ -390,6 +390,8 @@ class Assembly {
   #bind(part: ReusableCopy, param: string, spec: ParamSpec): Bound {
     const given = part.given.get(param);
     if (isFileType(spec.type)) return this.#bindFiles(part, param, spec);
+    if (given === undefined && spec.fromGit !== undefined)
+      return { type: 'param', param: this.#gitParam(part, param, spec) };
     const isText = spec.type === 'string';
     const usual = spec.written ?? spec.default;
     if (given === undefined)
@@ -397,6 +399,19 @@ class Assembly {
     if (hasExpression(given.value))
       return { type: 'value', text: asExpression(renamedTemplate(given.value, this.#outside)) };
     return { type: 'value', text: isText ? literal(given.value) : numberText(given.value) };
+  }
+
+  /**
+   * Returns the parameter of the including pipeline that supplies one whose default reads `git`, so
+   * that the user can set it. Parameters with the same name, type and default are one.
+   */
+  #gitParam(part: ReusableCopy, param: string, spec: ParamSpec): string {
+    if (!Object.hasOwn(this.#params, param)) this.#params[param] = spec;
+    const { fromGit, type } = this.#params[param]!;
+    if (fromGit === spec.fromGit && type === spec.type) return param;
+    const own = this.#ownParam(part, param, spec, undefined);
+    this.#params[own] = spec;
+    return own;
   }
 
   #bindFiles(part: ReusableCopy, param: string, spec: ParamSpec): Bound {

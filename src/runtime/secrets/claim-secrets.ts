@@ -28,11 +28,19 @@ export class ClaimSecretOpener {
     this.#context = context;
   }
 
-  /** @param names The secrets that the module names. */
-  open(names: readonly string[], sent: readonly SealedSecret[] = []): ClaimSecrets {
+  /**
+   * @param names The secrets that the module names.
+   * @param optional Those that are left out if they do not exist.
+   */
+  open(
+    names: readonly string[],
+    sent: readonly SealedSecret[] = [],
+    optional: readonly string[] = [],
+  ): ClaimSecrets {
     const secrets: { readonly name: string; readonly value: string }[] = [];
     for (const name of mutant(this.#context.init, 'secrets-not-given') ? [] : names) {
       const secret = sent.find((one) => one.name === name) ?? { name, count: 0, sealed: [] };
+      if (secret.count === 0 && optional.includes(name)) continue;
       const opened = openSecret(this.#context.ports.sealer, secret);
       if (isSkeinError(opened))
         return secret.count === 1 && this.#awaitsReseal(name)

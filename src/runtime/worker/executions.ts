@@ -344,7 +344,9 @@ export class Executions {
     if (!this.#init.hooks.hasRoom()) return this.#decline([claimOf(item)], false);
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (!mayBegin()) return this.#decline([claimOf(item)], false);
-    const opened = module.secrets && this.#secrets.open(module.secrets, item.secrets?.list);
+    const opened =
+      module.secrets &&
+      this.#secrets.open(module.secrets, item.secrets?.list, module.variableSecrets);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
     const requires = requiresOfClaim(module, item);
     const gpus = this.gpus.take({ action: module.action, requires });

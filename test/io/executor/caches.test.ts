@@ -204,7 +204,7 @@ test('keys are made of parameters, variables and files; what fits no file is not
     env: { KIND: '${{ params.v }}x' },
     spec: { caches: [{ key, ...cache }] },
   });
-  assert.deepEqual(cacheKeysWith(evaluateEnv)(execution), [['npm-3x-3-default', 'npm-']]);
+  assert.deepEqual(cacheKeysWith(evaluateEnv, 'a')(execution), [['npm-3x-3-default', 'npm-']]);
   const ofItem = {
     ...execution,
     item: { index: 0, value: '{"n":7}', file: null },
@@ -213,7 +213,7 @@ test('keys are made of parameters, variables and files; what fits no file is not
       caches: [{ ...execution.spec.caches![0]!, key: '${{ fromJSON(item).n }}' }],
     },
   };
-  assert.equal(cacheKeysWith(evaluateEnv)(ofItem)[0]?.[0], '7');
+  assert.equal(cacheKeysWith(evaluateEnv, 'a')(ofItem)[0]?.[0], '7');
   const hash = (...patterns: readonly string[]): string => hashFiles(execution, patterns);
   assert.match(hash('package-lock.json'), /^[0-9a-f]{64}$/);
   assert.equal(hash('./package-lock.json'), hash('package-lock.json'));

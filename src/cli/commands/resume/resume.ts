@@ -9,6 +9,7 @@ import type { RunJson } from '../../../io/http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
+import { gitDefault } from '../../../pipeline/params/git-defaults.ts';
 import { isFileType } from '../../../pipeline/params/given-files.ts';
 import type { Client } from '../../client/client.ts';
 import { treeOf } from '../../download/download.ts';
@@ -84,6 +85,11 @@ export class Resumption {
     for (const [name, value] of Object.entries(paramsForRerun(this.#spec))) {
       const type = own(params, name)?.type;
       if (type === undefined || value === null || Object.hasOwn(given, name)) continue;
+      const { fromGit } = params[name]!;
+      const earlier = fromGit === undefined ? {} : gitDefault(name, fromGit, this.#spec.git);
+      // A value that came from the earlier checkout is taken from the current one.
+      if ('value' in earlier && typeof value !== 'object' && earlier.value === String(value))
+        continue;
       if (!isFileType(type)) {
         taken.push([name, value]);
         continue;

@@ -7,6 +7,7 @@ import { bundleHashOf } from '../../../records/actions.ts';
 import { atLevel } from '../../../records/level.ts';
 import { moduleTemplate, type ModuleTemplate } from '../../../records/module.ts';
 import { restOf, runRest, type RunRest } from '../../../records/run.ts';
+import { hasContext, newerNamesOf } from '../spec/expression-names.ts';
 import { filesOfParam } from '../spec/files.ts';
 import { usesItemPaths } from '../spec/item-files.ts';
 import { DIGEST_BYTES } from '../spec/limits.ts';
@@ -130,6 +131,7 @@ export function hasNewerFields(spec: RunSpec, template: number): boolean {
   const level = ITEM_KEYS_LEVEL - 1;
   return (
     usesItemPaths(spec.modules[template]!) ||
+    newerNamesOf(spec.modules[template]!, spec.env).length > 0 ||
     atLevel(moduleTemplate, level)(fields as ModuleTemplate) !== fields ||
     atLevel(runRest, level)(runFields) !== runFields
   );
@@ -153,7 +155,10 @@ function newScope(spec: RunSpec, template: number): CacheScope {
   const isNamed = (name: string): boolean => params?.has(name.toLowerCase()) ?? true;
   const readsAllParams = reads('params') || text.includes('SKEIN_PARAMS_FILE');
   const values = isFunction ? undefined : namesAfter(text, NEEDS_REFERENCE);
-  const usesName = reads('name') || text.includes('SKEIN_MODULE');
+  const usesName =
+    reads('name') ||
+    text.includes('SKEIN_MODULE') ||
+    hasContext(newerNamesOf(module, spec.env), 'module');
   const itemDigests = itemDigestsOf(spec, module);
   // As with a dependency's list, an item does not see the other files of its parameter.
   const list = module.foreach?.source;

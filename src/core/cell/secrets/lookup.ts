@@ -66,10 +66,12 @@ export function specSecretsProblem(
 ): string | undefined {
   if (mutant(state.hooks, 'missing-secret-accepted')) return undefined;
   const unusable = new Map<string, { readonly module: string; readonly count: number }>();
-  for (const { name: module, secrets, condition } of modules) {
+  for (const { name: module, secrets, variableSecrets, condition } of modules) {
     if (secrets === undefined || condition?.under === 0) continue;
     for (const name of secrets) {
       const count = state.tables.secrets.rows.get(name)?.length ?? 0;
+      // The node that runs the module may have a variable of that name.
+      if (count === 0 && variableSecrets?.includes(name) === true) continue;
       if (count !== 1 && !unusable.has(name)) unusable.set(name, { module, count });
     }
   }

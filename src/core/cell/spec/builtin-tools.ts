@@ -28,6 +28,12 @@ export const SECRETS_TOOL = 'skein:secrets';
 export const PYTHON_TOOL = 'skein:python';
 
 /**
+ * The tool that a node advertises if it supports `home` and the newer names in expressions
+ * (`expression-names.ts`).
+ */
+export const CONTEXTS_TOOL = 'skein:contexts';
+
+/**
  * The tool that a node advertises while its Docker or podman answers. It is not among `ownTools`,
  * because it comes and goes: a node looks for it like any tool that a run requires.
  */
@@ -47,6 +53,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [STEPS_TOOL]: '',
   [SECRETS_TOOL]: '',
   [PYTHON_TOOL]: '',
+  [CONTEXTS_TOOL]: '',
 };
 
 /** Whether a tool name is built in. No real program has such a name. */

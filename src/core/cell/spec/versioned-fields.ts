@@ -6,6 +6,7 @@
 import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
+import { newerNamesIn, newerNamesOf } from './expression-names.ts';
 import { bareParams } from './files.ts';
 import { requiresOf, requiresOfItems } from './foreach-spec.ts';
 import { withoutOrigin } from './source.ts';
@@ -136,6 +137,18 @@ const features: readonly VersionedFeature[] = [
         ? undefined
         : [container ?? null, serviceContainers ?? null],
     ),
+  },
+  { since: 5, name: '`home`', usage: ofModules(({ temporaryHome }) => temporaryHome) },
+  {
+    since: 5,
+    name: 'an expression with `paths`, `module`, `node`, `equals()` or `matches()`',
+    usage: ({ modules, env }) => {
+      const uses = (module: ModuleSpec): boolean =>
+        newerNamesOf(module, env).length > 0 ||
+        (module.condition?.open === true &&
+          newerNamesIn(`\${{${module.condition.text}}}`).length > 0);
+      return modules.some(uses) ? true : undefined;
+    },
   },
 ];
 

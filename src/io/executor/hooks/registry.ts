@@ -4,6 +4,7 @@ import type { HookFactory } from './hook.ts';
 import { inputsHook } from './inputs.ts';
 import { outputsHook } from './outputs.ts';
 import { sourceHook } from './source.ts';
+import { tempHook } from './temp.ts';
 import { unreadHook } from './unread.ts';
 
 /**
@@ -14,6 +15,7 @@ import { unreadHook } from './unread.ts';
  * it, which must see those moves.
  */
 export const hookFactories: readonly HookFactory[] = [
+  tempHook,
   inputsHook,
   sourceHook,
   cachesHook,

@@ -10,10 +10,10 @@ import type { EvaluateCacheKeys } from '../../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
 import { filePatternMatcher } from '../shared/file-patterns.ts';
-import { needsOf, portableItem } from './execution-message.ts';
+import { identityOf, needsOf, portableItem } from './execution-message.ts';
 import { withoutSecretVariables } from '../../../pipeline/expressions/secret-references.ts';
 
-export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
+export function cacheKeysWith(evaluate: EvaluateEnv, nodeName: string): EvaluateCacheKeys {
   return (execution) => {
     const { spec } = execution;
     if (spec.caches === undefined) return [];
@@ -21,7 +21,7 @@ export function cacheKeysWith(evaluate: EvaluateEnv): EvaluateCacheKeys {
     const named = written.flatMap((keys, cache) =>
       keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
     );
-    const texts = evaluateTemplates(evaluate, execution, named);
+    const texts = evaluateTemplates(evaluate, execution, named, nodeName);
     return written.map((keys, cache) =>
       keys.map((_text, at) => checkedKey(texts[nameOf(cache, at)]!)),
     );
@@ -37,6 +37,7 @@ export function evaluateTemplates(
   evaluate: EvaluateEnv,
   execution: Execution,
   named: ReadonlyArray<readonly [string, string]>,
+  nodeName: string,
 ): ReturnType<EvaluateEnv> {
   const { env, spec, params, runId, runName, item } = execution;
   return evaluate(
@@ -47,8 +48,10 @@ export function evaluateTemplates(
       run: { id: runId, name: runName },
       ...(execution.trigger && { trigger: execution.trigger }),
       ...(item === undefined ? {} : { item: itemOf(item, spec) }),
+      ...identityOf(execution, nodeName),
       hashFiles: (patterns) => hashFiles(execution, patterns),
     },
+    named.map(([name]) => name),
   );
 }
 

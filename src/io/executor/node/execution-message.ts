@@ -2,6 +2,8 @@
  * Extracts the data that drivers and the supervisor need from an execution. File lists are built in
  * file-sender.ts.
  */
+import { hasContext, newerNamesOf } from '../../../core/cell/spec/expression-names.ts';
+import { kindOf } from '../../../records/actions.ts';
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
@@ -10,25 +12,29 @@ import type { ModuleContext } from '../../../ports/module-function.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../shared/environment.ts';
 import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
-import { inputPath } from '../workdir/working-directory.ts';
+import { executionPaths, inputPath } from '../workdir/working-directory.ts';
 import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
 import { itemBase } from '../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
 
-/**
- * Returns the `env` of the pipeline and the module, with expressions evaluated.
- * @param folderOf Returns the directory that will hold the execution's files.
- */
+/** Where an execution runs. */
+export interface ExecutionSite {
+  readonly nodeName: string;
+  /** Returns the directory that will hold the execution's files. */
+  readonly folderOf: () => string;
+}
+
+/** Returns the `env` of the pipeline and the module, with expressions evaluated. */
 export function environmentOf(
   execution: Execution,
   evaluate: EvaluateEnv | undefined,
-  folderOf: () => string,
+  site: ExecutionSite,
 ): Readonly<Record<string, string>> {
   const { env, spec } = execution;
   const own = Object.keys(spec.env).length === 0 ? env : { ...env, ...spec.env };
   if (evaluate === undefined || !Object.values(own).some((value) => value.includes('${{')))
     return own;
-  return evaluate(own, expressionContextOf(execution, folderOf));
+  return evaluate(own, expressionContextOf(execution, site));
 }
 
 /** Evaluates one text whose expressions may read the `env` of the pipeline and the module. */
@@ -36,17 +42,17 @@ export function evaluateText(
   template: string,
   execution: Execution,
   evaluate: EvaluateEnv | undefined,
-  folderOf: () => string,
+  site: ExecutionSite,
 ): string {
   if (evaluate === undefined || !template.includes('${{')) return template;
   const variables = { ...execution.env, ...execution.spec.env, SKEIN_TEXT: template };
-  return evaluate(variables, expressionContextOf(execution, folderOf))['SKEIN_TEXT']!;
+  return evaluate(variables, expressionContextOf(execution, site))['SKEIN_TEXT']!;
 }
 
 /** Returns the values that the expressions of an execution can read. */
 export function expressionContextOf(
   execution: Execution,
-  folderOf: () => string,
+  { nodeName, folderOf }: ExecutionSite,
 ): ModuleExpressionContext {
   const { spec, params, runId, runName, item, secrets = [] } = execution;
   // The first entry of a name is the current value.
@@ -58,6 +64,26 @@ export function expressionContextOf(
     run: { id: runId, name: runName },
     ...(execution.trigger && { trigger: execution.trigger }),
     ...(item === undefined ? {} : { item: evaluatedItem(item, spec, folderOf) }),
+    ...identityOf(execution, nodeName),
+    // A registered function runs inside the node, and has no directories.
+    ...(readsPaths(execution) && {
+      paths: kindOf(spec.action).killable ? executionPaths(folderOf()) : { work: '', temp: '' },
+    }),
+  };
+}
+
+export function readsPaths({ spec, env }: Execution): boolean {
+  return hasContext(newerNamesOf(spec, env), 'paths');
+}
+
+/** Returns the contexts `module` and `node`. */
+export function identityOf(
+  { spec }: Execution,
+  nodeName: string,
+): Pick<ModuleExpressionContext, 'module' | 'node'> {
+  return {
+    module: { name: spec.name },
+    node: { name: nodeName, os: process.platform, arch: process.arch },
   };
 }
 
@@ -93,6 +119,7 @@ export function portableItem({ file, ...item }: ExecutionItem, spec: ModuleSpec)
 export function outputsOf(
   execution: Execution,
   evaluate: EvaluateEnv | undefined,
+  nodeName: string,
 ): readonly ResolvedOutput[] {
   const { spec, params, runId, runName, item } = execution;
   const { outputs } = filesOf(spec);
@@ -104,6 +131,7 @@ export function outputsOf(
       run: { id: runId, name: runName },
       ...(execution.trigger && { trigger: execution.trigger }),
       ...(item === undefined ? {} : { item: portableItem(item, spec) }),
+      ...identityOf(execution, nodeName),
     }),
   );
 }

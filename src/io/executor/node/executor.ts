@@ -35,6 +35,7 @@ import {
   outputsOf,
   variablesOf,
 } from './execution-message.ts';
+import { secretEnvironment, withNodeSecrets } from './variable-secrets.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 
 export interface ProcessExecutor extends Executor {
@@ -96,10 +97,11 @@ class NodeExecutor implements ProcessExecutor {
   }
 
   start(
-    execution: Execution,
+    given: Execution,
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
   ): void {
+    const execution = withNodeSecrets(given);
     const mask = maskOf(execution.secrets);
     const active: ActiveExecution = {
       id: this.#nextId++,
@@ -161,10 +163,14 @@ class NodeExecutor implements ProcessExecutor {
           `"${kind.describe(action)}" cannot be killed, so it may not be effectful or hold a mutex or limit; use run: or uses: instead`,
         );
       if (isSupervised(active) && this.#supervised.park(active)) return;
-      const folderOf = (): string => this.#supervised.folderOf(active.id);
-      const written = environmentOf(execution, this.#init.evaluate, folderOf);
+      const { nodeName } = this.#init;
+      const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active.id) };
+      const written = {
+        ...environmentOf(execution, this.#init.evaluate, site),
+        ...secretEnvironment(execution, nodeName),
+      };
       const env = withGpus(written, execution.gpus);
-      active.outputs = outputsOf(execution, this.#init.evaluate);
+      active.outputs = outputsOf(execution, this.#init.evaluate, nodeName);
       active.remark = [
         ...lostFilesOf(execution),
         overriddenRemark(written, env),
@@ -179,8 +185,8 @@ class NodeExecutor implements ProcessExecutor {
         env,
         mask: active.mask,
         needs: () => needsOf(execution),
-        evaluate: (template) => evaluateText(template, execution, this.#init.evaluate, folderOf),
-        expressionContext: () => expressionContextOf(execution, folderOf),
+        evaluate: (template) => evaluateText(template, execution, this.#init.evaluate, site),
+        expressionContext: () => expressionContextOf(execution, site),
         startJob: (request) => this.#supervised.start(active, request),
         end: (result) => this.#end(active, result),
       });

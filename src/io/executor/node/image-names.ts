@@ -7,13 +7,13 @@ import { expandImageName } from '../../containers/engine.ts';
 import type { EvaluateEnv } from '../shared/environment.ts';
 import { evaluateTemplates } from './cache-keys.ts';
 
-export function imageNamesWith(evaluate: EvaluateEnv): EvaluateImageNames {
+export function imageNamesWith(evaluate: EvaluateEnv, nodeName: string): EvaluateImageNames {
   return (execution) => {
     const templates = containersOf(execution.spec).map(({ image }, at): [string, string] => [
       `(image ${at + 1})`,
       image,
     ]);
-    const texts = evaluateTemplates(evaluate, execution, templates);
+    const texts = evaluateTemplates(evaluate, execution, templates, nodeName);
     return templates.map(([key]) => {
       const written = texts[key]!;
       // An expression's value may look like another expression, which `imageFault` would let pass.

@@ -38,7 +38,7 @@ import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { outcomeOfLine } from './outcome.ts';
 import { ServiceLogs } from './service-logs.ts';
 import { SupervisorLink } from './supervisor-link.ts';
-import { headOf } from './execution-message.ts';
+import { headOf, readsPaths } from './execution-message.ts';
 import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
 import { executionDirectoryPath } from '../workdir/working-directory.ts';
 
@@ -135,6 +135,7 @@ export class SupervisedExecutions {
           keepAs: keptName(execution.runId, execution.spec.name, execution.module),
         }),
         ...(execution.secrets !== undefined && { secrets: execution.secrets }),
+        ...(readsPaths(execution) && { readsPaths: true }),
         ...(execution.gpus !== undefined && { gpus: execution.gpus }),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),

@@ -76,9 +76,14 @@ export type EvaluateEnv = (
     readonly trigger?: TriggerFacts;
     readonly item?: EvaluatedItem;
     readonly secrets?: Readonly<Record<string, string>>;
+    readonly paths?: { readonly work: string; readonly temp: string };
+    readonly module?: { readonly name: string };
+    readonly node?: { readonly name: string; readonly os: string; readonly arch: string };
     /** Implements `hashFiles`, which is available only in cache keys. */
     readonly hashFiles?: (patterns: readonly string[]) => string;
   },
+  /** The variables to return. The default is all. */
+  names?: readonly string[],
 ) => Record<string, string>;
 
 /** The values that the expressions of one execution can read. */

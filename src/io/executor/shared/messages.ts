@@ -60,6 +60,8 @@ export interface JobHead {
   /** The name under which the working directory is kept if the module fails. */
   readonly keepAs?: string;
   readonly secrets?: readonly SecretValue[];
+  /** Whether the module's expressions read `paths`, so that its directories must exist. */
+  readonly readsPaths?: boolean;
   /**
    * See `Execution.gpus`; `gpus.ts` turns it into variables and container options. A process keeps
    * its devices until it exits, so one that was given any must not outlive the job.

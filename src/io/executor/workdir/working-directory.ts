@@ -4,7 +4,7 @@
  */
 import { closeSync, mkdirSync, openSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { removeTree } from '../../disk/remove-tree.ts';
 import { DirectoryPool } from './directory-pool.ts';
 
@@ -35,6 +35,32 @@ export function supervisorDirectoryPath(workDir: string, boot: string): string {
  */
 export function executionDirectoryPath(folder: string, id: number): string {
   return join(folder, `x${id}`);
+}
+
+/**
+ * Returns the value of `paths` in expressions. The separator is `/` on Windows too, as in
+ * SKEIN_WORK_DIR.
+ * @param folder The execution's directory.
+ */
+export function executionPaths(folder: string): { readonly work: string; readonly temp: string } {
+  const base = folder.replaceAll(sep, '/');
+  return { work: `${base}/work`, temp: `${base}/temp` };
+}
+
+/**
+ * Replaces the values of `paths` that the node evaluated, if the supervisor chose another directory
+ * (`stable-paths.ts`). A container has only the real one.
+ */
+export function withMovedPaths(
+  env: Readonly<Record<string, string>>,
+  usual: string,
+  real: string,
+): Readonly<Record<string, string>> {
+  if (usual === real) return env;
+  const [from, to] = [executionPaths(usual), executionPaths(real)];
+  const moved = (value: string): string =>
+    value.replaceAll(from.work, () => to.work).replaceAll(from.temp, () => to.temp);
+  return Object.fromEntries(Object.entries(env).map(([name, value]) => [name, moved(value)]));
 }
 
 /**

@@ -4,6 +4,7 @@
 import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import { newerNamesIn, ownFunctions } from '../../../core/cell/spec/expression-names.ts';
 import { evaluateEnv } from '../../../pipeline/expressions/expressions.ts';
 import { withoutSecretVariables } from '../../../pipeline/expressions/secret-references.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
@@ -88,8 +89,8 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
 
 /**
  * Evaluates a module's environment variables in the same way as the node that runs it. Variables
- * that depend on a secret or a `foreach` item are omitted. The result is empty if evaluation is not possible
- * yet.
+ * that depend on a secret, a `foreach` item or the execution are omitted. The result is empty if
+ * evaluation is not possible yet.
  */
 async function valuesOf(
   api: NodeApi,
@@ -106,12 +107,19 @@ async function valuesOf(
       const { name, values } = await api.moduleOf(runId, spec.modules[need]!.name);
       outputs[name] = { outputs: values };
     }
-    const values = evaluateEnv(own, {
-      params: spec.params,
-      needs: outputs,
-      run: { id: runId, name: spec.name },
-      ...(spec.trigger && { trigger: spec.trigger }),
-    });
+    const names = Object.keys(own).filter((name) =>
+      newerNamesIn(own[name]).every((each) => ownFunctions.includes(each)),
+    );
+    const values = evaluateEnv(
+      own,
+      {
+        params: spec.params,
+        needs: outputs,
+        run: { id: runId, name: spec.name },
+        ...(spec.trigger && { trigger: spec.trigger }),
+      },
+      names,
+    );
     // Only the node that ran the module knows the value of `item`.
     const known = Object.entries(values).filter(([name]) => !/\$\{\{.*\bitem\b/.test(own[name]!));
     return Object.fromEntries(known);

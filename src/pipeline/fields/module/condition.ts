@@ -56,6 +56,9 @@ export const conditionField = defineField({
   compile({ name, condition, writtenCondition: written }, context) {
     if (condition === null) return {};
     const compiled = conditionOf(name, condition, context);
+    // A commit message can make the text too long. Once it has been evaluated, it is only displayed.
+    if (!compiled.open && condition.length > CONDITION_LENGTH_MAX && written)
+      return { condition: { ...compiled, text: written } };
     return {
       condition:
         written === undefined || written === condition ? compiled : { ...compiled, written },

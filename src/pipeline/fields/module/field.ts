@@ -110,6 +110,8 @@ export interface EnclosingPipeline {
   readonly todo?: readonly string[];
   /** The pipeline's `defaults` for commands. */
   readonly run: RunSettings;
+  /** The `home` of the pipeline's `defaults`. */
+  readonly home?: string | undefined;
   /** The reusable pipelines, by their path as written in `uses`. */
   readonly parts: ReadonlyMap<string, ReusablePipeline>;
 }

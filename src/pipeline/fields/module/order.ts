@@ -23,6 +23,7 @@ import { hedgeField, policyField } from './policy.ts';
 import { moduleFields } from './registry.ts';
 import { requiresField } from './requires.ts';
 import { retryField } from './retry.ts';
+import { secretsField } from './secrets.ts';
 import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
 
@@ -61,6 +62,7 @@ export const readOrder = dependenciesFirst(
       sourceField,
       declaredField,
       envField,
+      secretsField,
     ],
   ),
 );

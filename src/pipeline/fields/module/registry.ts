@@ -4,6 +4,7 @@ import { foreignModuleKeys, reservedModuleKeys } from '../unsupported-keys.ts';
 import { expressionKeysText, keysOf } from '../registry.ts';
 import { actionField, callField } from './action/action.ts';
 import { containerField } from './action/container.ts';
+import { homeField } from './action/home.ts';
 import { sandboxField } from './action/sandbox.ts';
 import { withField } from './action/with.ts';
 import { cacheField } from './cache.ts';
@@ -22,6 +23,7 @@ import { afterField, needsField, togetherField } from './needs.ts';
 import { hedgeField, policyField } from './policy.ts';
 import { requiresField } from './requires.ts';
 import { retryField } from './retry.ts';
+import { secretsField } from './secrets.ts';
 import { sourceField } from './source.ts';
 import { timeoutField } from './timeout.ts';
 import { todoField } from './todo.ts';
@@ -34,6 +36,7 @@ export const moduleFields = [
   callField,
   containerField,
   sandboxField,
+  homeField,
   needsField,
   afterField,
   togetherField,
@@ -43,6 +46,7 @@ export const moduleFields = [
   retryField,
   effectfulField,
   envField,
+  secretsField,
   durationField,
   policyField,
   hedgeField,

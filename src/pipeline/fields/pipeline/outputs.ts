@@ -57,7 +57,13 @@ export const outputsField = definePipelineField({
       // Artifacts normally cannot be used in expressions. An output that is just one reference may
       // name an artifact, so skip that check for it.
       const files = isSingleReference(value) ? new Set<string>() : scope.files;
-      checkTemplate(value, span, text, { ...afterAll, label, files }, problems);
+      checkTemplate(
+        value,
+        span,
+        text,
+        { ...afterAll, label, files, isOutsideExecution: true },
+        problems,
+      );
     }
   },
   toJson({ outputs }) {

@@ -121,7 +121,9 @@ function starterOf({ startedBy, spec }: RunRecord): Pick<RunSummary, 'startedBy'
 
 /** A run that reads `git.*` outside a checkout records empty values, which are not shown. */
 function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
-  return git === undefined || git.commit + git.branch === '' ? {} : { git };
+  if (git === undefined || git.commit + git.branch === '') return {};
+  const { branch, tag, commit, dirty } = git;
+  return { git: { branch, tag, commit, dirty } };
 }
 
 function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'concurrency'> {

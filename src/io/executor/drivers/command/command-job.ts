@@ -32,7 +32,11 @@ import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condit
 import { logSizes, OutputLog } from '../../process/output-log.ts';
 import { maskOf } from '../../shared/secret-mask.ts';
 import { valuesAfterFailure } from '../../workdir/output-file.ts';
-import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import {
+  executionDirectoryPath,
+  withMovedPaths,
+  type ExecutionDirectory,
+} from '../../workdir/working-directory.ts';
 
 /** After SIGTERM, the process group is polled at this interval, which doubles up to the maximum. */
 const GROUP_POLL_MS = 20;
@@ -49,6 +53,7 @@ export interface RunHead extends JobHead, ContainersHead {
   readonly env: Readonly<Record<string, string>>;
   readonly services?: readonly ServiceSpec[];
   readonly sandbox?: boolean;
+  readonly temporaryHome?: boolean;
 }
 
 /** Starts the process of a job, like `startShell`. */
@@ -183,13 +188,18 @@ export class CommandJob implements Job {
   async #place(folder: ExecutionDirectory): Promise<void> {
     try {
       const variables = await this.#files.beforeStart(this.#log);
-      const ports = await this.#services?.start(folder, { ...this.#head.env, ...variables });
+      const ports = await this.#services?.start(folder, { ...this.#envIn(folder), ...variables });
       if (this.#state.name === 'preparing') await this.#enclosure?.open(folder);
       if (this.#state.name === 'preparing') this.#run(folder, { ...variables, ...ports });
     } catch (error) {
       if (isSkeinError(error, 'MODULE_SERVICE')) await this.#onServiceFailed(error.message);
       else this.#onStartFailed(error);
     }
+  }
+
+  #envIn({ path }: ExecutionDirectory): RunHead['env'] {
+    const usual = executionDirectoryPath(this.#tools.folder, this.id);
+    return withMovedPaths(this.#head.env, usual, path);
   }
 
   async #onServiceFailed(message: string): Promise<void> {
@@ -216,7 +226,7 @@ export class CommandJob implements Job {
     const process = this.#startProcess({
       command: this.#head.command,
       folder,
-      env: { ...this.#head.env, ...places },
+      env: { ...this.#envIn(folder), ...places },
       mark: this.#mark,
       enclosure: this.#enclosure,
       log: this.#log,

@@ -23,6 +23,7 @@ import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
 import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
 import { shellArguments, shellPaths, type Shell } from './shell.ts';
+import { withTemporaryHome } from './temporary-home.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
@@ -36,6 +37,8 @@ export interface CommandTools extends JobTools {
   readonly launchers: Launchers;
   /** Whether the job that has these tools runs its shells in a sandbox. */
   readonly isSandboxed?: boolean;
+  /** Whether those shells get a throwaway home directory. A sandbox always has one. */
+  readonly hasTemporaryHome?: boolean;
 }
 
 export interface CommandInit {
@@ -56,7 +59,7 @@ export interface CommandInit {
   readonly log: Pick<OutputLog, 'append' | 'whenDrained' | 'mask'>;
   readonly tools: Pick<
     CommandTools,
-    'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus' | 'isSandboxed'
+    'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus' | 'isSandboxed' | 'hasTemporaryHome'
   > & {
     readonly launchers: Pick<Launchers, 'launch'>;
   };
@@ -73,7 +76,7 @@ export interface CommandInit {
  */
 export function startCommand(init: CommandInit): ShellProcess | undefined {
   const { log, tools } = init;
-  const start = tools.isSandboxed === true ? sandboxedStartOf(init) : startOf(init);
+  const start = startOnNode(init);
   const pipe: OutputPipe = new OutputPipe(
     tools.pipes,
     (bytes) => {
@@ -96,10 +99,13 @@ export function startCommand(init: CommandInit): ShellProcess | undefined {
 
 type Start = Omit<LaunchRequest, 'output'>;
 
-function sandboxedStartOf(init: CommandInit): Start {
+function startOnNode(init: CommandInit): Start {
   const { folder, tools } = init;
-  const env = sandboxEnvironment(tools.init.env, folder);
-  const start = startOf({ ...init, tools: { ...tools, init: { ...tools.init, env } } });
+  const startWith = (env: CommandInit['env']): Start =>
+    startOf({ ...init, tools: { ...tools, init: { ...tools.init, env } } });
+  if (tools.hasTemporaryHome === true) return startWith(withTemporaryHome(tools.init.env, folder));
+  if (tools.isSandboxed !== true) return startOf(init);
+  const start = startWith(sandboxEnvironment(tools.init.env, folder));
   return { ...start, argv: sandboxArguments(start.argv, folder, tools.init) };
 }
 

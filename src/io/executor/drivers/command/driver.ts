@@ -25,6 +25,7 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
         ...(services.length === 0 ? {} : { services }),
         ...containers,
         ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
+        ...(execution.spec.temporaryHome === true ? { temporaryHome: true } : {}),
       };
       return startJob({ head, body: JSON.stringify(execution.params) });
     },
@@ -42,8 +43,9 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
   sweep: sweepContainers,
 };
 
-export function toolsOfJob({ sandbox }: RunHead, tools: CommandTools): CommandTools {
-  return sandbox === true ? { ...tools, isSandboxed: true } : tools;
+export function toolsOfJob({ sandbox, temporaryHome }: RunHead, tools: CommandTools): CommandTools {
+  if (sandbox === true) return { ...tools, isSandboxed: true };
+  return temporaryHome === true ? { ...tools, hasTemporaryHome: true } : tools;
 }
 
 const toolsBySupervisor = new WeakMap<JobTools, CommandTools>();

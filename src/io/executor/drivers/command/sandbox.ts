@@ -9,11 +9,12 @@ import { dirname, join } from 'node:path';
 import { findTool } from '../../../capabilities/tools.ts';
 import { SkeinError } from '../../../../errors.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+import { withTemporaryHome } from './temporary-home.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
-/** These variables would lead programs back to the directories of the node's user. */
-const USER_DIRECTORIES = /^(?:XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR|TMPDIR|TMP|TEMP)$/;
+/** These variables would lead programs away from the sandbox's own /tmp. */
+const TEMP_DIRECTORIES = /^(?:TMPDIR|TMP|TEMP)$/;
 
 const ENV = '/usr/bin/env';
 let envSetsSignals: boolean | undefined;
@@ -22,9 +23,9 @@ let envSetsSignals: boolean | undefined;
  * Returns the node's environment as a sandbox sees it.
  * @param folder The directory of a command, a step or a service. They all have the same `work`.
  */
-export function sandboxEnvironment(nodeEnv: Variables, { work }: ExecutionDirectory): Variables {
-  const kept = Object.entries(nodeEnv).filter(([name]) => !USER_DIRECTORIES.test(name));
-  return { ...Object.fromEntries(kept), HOME: join(dirname(work), 'home') };
+export function sandboxEnvironment(nodeEnv: Variables, folder: ExecutionDirectory): Variables {
+  const kept = Object.entries(nodeEnv).filter(([name]) => !TEMP_DIRECTORIES.test(name));
+  return withTemporaryHome(Object.fromEntries(kept), folder);
 }
 
 /** Returns the command line that runs `argv` in the sandbox. Throws file-system errors. */
@@ -38,7 +39,7 @@ export function sandboxArguments(
     throw new SkeinError('MODULE_SPAWN', '`sandbox` needs bubblewrap, but bwrap is not on PATH');
   const own = dirname(work);
   const tmp = join(own, 'tmp');
-  for (const directory of [join(own, 'home'), tmp]) mkdirSync(directory, { recursive: true });
+  mkdirSync(tmp, { recursive: true });
   const options = [
     ['--ro-bind', '/', '/'],
     // GPUs and /dev/kvm stay usable.

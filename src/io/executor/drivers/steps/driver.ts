@@ -22,6 +22,7 @@ export const stepsDriver: Driver<ActionOf<'steps'>> = {
         ...(services.length === 0 ? {} : { services }),
         ...containers,
         ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
+        ...(execution.spec.temporaryHome === true ? { temporaryHome: true } : {}),
         action,
         context: expressionContext(),
       };

@@ -26,6 +26,7 @@ import {
 } from './step-files.ts';
 import type { StepExports } from './step-files.ts';
 import { StepProcess } from './step-process.ts';
+import { executionPaths } from '../../workdir/working-directory.ts';
 import type { StepState } from './step-state.ts';
 
 /** Head of the `start` message of a module with steps. Its `command` is unused. */
@@ -151,7 +152,7 @@ export class StepSequence implements CommandProcess {
       // The expression library is loaded on first use, so that it does not delay other modules.
       const { StepState } = await import('./step-state.ts');
       const state = new StepState({
-        context,
+        context: { ...context, paths: executionPaths(folder.path) },
         env,
         nodePath: this.#init.enclosure?.inside?.path ?? this.#tools.init.env['PATH'] ?? '',
         work: folder.work,

@@ -105,8 +105,9 @@ function checkPart(
   const given = new Map(
     (map?.entries ?? []).flatMap((entry) => readGiven(entry, fields, pipeline, problems)),
   );
-  for (const [name, { required }] of Object.entries(pipeline.params)) {
-    if (!required || map?.entries.some(({ key }) => key === name) === true) continue;
+  for (const [name, { required, fromGit }] of Object.entries(pipeline.params)) {
+    if (!required || fromGit !== undefined || map?.entries.some(({ key }) => key === name) === true)
+      continue;
     problems.add(
       map === undefined ? node!.span : fields.keySpan('with'),
       `${fields.label('with')}: parameter ${quote(name)} of ${quote(file)} is missing`,

@@ -1,0 +1,59 @@
+/** Finds the git facts of one submission. Each is read at most once, and only if it is needed. */
+import { GIT_MESSAGE_LENGTH_MAX } from '../../records/limits.ts';
+import type { GitFacts } from '../../records/run.ts';
+import { localDetails, type ReadDetail } from './details.ts';
+import { readGitFacts } from './facts.ts';
+import { gitDetails, type GitDetail } from './values.ts';
+
+export interface GitReaderInit {
+  /** The directory of the pipeline file, or null if it has none. */
+  readonly directory: string | null;
+  /** The facts that are known already. The directory is then not examined. */
+  readonly known: GitFacts | undefined;
+  /** Reads the details that `known` lacks. */
+  readonly readDetail: ReadDetail | undefined;
+  /** The directory for downloaded artifacts. */
+  readonly out: string | undefined;
+  readonly warn: ((warning: string) => void) | undefined;
+}
+
+export class GitReader {
+  readonly #init: GitReaderInit;
+  readonly #asked = new Set<GitDetail>();
+  #facts: GitFacts | undefined;
+  #readDetail: ReadDetail | undefined;
+
+  constructor(init: GitReaderInit) {
+    this.#init = init;
+    this.#facts = init.known;
+    this.#readDetail = init.readDetail;
+  }
+
+  /** Everything that is known so far. */
+  get facts(): GitFacts | undefined {
+    return this.#facts;
+  }
+
+  /**
+   * Returns the facts with at least these properties of `git`, or undefined without a checkout.
+   * @throws GitFailure
+   */
+  async read(names: ReadonlySet<string>): Promise<GitFacts | undefined> {
+    const { directory, out, warn } = this.#init;
+    if (this.#facts === undefined && directory !== null) {
+      this.#facts = await readGitFacts(directory, out);
+      this.#readDetail = localDetails(directory);
+    }
+    if (this.#facts === undefined || this.#readDetail === undefined) return this.#facts;
+    for (const [name, detail] of Object.entries(gitDetails)) {
+      if (!names.has(name) || this.#asked.has(detail)) continue;
+      const whole = await this.#readDetail(detail);
+      this.#asked.add(detail);
+      if (whole.length > GIT_MESSAGE_LENGTH_MAX)
+        warn?.(`\`git.${name}\` is truncated to ${GIT_MESSAGE_LENGTH_MAX} characters`);
+      const value = whole.slice(0, GIT_MESSAGE_LENGTH_MAX).toWellFormed();
+      if (value !== '') this.#facts = { ...this.#facts, [detail]: value };
+    }
+    return this.#facts;
+  }
+}

@@ -1,0 +1,54 @@
+/** The properties of the context `git`, and how expressions receive their values. */
+import type { GitFacts } from '../../records/run.ts';
+import { literal, type Rename } from '../expressions/renaming.ts';
+
+/** The facts that are read only on demand, by their names in expressions. */
+export const gitDetails = {
+  'default-branch': 'defaultBranch',
+  repository: 'repository',
+  message: 'message',
+} as const;
+
+export type GitDetail = (typeof gitDetails)[keyof typeof gitDetails];
+
+export const gitNames: readonly string[] = [
+  'branch',
+  'tag',
+  'commit',
+  'dirty',
+  ...Object.keys(gitDetails),
+];
+
+function valuesOf(facts: GitFacts): Readonly<Record<string, string | boolean>> {
+  const { branch, tag, commit, dirty } = facts;
+  const details = Object.entries(gitDetails).map(
+    ([name, key]) => [name, facts[key] ?? ''] as const,
+  );
+  return { branch, tag, commit, dirty, ...Object.fromEntries(details) };
+}
+
+/** Returns why the checkout cannot tell a property, or undefined if it can. */
+export function whyUnknown(name: string, facts: GitFacts): string | undefined {
+  const { branch, tag, commit, defaultBranch = '', repository = '' } = facts;
+  if (commit === '' && branch === '') return 'there is no git checkout';
+  // A tag that is checked out is known to be on no branch.
+  if (name === 'branch') return branch === '' && tag === '' ? 'HEAD is detached' : undefined;
+  if (name === 'default-branch') return defaultBranch === '' ? 'origin/HEAD is not set' : undefined;
+  if (name === 'repository')
+    return repository === '' ? 'there is no remote named origin' : undefined;
+  return commit === '' ? 'the checkout has no commits' : undefined;
+}
+
+/** Returns a renaming that replaces each reference to `git` with its value. */
+export function gitLiterals(facts: GitFacts): Rename {
+  const values = valuesOf(facts);
+  const parsed = (value: unknown): string => `fromJSON(${literal(JSON.stringify(value))})`;
+  return (context, [name]) => {
+    if (context !== 'git') return undefined;
+    if (name === undefined) return { text: parsed(values), parts: 0 };
+    const value = values[name]!;
+    // The lexer miscounts positions after a line break in a string. The parentheses keep an index
+    // after the reference valid.
+    return { text: String(value).includes('\n') ? parsed(value) : `(${literal(value)})`, parts: 1 };
+  };
+}
