@@ -15,7 +15,11 @@ export class ModuleAdditions {
   readonly env = new Map<string, string>();
   /** The jobs whose artifacts the module takes. */
   readonly needs = new Set<string>();
+  /** The steps that follow the job's last one, like the post steps of actions. */
+  readonly finalSteps: YamlValue[] = [];
   hasSource = false;
+  /** The `depth` of the `.git` that the job needs among its source files, if it needs one. */
+  gitDepth: number | undefined;
   keepsOutputsOnFailure = false;
 }
 
@@ -59,5 +63,8 @@ export interface ActionTranslation {
   readonly writesOutputs?: boolean;
 }
 
-/** Translates one action. It reads `with`, and adds a note for whatever it cannot translate. */
+/**
+ * Translates one action. It reads `with`, and adds a note for whatever it cannot translate.
+ * `actionTranslator` in `actions/actions.ts` returns this function for a workflow.
+ */
 export type TranslateAction = (use: ActionUse) => ActionTranslation;
