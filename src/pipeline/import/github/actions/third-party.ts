@@ -1,0 +1,127 @@
+/** Popular actions whose effect is known: they can be left out, or they run one command. */
+import { shellQuote } from '../../../../core/lib/shell-quote.ts';
+import { hasExpression } from '../../../expressions/syntax.ts';
+import type { ActionTranslation } from '../action-use.ts';
+import type { ActionCall } from './action-call.ts';
+import { masked } from './paths.ts';
+import { requireTool } from './setups.ts';
+import { readRange } from './versions.ts';
+
+const COVERAGE = 'coverage is not uploaded';
+const RESULTS = 'test results are not published';
+const CHANGES = 'changed files are not detected, so whatever reads its outputs needs attention';
+
+/** What leaving out the action means, and its inputs that cannot change what runs. */
+export const omittedActions: Readonly<Record<string, readonly [effect: string, inputs: string]>> = {
+  'codecov/codecov-action': [
+    COVERAGE,
+    'token file files directory flags name verbose fail_ci_if_error env_vars slug use_oidc disable_search working-directory os version plugins report_type',
+  ],
+  'codecov/test-results-action': [RESULTS, 'token file files directory flags name verbose'],
+  'coverallsapp/github-action': [
+    COVERAGE,
+    'github-token file files path-to-lcov format flag-name parallel parallel-finished carryforward base-path fail-on-error allow-empty',
+  ],
+  'dorny/paths-filter': [CHANGES, 'filters base ref token list-files predicate-quantifier'],
+  'enricomi/publish-unit-test-result-action': [
+    RESULTS,
+    'files junit_files check_name comment_mode',
+  ],
+  'github/codeql-action/upload-sarif': ['findings are not uploaded', 'sarif_file category'],
+  'jlumbroso/free-disk-space': [
+    'nothing is deleted from the node',
+    'tool-cache android dotnet haskell large-packages docker-images swap-storage',
+  ],
+  'mikepenz/action-junit-report': [
+    RESULTS,
+    'report_paths check_name token github_token detailed_summary include_passed annotate_only',
+  ],
+  'step-security/harden-runner': [
+    'network access is not restricted or audited',
+    'egress-policy allowed-endpoints disable-sudo disable-telemetry disable-file-monitoring',
+  ],
+  'styfle/cancel-workflow-action': ['use `concurrency` to cancel earlier runs', 'access_token'],
+  'swatinem/rust-cache': [
+    'crates are built in every run, unless you add a `cache`',
+    'key prefix-key shared-key workspaces save-if cache-on-failure cache-all-crates cache-targets cache-directories',
+  ],
+  'tj-actions/changed-files': [CHANGES, 'files files_ignore files_yaml separator'],
+};
+
+interface Command {
+  /** The command. `{NAME}` stands for the words of an input, and `{NAME=TEXT}` gives its default. */
+  readonly run: string;
+  /** The input that holds the version of the program. */
+  readonly version?: string;
+  /** The input that holds the working directory. */
+  readonly directory?: string;
+  readonly ignored?: string;
+}
+
+const ruff: Command = { run: 'ruff {args=check} {src=.}', version: 'version' };
+
+export const commandActions: Readonly<Record<string, Command>> = {
+  'actions-rs/cargo': { run: 'cargo {command} {args}' },
+  'astral-sh/ruff-action': ruff,
+  'chartboost/ruff-action': ruff,
+  'crate-ci/typos': { run: 'typos {files=.}' },
+  'golangci/golangci-lint-action': {
+    run: 'golangci-lint run {args}',
+    version: 'version',
+    directory: 'working-directory',
+    ignored: 'github-token skip-cache skip-save-cache skip-pkg-cache skip-build-cache install-mode',
+  },
+  'pre-commit/action': { run: 'pre-commit run --show-diff-on-failure {extra_args=--all-files}' },
+  'psf/black': { run: 'black {options=--check --diff} {src=.}', version: 'version' },
+  'pypa/cibuildwheel': { run: 'cibuildwheel {package-dir=.} --output-dir {output-dir=wheelhouse}' },
+  'ramsey/composer-install': {
+    run: 'composer install --no-interaction --no-progress {composer-options}',
+    directory: 'working-directory',
+  },
+};
+
+export function translateCommand(call: ActionCall, command: Command): ActionTranslation {
+  const tool = command.run.split(' ')[0]!;
+  const version = command.version === undefined ? undefined : call.text(command.version);
+  requireTool(call, tool, version && readRange(call, tool, command.version!, version));
+  const run = command.run.replaceAll(
+    / \{([\w-]+)(?:=([^}]*))?\}/g,
+    (_whole, key: string, usual = '') => ` ${argumentsOf(call, key) ?? usual}`.trimEnd(),
+  );
+  const directory = command.directory === undefined ? undefined : call.text(command.directory);
+  call.finish(command.ignored);
+  const place = directory && { workingDirectory: call.template(command.directory!, directory) };
+  return { commands: [{ run, ...place }] };
+}
+
+/** Returns an input as shell words. An action splits it at spaces, but expands nothing. */
+function argumentsOf(call: ActionCall, key: string): string | undefined {
+  const text = call.resolved(key);
+  if (text === undefined) return undefined;
+  if ((call.values(key, text) ?? [masked(text, '')]).some((value) => /["'\\*?[]/.test(value)))
+    call.refuse(key, 'has quotes or wildcards', 'check the quoting of the command');
+  return call
+    .template(key, text)
+    .split(/(\$\{\{.*?\}\})/s)
+    .map((part) =>
+      hasExpression(part) ? part : part.replaceAll(/\S+/g, quoted).replaceAll(/\s+/g, ' '),
+    )
+    .join('');
+}
+
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : shellQuote(word);
+}
+
+/** Translates `taiki-e/install-action`, which installs the programs that `tool` or its tag names. */
+export function translateInstall(call: ActionCall): ActionTranslation {
+  const list = call.resolved('tool') ?? (call.major === undefined ? call.ref : '');
+  for (const entry of list.split(/[\s,]+/)) {
+    const [name = '', version = ''] = entry.replace(/^nextest\b/, 'cargo-$&').split('@');
+    if (!/^[a-z][\w-]{0,38}$/.test(name))
+      call.refuse('tool', 'does not name a program', 'add it to `requires.tools`');
+    else requireTool(call, name, readRange(call, name, 'tool', version));
+  }
+  call.finish('checksum fallback');
+  return {};
+}
