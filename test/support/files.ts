@@ -6,6 +6,7 @@ import type { Tier } from './tiers.ts';
 /** These unit tests use real processes, sockets, disks or browsers, and may fail if they are starved of CPU. */
 const TIMED = [
   'test/cli/',
+  'test/differential/',
   'test/docker/',
   'test/docs/',
   'test/io/',
