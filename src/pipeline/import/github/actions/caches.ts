@@ -59,11 +59,11 @@ export function translateCache(call: ActionCall): ActionTranslation {
       : undefined);
   if (problem !== undefined) {
     // A miss is always possible, unless the cache carries files between the jobs of one run.
-    const carriesFiles = isRequired || /\bgithub\.(?:sha|run_id)\b/.test(written);
-    if (carriesFiles && restoreKeys.length === 0)
+    const carriesFiles = restoreKeys.length === 0 && /\bgithub\.(?:sha|run_id)\b/.test(written);
+    if (isRequired || carriesFiles)
       call.refuse('uses', `is left out, because ${problem}`, BY_HAND);
     else call.mention('uses', `is left out, because ${problem}`, `it always misses; ${BY_HAND}`);
-    return { commands: isRequired ? [{ run: 'false' }] : [], outputs: { 'cache-hit': "''" } };
+    return { outputs: { 'cache-hit': "''" } };
   }
   if (policy === 'push' && scriptsOf(call.steps.slice(index + 1)) !== '')
     call.mention('uses', 'saves when the module ends', 'it includes what later steps change');
@@ -108,7 +108,7 @@ function conditionProblem({ use }: ActionCall, isSaving: boolean): string | unde
 
 /** Translates a key, or returns undefined if it reads a value that only a step can know. */
 function keyOf(call: ActionCall, written: string): string | undefined {
-  const { step, index, scope } = call.use;
+  const { job, index, scope } = call.use;
   const node = call.nodeOf('key');
   // A cache is restored only on the same platform and with the same versions of the required tools.
   const text = written
@@ -119,12 +119,12 @@ function keyOf(call: ActionCall, written: string): string | undefined {
       return values?.length === 1 ? values[0]! : whole;
     });
   const scripts = scriptsOf(call.steps.slice(0, index));
-  const isEnvFixed = !has(step, 'env') && !scripts.includes('GITHUB_ENV');
+  const isEnvFixed = !scripts.includes('GITHUB_ENV');
   const isEarly = namesOrNone(text)?.every(
     ({ context }) => KEY_CONTEXTS.has(context) && (context !== 'env' || isEnvFixed),
   );
   if (isEarly !== true) return undefined;
-  const key = scope.template(node, undefined, text);
+  const key = job.template(node, undefined, text);
   if (namesOf(key ?? '').some(({ context }) => ['paths', 'node', 'module'].includes(context)))
     return undefined;
   // `hashFiles` sees only source files here, so a file that a step generates must not give a hit.
