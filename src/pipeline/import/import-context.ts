@@ -1,5 +1,7 @@
 /** The context that is passed to the importer of each workflow format. */
 import type { Draft } from './draft.ts';
+import type { InputNode } from '../text/input.ts';
+import type { Draft } from './draft.ts';
 import type { Notes } from './notes.ts';
 import type { Sources } from './sources.ts';
 
@@ -13,12 +15,20 @@ export interface ImportedReusable {
   readonly draft: Draft | undefined;
 }
 
+/** A translation of a workflow for one caller, which is written to a file of its own. */
+export interface Variant {
+  /** The name of that file. */
+  readonly name: string;
+  readonly read: (root: InputNode, context: ImportContext) => Draft;
+}
+
 /**
  * Imports another workflow of the same repository as a reusable pipeline, once for each set of
  * secrets. Returns undefined if the file does not exist.
  */
 export type ImportReusable = (
   file: string,
+  variant?: Variant,
   secrets?: PassedSecrets,
 ) => ImportedReusable | undefined;
 

@@ -14,7 +14,7 @@ import { withInputs } from './gitlab/inputs.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
 import { entriesOf, has } from './yaml-access.ts';
 import { Notes, oneLine, reasonOf, type ImportNote } from './notes.ts';
-import type { ImportContext, ImportReusable } from './import-context.ts';
+import type { ImportContext, ImportReusable, Variant } from './import-context.ts';
 import { Sources, type ReadRepositoryFile } from './sources.ts';
 
 interface Format {
