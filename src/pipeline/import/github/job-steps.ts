@@ -6,7 +6,15 @@ import { isReserved } from '../../text/map-reader.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { oneLine } from '../notes.ts';
-import { at, markRead, readEntries, subtreeText, textOf, type YamlValue } from '../yaml-access.ts';
+import {
+  at,
+  markRead,
+  readEntries,
+  subtreeText,
+  textOf,
+  type YamlMap,
+  type YamlValue,
+} from '../yaml-access.ts';
 import { ModuleAdditions, type ActionCommand, type TranslateAction } from './action-use.ts';
 import { peek } from './expressions/events.ts';
 import { pipelineTerm } from './expressions/term.ts';
@@ -97,6 +105,10 @@ class StepsReader {
         step.commands.length === 0 && isRead ? { ...step, commands: [NO_COMMAND] } : step,
       );
     });
+    for (const step of this.#module.finalSteps as YamlMap[])
+      drafts.push(
+        Object.entries(step).reduce((draft, [key, value]) => draft.set(key, value), new Draft()),
+      );
     return {
       steps: drafts.length === 0 ? [new Draft().set('run', 'exit 0')] : drafts,
       outputValues,
