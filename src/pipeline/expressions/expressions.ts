@@ -176,7 +176,7 @@ export class Scope {
 
 /** Whether the errors of a function quote a part of its argument, which masking would not find. */
 function quotesArgument(name: string): boolean {
-  return name === 'fromjson' || name === 'format' || name === 'matches';
+  return ['fromjson', 'format', 'matches', 'extract'].includes(name);
 }
 
 /** The contexts that must not silently read as null. `git` is replaced at submission. */

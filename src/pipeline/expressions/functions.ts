@@ -1,13 +1,13 @@
 /**
  * Metered replacements for those functions of GitHub's expression library that can build large
- * values or take more than linear time, and Skein's own functions `equals` and `matches`.
+ * values or take more than linear time, and Skein's own functions, such as `matches`.
  */
 import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
 import { parseSpelled, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import type { Meter } from './meter.ts';
-import { compilePattern } from './patterns.ts';
+import { compilePattern, type Pattern } from './patterns.ts';
 import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
 import { FROM_JSON_DEPTH_MAX } from '../limits.ts';
 
@@ -37,7 +37,12 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
   // Cache the last `fromJSON` result, because a condition often parses the same text for every
   // item.
   let parsed: { readonly text: string; readonly noted: SpelledValue } | undefined;
-  const patterns = new Map<string, (text: string) => boolean>();
+  const patterns = new Map<string, Pattern>();
+  const patternOf = (written: Value): Pattern => {
+    const pattern = textOf(meter, written);
+    if (!patterns.has(pattern)) patterns.set(pattern, compilePattern(meter, pattern));
+    return patterns.get(pattern)!;
+  };
   const comparing =
     (name: string) =>
     (...operands: Value[]): Value => {
@@ -60,11 +65,9 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
       new data.BooleanData(
         a instanceof data.Null === b instanceof data.Null && textOf(meter, a) === textOf(meter, b),
       ),
-    matches: (text, written) => {
-      const pattern = textOf(meter, written);
-      if (!patterns.has(pattern)) patterns.set(pattern, compilePattern(meter, pattern));
-      return new data.BooleanData(patterns.get(pattern)!(textOf(meter, text)));
-    },
+    matches: (text, pattern) => new data.BooleanData(patternOf(pattern).test(textOf(meter, text))),
+    extract: (text, pattern) =>
+      new data.StringData(patternOf(pattern).extract(textOf(meter, text))),
     ...more,
   };
   return new Map(

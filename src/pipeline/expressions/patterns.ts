@@ -1,4 +1,4 @@
-/** Compiles the RE2 patterns of `matches`, which take time linear in the length of the text. */
+/** Compiles the RE2 patterns of `matches` and `extract`, which take linear time. */
 import type * as Re2 from 're2js';
 import { MATCH_PATTERN_LENGTH_MAX } from '../limits.ts';
 import type { Meter } from './meter.ts';
@@ -23,11 +23,15 @@ function re2(): typeof Re2 {
   ) as typeof Re2);
 }
 
-/**
- * Returns a function that tests whether any part of a text matches the pattern.
- * @throws Error if the pattern is invalid or too large.
- */
-export function compilePattern(meter: Meter, pattern: string): (text: string) => boolean {
+export interface Pattern {
+  /** Whether any part of the text matches. */
+  test(text: string): boolean;
+  /** Returns the first group of the first match, the whole match if there is no group, or ''. */
+  extract(text: string): string;
+}
+
+/** @throws Error if the pattern is invalid or too large. */
+export function compilePattern(meter: Meter, pattern: string): Pattern {
   if (pattern.length > MATCH_PATTERN_LENGTH_MAX)
     throw new Error(`matches: the pattern has more than ${MATCH_PATTERN_LENGTH_MAX} characters`);
   let copies = 1;
@@ -44,8 +48,16 @@ export function compilePattern(meter: Meter, pattern: string): (text: string) =>
   }
   const size = compiled.programSize();
   meter.charge(size * STEPS_PER_COPY);
-  return (text) => {
-    meter.chargeText(size * (text.length + 1));
-    return compiled.test(text);
+  return {
+    test: (text) => {
+      meter.chargeText(size * (text.length + 1));
+      return compiled.test(text);
+    },
+    extract: (text) => {
+      // Each thread of the matcher copies the positions of all groups.
+      meter.chargeText(size * (text.length + 1) * (compiled.groupCount() + 1));
+      const matcher = compiled.matcher(text);
+      return (matcher.find() && matcher.group(Math.min(1, compiled.groupCount()))) || '';
+    },
   };
 }

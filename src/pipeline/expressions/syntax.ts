@@ -62,6 +62,7 @@ const functionNames: readonly string[] = [
   'contains',
   'endsWith',
   'equals',
+  'extract',
   'format',
   'fromJSON',
   'join',
@@ -313,10 +314,10 @@ export function functionsOf(expression: Expr): string[] {
   return callsOf(expression).map(({ functionName }) => functionName.lexeme.toLowerCase());
 }
 
-/** Returns the patterns that an expression passes to `matches` as literals. */
+/** Returns the patterns that an expression passes to `matches` or `extract` as literals. */
 export function literalPatternsOf(expression: Expr): string[] {
   return callsOf(expression).flatMap(({ functionName, args: [, pattern] }) =>
-    functionName.lexeme.toLowerCase() === 'matches' && pattern instanceof Literal
+    /^(?:matches|extract)$/i.test(functionName.lexeme) && pattern instanceof Literal
       ? [pattern.literal.coerceString()]
       : [],
   );
