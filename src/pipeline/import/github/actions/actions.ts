@@ -11,6 +11,7 @@ import { setups, translateSetup } from './setups.ts';
 import {
   commandActions,
   omittedActions,
+  translateAllGreen,
   translateCommand,
   translateInstall,
 } from './third-party.ts';
@@ -23,6 +24,7 @@ const translators: Readonly<Record<string, (call: ActionCall) => ActionTranslati
   'actions/cache': translateCache,
   'actions/cache/restore': translateCache,
   'actions/cache/save': translateCache,
+  're-actors/alls-green': translateAllGreen,
   'taiki-e/install-action': translateInstall,
 };
 

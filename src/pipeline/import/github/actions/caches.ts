@@ -60,8 +60,7 @@ export function translateCache(call: ActionCall): ActionTranslation {
   if (problem !== undefined) {
     // A miss is always possible, unless the cache carries files between the jobs of one run.
     const carriesFiles = restoreKeys.length === 0 && /\bgithub\.(?:sha|run_id)\b/.test(written);
-    if (isRequired || carriesFiles)
-      call.refuse('uses', `is left out, because ${problem}`, BY_HAND);
+    if (isRequired || carriesFiles) call.refuse('uses', `is left out, because ${problem}`, BY_HAND);
     else call.mention('uses', `is left out, because ${problem}`, `it always misses; ${BY_HAND}`);
     return { outputs: { 'cache-hit': "''" } };
   }
@@ -175,7 +174,6 @@ export function addCache(call: ActionCall, cache: Cache): ActionCommand[] {
   else if (earlier === 'pull' && policy === 'push' && String(other['paths']) === String(paths))
     caches[same] = { ...other, ...when };
   else return addOther(call, cache, String(other['paths']) === String(paths));
-  call.use.module.hasSource ||= key.includes('hashFiles(');
   const home = cache.paths.filter(isInHome);
   if (home.length === 0) return [];
   const archive = paths.at(-1)!;

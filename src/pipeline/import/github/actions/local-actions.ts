@@ -2,15 +2,9 @@
  * Inlines local composite actions (`uses: ./path`): the action's steps replace the step that uses
  * it, before the job is translated.
  */
-import {
-  asExpression,
-  literal,
-  renamed,
-  withCalls,
-  type Rename,
-} from '../../../expressions/renaming.ts';
+import { asExpression, literal, withCalls, type Rename } from '../../../expressions/renaming.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
-import type { InputEntry, InputNode } from '../../../text/input.ts';
+import type { InputNode } from '../../../text/input.ts';
 import type { Span } from '../../../text/problems.ts';
 import { chargePipeline } from '../../../work-limit.ts';
 import { allOf } from '../../all-of.ts';
@@ -28,6 +22,14 @@ import {
   textOf,
 } from '../../yaml-access.ts';
 import { actionNameOf, stepsOf } from './action-call.ts';
+import {
+  entryOf,
+  rewritten,
+  rewrittenText,
+  textNode,
+  withEntries,
+  type Rewriting,
+} from './rewrite-yaml.ts';
 
 const DEPTH_MAX = 10;
 const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
@@ -178,12 +180,6 @@ function checkCaller(caller: InputNode, action: InputNode): void {
       throw new NotInlined(`changes ${name}, which its inputs read`);
 }
 
-interface Rewriting {
-  readonly rename: Rename;
-  /** Returns the template that replaces a whole `${{ … }}`, if there is one. */
-  readonly paste?: (expression: string) => string | undefined;
-}
-
 /** Returns how the expressions of the action read in the job. */
 function scopeOf(caller: InputNode, action: InputNode, id: string, path: string): Rewriting {
   const inputs = new Map<string, string>();
@@ -321,66 +317,4 @@ function conditionOf(step: InputNode): string | undefined {
   const text = textAt(step, 'if')?.trim();
   if (text === undefined) throw new NotInlined('has an invalid condition');
   return hasExpression(text) ? asExpression(text) : text;
-}
-
-/** Returns a copy of the YAML tree with every expression rewritten. */
-function rewritten(node: InputNode, how: Rewriting, key = ''): InputNode {
-  if (node.kind === 'list')
-    return { ...node, items: node.items.map((item) => rewritten(item, how)) };
-  if (node.kind === 'map') {
-    const entries = node.entries.map((entry) => ({
-      ...entry,
-      value: rewritten(entry.value, how, entry.key),
-    }));
-    return { ...node, entries };
-  }
-  if (node.kind !== 'scalar' || typeof node.value !== 'string') return node;
-  try {
-    if (key !== 'if') return textNode(rewrittenText(node.value, how), node);
-    // The value of `if` is an expression even without `${{ }}`, so no text may be pasted into it.
-    const { rename } = how;
-    const { value } = node;
-    return textNode(
-      hasExpression(value) ? rewrittenText(value, { rename }) : renamed(value, rename),
-      node,
-    );
-  } catch (error) {
-    // The translation of the step reports an invalid expression.
-    if (error instanceof ExpressionProblem) return node;
-    throw error;
-  }
-}
-
-function rewrittenText(template: string, { rename, paste }: Rewriting): string {
-  if (!hasExpression(template)) return template;
-  return parseTemplate(template)
-    .map(({ kind, text }) => {
-      if (kind === 'literal') return text;
-      const result = paste?.(text.trim()) ?? `\${{${renamed(text, rename)}}}`;
-      chargePipeline(STEPS_PER_CHARACTER * result.length, 'expanding its actions');
-      return result;
-    })
-    .join('');
-}
-
-function textNode(text: string, { span }: InputNode): InputNode {
-  return { kind: 'scalar', span, value: text, source: text };
-}
-
-function entryOf(key: string, value: InputNode): InputEntry {
-  return { key, keySpan: { ...value.span }, value };
-}
-
-/** Returns a copy of a map in which the given keys are added or replaced. */
-function withEntries(
-  node: InputNode,
-  values: Readonly<Record<string, string | InputNode>>,
-): InputNode {
-  const entries = new Map(entriesOf(node).map((entry) => [entry.key, entry]));
-  for (const [key, given] of Object.entries(values)) {
-    const old = entries.get(key);
-    const value = typeof given === 'string' ? textNode(given, old?.value ?? node) : given;
-    entries.set(key, old === undefined ? entryOf(key, value) : { ...old, value });
-  }
-  return { kind: 'map', span: node.span, entries: [...entries.values()] };
 }

@@ -82,6 +82,7 @@ export const setups: Readonly<Record<string, Setup>> = {
     ignored: 'terraform_wrapper',
   },
   'hendrikmuhs/ccache-action': { tool: 'ccache', ignored: 'key restore-keys max-size save' },
+  'hynek/setup-cached-uv': { tool: 'uv', ignored: 'cache-suffix cache-dependency-path' },
   'mozilla-actions/sccache-action': { tool: 'sccache', version: 'version' },
   'oven-sh/setup-bun': { tool: 'bun', version: 'bun-version', ignored: 'no-cache' },
   'pnpm/action-setup': {

@@ -125,3 +125,12 @@ export function translateInstall(call: ActionCall): ActionTranslation {
   call.finish('checksum fallback');
   return {};
 }
+
+/** Translates `re-actors/alls-green`, which fails unless all dependencies have succeeded. */
+export function translateAllGreen(call: ActionCall): ActionTranslation {
+  if (!/^\$\{\{\s*toJSON\(\s*needs\s*\)\s*\}\}$/i.test(call.text('jobs') ?? ''))
+    call.refuse('jobs', 'is not `toJSON(needs)`', 'test the results in a step');
+  call.finish();
+  const run = 'for result in ${{ join(needs.*.result, \' \') }}; do [ "$result" = success ]; done';
+  return { commands: [{ name: 'Check that all jobs succeeded', run }] };
+}

@@ -31,14 +31,14 @@ export function translateUpload(call: ActionCall): ActionTranslation {
   const name = call.template('name', call.resolved('name') ?? 'artifact');
   const isReplacing = call.flag('overwrite');
   checkName(call, name, isReplacing);
-  const target = `${stagingDirectory(call)}/${shellWord(name)}`;
   const ifMissing = call.choice('if-no-files-found', ['warn', 'error', 'ignore']);
-  const complaint = `echo 'No files were found for the artifact' ${shellWord(name)} >&2`;
+  const complaint = 'echo "No files were found for ${artifact##*/}" >&2';
   const run = [
-    ...(isReplacing ? [`rm -rf ${target}`] : []),
-    ...copyScript(call, target),
-    ...(ifMissing === 'warn' ? [`[ -d ${target} ] || ${complaint}`] : []),
-    ...(ifMissing === 'error' ? [`[ -d ${target} ] || { ${complaint}; exit 1; }`] : []),
+    `artifact=${stagingDirectory(call)}/${shellWord(name)}`,
+    ...(isReplacing ? ['rm -rf "$artifact"'] : []),
+    ...copyScript(call),
+    ...(ifMissing === 'warn' ? [`[ -d "$artifact" ] || ${complaint}`] : []),
+    ...(ifMissing === 'error' ? [`[ -d "$artifact" ] || { ${complaint}; exit 1; }`] : []),
   ];
   call.finish('compression-level', {
     'retention-days': info('nodes keep artifacts for the time set by --blob-retention'),
@@ -83,7 +83,8 @@ function stagingDirectory({ use: { module }, steps }: ActionCall): string {
   return isFollowed ? temporary : ARTIFACTS_DIRECTORY;
 }
 
-function copyScript(call: ActionCall, target: string): string[] {
+/** Returns the commands that copy the matching files to `$artifact`. */
+function copyScript(call: ActionCall): string[] {
   const { included, excluded } = readPatterns(call);
   const word = (segments: Segments): string =>
     shellWord(call.template('path', pathOf(segments)), GLOB);
@@ -122,7 +123,7 @@ function copyScript(call: ActionCall, target: string): string[] {
     `for path in ${searched.map(word).join(' ')}; do`,
     `  [ ! -e "$path" ] || find -L "$path" -name ${skipped} -prune -o -type f -print`,
     `done${filters.join('')} | while IFS= read -r file; do`,
-    `  copy=${target}/\${file#${prefix}}`,
+    `  copy=$artifact/\${file#${prefix}}`,
     '  mkdir -p "${copy%/*}"; cp -f "$file" "$copy"',
     'done',
   ];

@@ -22,7 +22,7 @@ const nodeReleases: Readonly<Record<string, string>> = {
 
 /** Returns the range for one version, or undefined if no range can express it. */
 export function rangeOf(tool: string, written: string): string | undefined {
-  const version = written.trim();
+  const version = written.trim().replace(/(?<=\d)-dev$/, '');
   if (version === '' || FLOATING.test(version)) return '*';
   if (Object.hasOwn(nodeReleases, version.toLowerCase()))
     return nodeReleases[version.toLowerCase()];
