@@ -13,6 +13,8 @@ export interface Case {
   readonly params: Readonly<Record<string, string>>;
   /** For each job, the jobs whose trace lines must all come before its own. */
   readonly needs: Readonly<Record<string, readonly string[]>>;
+  /** The manual jobs that a person starts, by their parameter `run-JOB` or their approvals `JOB-…`. */
+  readonly played?: readonly string[];
 }
 
 /** Where a reference tool runs a case. */

@@ -6,8 +6,11 @@ import { differences, formatTrace } from './trace.ts';
 
 export interface Verdict {
   readonly seed: number;
-  /** `refused` means that the import needs attention, so the pipeline was not run. */
-  readonly kind: 'same' | 'explained' | 'refused' | 'different';
+  /**
+   * `corrected` means the same as a trace that the vendor's manual has corrected. `refused` means that
+   * the import needs attention, so the pipeline was not run.
+   */
+  readonly kind: 'same' | 'corrected' | 'explained' | 'refused' | 'different';
   /** The differences, the rule that explains them, or the importer's report. */
   readonly summary: string;
   /** The workflow, the imported pipeline and both traces. */
@@ -51,7 +54,10 @@ async function compareSeed(
     .join('\n');
   if (trace === undefined) return { seed, kind: 'refused', summary: log.trimEnd(), details };
   const found = differences(given, expected, trace);
-  if (found.length === 0) return { seed, kind: 'same', summary: '', details };
+  if (found.length === 0) {
+    const { correction: summary = '' } = expected;
+    return { seed, kind: summary === '' ? 'same' : 'corrected', summary, details };
+  }
   const rule = system.explain?.(given, expected, trace);
   if (rule !== undefined) return { seed, kind: 'explained', summary: rule, details };
   return { seed, kind: 'different', summary: found.join('\n'), details };

@@ -58,7 +58,7 @@ async function record(): Promise<void> {
 
 async function compare(): Promise<void> {
   const { compareSeeds } = await import('./compare.ts');
-  const counts = { same: 0, explained: 0, refused: 0, different: 0 };
+  const counts = { same: 0, corrected: 0, explained: 0, refused: 0, different: 0 };
   for await (const { seed, kind, summary, details } of compareSeeds(system, seeds, cache)) {
     counts[kind] += 1;
     if (kind !== 'same') console.log(`seed ${seed}: ${kind}\n${summary.replaceAll(/^/gm, '  ')}`);

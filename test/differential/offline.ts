@@ -2,7 +2,14 @@
 import { spawn, spawnSync } from 'node:child_process';
 
 const TOOL_MS_MAX = 300_000;
-export const UNSHARE = ['--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
+export const UNSHARE = [
+  '--map-root-user',
+  '--net',
+  'sh',
+  '-c',
+  'ip link set lo up && exec "$@"',
+  'sh',
+];
 
 export interface Finished {
   readonly code: number | null;

@@ -2,6 +2,7 @@
 import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { main } from '../../src/cli/main.ts';
@@ -14,7 +15,8 @@ import type { Finished } from './offline.ts';
 import { readLines, type Trace } from './trace.ts';
 
 const PIPELINE = 'pipeline.yaml';
-const RUN_TIMEOUT = '2m';
+const RUN_MS_MAX = 120_000;
+const POLL_MS = 50;
 
 export interface Imported {
   /** The text of the imported pipeline and of the reusable pipelines beside it. */
@@ -60,7 +62,11 @@ export class Skein {
     const pipeline = globSync('*.yaml', { cwd: this.#checkout }).map(read).join('');
     if (/^ *todo:/m.test(pipeline)) return { pipeline, log, trace: undefined };
     const { params = {} } = parse(read(PIPELINE)) as { params?: object };
-    const flags = Object.entries(given.params)
+    const { played = [] } = given;
+    const flags = [
+      ...Object.entries(given.params),
+      ...played.map((job) => [`run-${job}`, 'true'] as const),
+    ]
       .filter(([name]) => Object.hasOwn(params, name))
       .map(([name, value]) => `--param=${name}=${value}`);
     const submitted = await this.#cli('run', PIPELINE, '--detach', ...flags);
@@ -70,20 +76,43 @@ export class Skein {
         log: log + submitted.stderr,
         trace: { lines: [], result: 'not accepted' },
       };
-    const { phase, moduleList } = await this.#finish(submitted.stdout.trim());
+    const runId = submitted.stdout.trim();
+    const blocked = /^ *wait:/m.test(pipeline) && (await this.#approve(runId, played));
+    const { phase, moduleList } = await this.#finish(runId, !blocked);
     const errors = moduleList.flatMap(({ name, error, tail }) =>
       error === null ? [] : `${name}: ${error.message}\n${tail}`,
     );
     const jobs = Object.fromEntries(moduleList.map((module) => [module.name, module.phase]));
-    const trace = { lines: readLines(this.#traceFile), result: phase, jobs };
+    const trace = { lines: readLines(this.#traceFile), result: blocked ? 'blocked' : phase, jobs };
     return { pipeline, log: log + errors.join('\n'), trace };
   }
 
-  /** Waits for a run to end, and cancels it if it is stuck. */
-  async #finish(runId: string): Promise<RunJson> {
-    await this.#cli('runs', 'watch', runId, '--timeout', RUN_TIMEOUT);
-    const node = this.#cluster.node('n0');
-    const run = await node.get<RunJson>(`/api/v1/runs/${runId}`);
+  /** Gives the approvals of the `played` jobs. Returns whether the run then stands still at other ones. */
+  async #approve(runId: string, played: readonly string[]): Promise<boolean> {
+    const signal = AbortSignal.timeout(RUN_MS_MAX);
+    for (; ; await setTimeout(POLL_MS, undefined, { signal })) {
+      const { finishedAt, moduleList } = await this.#read(runId);
+      if (finishedAt !== null) return false;
+      const open = moduleList.filter(({ phase }) => !/^(?:succeeded|failed|skipped)$/.test(phase));
+      const waiting = open.filter(({ waitsFor }) => waitsFor !== undefined);
+      const approved = waiting.filter(({ name }) =>
+        played.some((job) => name.startsWith(`${job}-`)),
+      );
+      for (const { name } of approved) await this.#cli('runs', 'approve', runId, name);
+      const isHeld = ({ needs, waitsFor }: (typeof open)[number]): boolean =>
+        waitsFor !== undefined || open.some(({ name }) => needs.includes(name));
+      if (waiting.length > 0 && approved.length === 0 && open.every(isHeld)) return true;
+    }
+  }
+
+  #read(runId: string): Promise<RunJson> {
+    return this.#cluster.node('n0').get<RunJson>(`/api/v1/runs/${runId}`);
+  }
+
+  /** Waits for a run to end if it `canEnd`, and cancels it if it is stuck. */
+  async #finish(runId: string, canEnd: boolean): Promise<RunJson> {
+    if (canEnd) await this.#cli('runs', 'watch', runId, '--timeout', `${RUN_MS_MAX}ms`);
+    const run = await this.#read(runId);
     if (run.finishedAt !== null) return run;
     await this.#cli('runs', 'cancel', runId);
     await this.#cluster.final(runId);

@@ -8,7 +8,7 @@ export interface Trace {
    * `JOB`, or `JOB[COMBINATION]` for a matrix. Lanes may run concurrently.
    */
   readonly lines: readonly string[];
-  /** `succeeded` or `failed`. For Skein, it may also say why the run did not finish. */
+  /** `succeeded`, `failed`, or `blocked` by a manual job. For Skein, it may also say why the run did not finish. */
   readonly result: string;
   /** The phases of the jobs, in Skein's words. Only those that the reference lists are compared. */
   readonly jobs?: Readonly<Record<string, string>>;

@@ -8,7 +8,6 @@ import { drawArtifacts, Scripts } from './scripts.ts';
 export interface GitLabCase extends Case {
   /** The workflow for gitlab-ci-local, which has `rules` for the keys that the tool ignores. */
   readonly referenceText: string;
-  /** The jobs that a person starts if they turn out to be manual. */
   readonly played: readonly string[];
   readonly hasArtifacts: boolean;
 }
