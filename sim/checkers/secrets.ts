@@ -45,7 +45,10 @@ export class SecretChecker implements Checker {
   #started({ spec, secrets = [], fence }: Execution, node: NodeId): void {
     const names = [...new Set(secrets.map(({ name }) => name))];
     const isWrong = secrets.some(({ name, value }) => !value.startsWith(`${name}=`));
-    if (isWrong || names.join() !== (spec.secrets ?? []).join())
+    const due = (spec.secrets ?? []).filter(
+      (name) => names.includes(name) || spec.variableSecrets?.includes(name) !== true,
+    );
+    if (isWrong || names.join() !== due.join())
       this.#report('S65', `${spec.name} got the secrets ${JSON.stringify(secrets)}`);
     const current = names.map((wanted) => secrets.find(({ name }) => name === wanted)!.value);
     if (names.length > 0) this.#given.set(`${node} ${fence}`, current.join());
@@ -83,8 +86,10 @@ export class SecretChecker implements Checker {
 
   #submitted(state: CellState, run: number): void {
     for (const module of state.runs.get(run)?.modules ?? []) {
-      const { name, secrets = [], condition } = specOf(module);
-      const missing = secrets.find((secret) => !state.tables.secrets.rows.has(secret));
+      const { name, secrets = [], variableSecrets = [], condition } = specOf(module);
+      const missing = secrets.find(
+        (secret) => !state.tables.secrets.rows.has(secret) && !variableSecrets.includes(secret),
+      );
       if (missing !== undefined && !isFinal(module.phase) && condition?.under !== 0)
         this.#report('S66', `a run was accepted although ${name} needs the missing ${missing}`);
     }

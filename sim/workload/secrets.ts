@@ -94,8 +94,10 @@ export class Secrets {
   name(spec: RunSpec): RunSpec {
     if (!this.#isUpgraded() || !this.#random.chance(RUN_RATE)) return spec;
     const names = NAMES.slice(this.#random.int(0, NAMES.length - 1)).slice(0, 2);
+    // As a variable, B may be missing.
+    const variables = names[0] === 'B' && { variableSecrets: ['B'] };
     const modules = spec.modules.map((module) =>
-      this.#random.chance(MODULE_RATE) ? { ...module, secrets: names } : module,
+      this.#random.chance(MODULE_RATE) ? { ...module, secrets: names, ...variables } : module,
     );
     return { ...spec, modules };
   }

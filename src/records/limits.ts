@@ -108,3 +108,7 @@ export const NOTIFICATION_TEXT_LENGTH_MAX = 1000;
 export const GIT_NAME_LENGTH_MAX = 4096;
 /** The length of `git.message`. A longer commit message is truncated. */
 export const GIT_MESSAGE_LENGTH_MAX = 8000;
+/** The modules and items that `--skip-unplaceable` can skip in one run. */
+export const UNPLACEABLE_MAX = 10_000;
+/** The length of the name of such a module or item, and of the reason. */
+export const UNPLACEABLE_TEXT_LENGTH_MAX = 400;

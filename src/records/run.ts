@@ -81,6 +81,12 @@ const gitFacts = struct({
   message: added(5, text(limits.GIT_MESSAGE_LENGTH_MAX)),
 });
 
+const unplaceable = struct({
+  name: text(limits.UNPLACEABLE_TEXT_LENGTH_MAX, 1),
+  /** The requirements that the closest node does not meet. */
+  lacks: text(limits.UNPLACEABLE_TEXT_LENGTH_MAX),
+});
+
 const position = whole(0, limits.MODULES_PER_RUN_MAX);
 
 /** A module whose definition is the same as in the earlier run. */
@@ -142,6 +148,11 @@ export const runRest = struct({
   notify: added(5, list(runReceiver, limits.RECEIVERS_PER_RUN_MAX)),
   /** The trigger that started the run. */
   trigger: added(5, runTrigger),
+  /**
+   * What `--skip-unplaceable` has skipped. Such a module has a false condition, and such an item is
+   * not in its module's list.
+   */
+  unplaceable: added(5, list(unplaceable, limits.UNPLACEABLE_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -16,7 +16,13 @@ import { failureBlocks } from '../output/failures.ts';
 import { summaryBlock } from '../output/render.ts';
 import { LogFollower, jsonLines, LogReader, namedLines } from './run-logs.ts';
 import { OutageWatch } from './outage-watch.ts';
-import { isCheckDue, PLACEMENT_CHECK_MS, stallReason, type StallReason } from './stall-reason.ts';
+import {
+  canSkipUnplaceable,
+  isCheckDue,
+  PLACEMENT_CHECK_MS,
+  stallReason,
+  type StallReason,
+} from './stall-reason.ts';
 import { RunTracker } from './tracker.ts';
 import { sendWrite } from './write.ts';
 
@@ -140,6 +146,7 @@ class Follower {
   #asking = false;
   /** Whether a request to explain the stalled run is in flight. */
   #checking = false;
+  #canSkip: Promise<boolean> | undefined;
   #idleChecks = 0;
   #isCancelled = false;
 
@@ -302,7 +309,10 @@ class Follower {
     this.#idleChecks += 1;
     if (!isCheckDue(this.#idleChecks) && Date.now() - this.#idleSince < placeTimeoutMs) return;
     this.#checking = true;
-    const why = await stallReason(this.#client, this.#path, this.#over.signal).catch(() => nothing);
+    const why = await stallReason(this.#client, this.#path, this.#over.signal).then(
+      (reason) => this.#withSkipAdvice(reason),
+      () => nothing,
+    );
     this.#checking = false;
     if (this.#over.signal.aborted || this.#tracker.counts.running > 0) return;
     if (!this.#paused) this.#tellWhy(why);
@@ -310,6 +320,18 @@ class Follower {
     const isHopeless =
       this.#options.isLocal === true && why.isUnfit === true && this.#idleChecks > 1;
     if (isHopeless || Date.now() - this.#idleSince >= placeTimeoutMs) unplaced();
+  }
+
+  /** Suggests `--skip-unplaceable` if that would skip something. */
+  async #withSkipAdvice(why: StallReason): Promise<StallReason> {
+    if (why.hasUnfit !== true) return why;
+    const { spec } = this.#options;
+    this.#canSkip ??= canSkipUnplaceable(this.#client, this.#path, spec).catch(() => false);
+    if (!(await this.#canSkip)) return why;
+    return {
+      ...why,
+      text: `${why.text}. To skip such modules, use \`skein run --skip-unplaceable\``,
+    };
   }
 
   #tellWhy(why: StallReason): void {

@@ -1,4 +1,6 @@
 /** Asks why a run is stalled, which means that it has ready modules but no running ones. */
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import type { RunExplanationJson } from '../../io/http/views/queue.ts';
 import { oneLine } from '../output/format.ts';
 import { groupNames } from '../output/render.ts';
@@ -14,6 +16,8 @@ export interface StallReason {
   readonly key: string;
   /** Whether no node meets the requirements of any of the ready modules. */
   readonly isUnfit?: boolean;
+  /** Whether that is so for at least one of them. */
+  readonly hasUnfit?: boolean;
 }
 
 /**
@@ -37,11 +41,28 @@ export async function stallReason(
     .map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
   if (groups.length > REASONS_SHOWN_MAX)
     shown.push(`… and ${groups.length - REASONS_SHOWN_MAX} more`);
+  const unfit = groups.filter(({ reasons }) => reasons.some(({ code }) => code === 'unfit'));
   return {
     text: shown.join('; '),
     key: JSON.stringify(
       groups.map(({ modules, reasons }) => [modules, reasons.map(({ code }) => code)]),
     ),
-    isUnfit: groups.every(({ reasons }) => reasons.some(({ code }) => code === 'unfit')),
+    isUnfit: unfit.length === groups.length,
+    hasUnfit: unfit.length > 0,
   };
+}
+
+/**
+ * Whether `--skip-unplaceable` would skip a part of a run.
+ * @param known The run's spec, if the caller has it.
+ */
+export async function canSkipUnplaceable(
+  client: Client,
+  path: string,
+  known: RunSpec | undefined,
+): Promise<boolean> {
+  const { skipUnplaceable } = await import('../../pipeline/compile/skip-unplaceable.ts');
+  const spec = known ?? (await client.get<RunSpec>(`${path}/spec`));
+  const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+  return skipUnplaceable(spec, nodes) !== spec;
 }

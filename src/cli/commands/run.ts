@@ -10,6 +10,7 @@ import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
 import type { AcceptedJson, RunJson } from '../../io/http/views/runs.ts';
+import type { NodeListJson } from '../../io/http/views/cluster.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
@@ -25,6 +26,7 @@ import { readAll, textOf } from '../read-text.ts';
 import { newRequestKey } from '../client/request-key.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
+import { unplaceableLines } from '../output/unplaceable-lines.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { action, collect, duration, wholeNumber, withNode, type AddCommand } from '../command.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
@@ -40,6 +42,7 @@ interface RunFlags extends ParamFlags, LocalFlags, PolicyOverrides, ResumeFlags 
   readonly timeout?: number;
   readonly placeTimeout?: number;
   readonly requestKey?: string;
+  readonly skipUnplaceable?: boolean;
 }
 
 export const PIPELINE_ARGUMENT =
@@ -83,6 +86,10 @@ export const addRun: AddCommand = (program, context) => {
       'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
     )
     .addOption(onlyOption())
+    .option(
+      '--skip-unplaceable',
+      'Skip the modules and matrix items that no node of the cluster can run, instead of waiting',
+    )
     .option('--resume <run>', 'Use the parameters and the successful results of a finished run')
     .option(
       '--rerun <module>',
@@ -155,6 +162,7 @@ async function submitAndFollow(
 ): Promise<ExitCode> {
   const isLocal = flags.local === true;
   const { accepted, spec } = await submit(client, io, file, flags);
+  for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
   if (flags.detach === true) {
     const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
     return printDetached(io, accepted, flags.output, waits);
@@ -197,7 +205,9 @@ async function submit(
       await compileSource(io, source, given, options, resumption).finally(() => meter.end()),
       flags,
     );
-    const spec = (await resumption?.link(compiled)) ?? compiled;
+    const placeable =
+      flags.skipUnplaceable === true ? await placeableOf(client, compiled) : compiled;
+    const spec = (await resumption?.link(placeable)) ?? placeable;
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     try {
       return { accepted: await postRun(client, spec, headers), spec };
@@ -210,6 +220,11 @@ async function submit(
         throw withAdvice(error, repeatAdvice(requestKey));
     }
   }
+}
+
+async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
+  const { skipUnplaceable } = await import('../../pipeline/compile/skip-unplaceable.ts');
+  return skipUnplaceable(spec, (await client.get<NodeListJson>('/api/v1/nodes')).nodes);
 }
 
 /**

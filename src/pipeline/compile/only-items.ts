@@ -32,7 +32,7 @@ export function withOnlyItems(
   wanted: SelectedItems | undefined,
   standIns: Params,
 ): ModuleSpec {
-  const { foreach, excusedItems, ...rest } = module;
+  const { foreach } = module;
   if (
     wanted === undefined ||
     foreach === undefined ||
@@ -43,7 +43,15 @@ export function withOnlyItems(
   if (source.type !== 'list') throw notKnown(module.name, wanted.names[0]!, source);
   // Look up the names even if all items will run, so that a typo is reported.
   const places = placesOf(module.name, source, wanted.names);
-  if (wanted.isWhole) return module;
+  return wanted.isWhole ? module : withItems(module, source, places);
+}
+
+/**
+ * Returns the module with only some items of its list.
+ * @param places The indexes of those items, in ascending order.
+ */
+export function withItems(module: ModuleSpec, source: List, places: readonly number[]): ModuleSpec {
+  const { foreach, excusedItems, ...rest } = module;
   const chosen = <T>(all: readonly T[]): T[] => places.map((place) => all[place]!);
   const list: List = {
     ...source,
@@ -57,7 +65,7 @@ export function withOnlyItems(
   return {
     ...withIndexes(rest, places, list.values),
     requires: list.requires?.[0] ?? module.requires,
-    foreach: { ...foreach, source: list },
+    foreach: { ...foreach!, source: list },
     ...(excused.length === places.length
       ? { continueOnError: true }
       : excused.length === 0
@@ -69,7 +77,7 @@ export function withOnlyItems(
 /** Returns the indexes of the named items, in list order and without duplicates. */
 function placesOf(module: string, list: List, names: readonly string[]): number[] {
   const { values, written = values, fields } = list;
-  const titles = titlesOf(module, valueNames(written, ITEM_NAME_LENGTH_MAX, fields));
+  const titles = itemTitles(module, list);
   const legacyTitles = titlesOf(
     module,
     written.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, fields)),
@@ -87,10 +95,11 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
   return [...new Set(places)].sort((a, b) => a - b);
 }
 
-/**
- * Returns the display name of every item in the unfiltered list, such as `test (linux, 22)` or
- * `test[1]`.
- */
+/** Returns the display name of every item of a list, such as `test (linux, 22)` or `test[1]`. */
+export function itemTitles(module: string, { values, written = values, fields }: List): string[] {
+  return titlesOf(module, valueNames(written, ITEM_NAME_LENGTH_MAX, fields));
+}
+
 function titlesOf(module: string, names: readonly string[]): string[] {
   return distinct(names).map((name, at) =>
     name === '' ? `${module}[${at}]` : `${module} (${name})`,

@@ -237,6 +237,8 @@ export interface RunView extends RunSummary {
     readonly arch: string;
     readonly id: string;
   }>;
+  /** The modules and items that were skipped because no node met their requirements. */
+  readonly unplaceable?: ReadonlyArray<{ readonly name: string; readonly lacks: string }>;
   readonly policy: RunPolicy;
   readonly params: Readonly<Record<string, Json>>;
   readonly moduleList: readonly ModuleView[];

@@ -79,7 +79,12 @@ modules:
   const [a, b, c, d] = spec.modules;
   assert.equal(specProblem(spec), undefined);
   assert.deepEqual(spec.concurrency, { group: 'g-v1', cancelInProgress: true, queue: 'single' });
-  assert.deepEqual(JSON.parse(values(b!.env)[0]!), facts);
+  assert.deepEqual(JSON.parse(values(b!.env)[0]!), {
+    ...facts,
+    'default-branch': '',
+    repository: '',
+    message: '',
+  });
   assert.deepEqual(values(a!.env).slice(1), [facts.branch, 'v1', facts.branch]);
   assert.deepEqual(a!.condition, { text: '(false)', under: 0, open: false, written: 'git.dirty' });
   assert.deepEqual(values({ key: a!.caches![0]!.key }), [`k-${facts.commit}`]);

@@ -8,6 +8,7 @@ import type { RunPipelineJson } from '../../../io/http/views/specs.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { localTime, shortLine, oneLine, painter } from '../../output/format.ts';
+import { unplaceableLines } from '../../output/unplaceable-lines.ts';
 import { gitLine } from '../../output/git-line.ts';
 import { hasColour, type CliIo } from '../../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
@@ -125,6 +126,7 @@ function describeRun(
     ...startLines(run, wide),
     ...(run.git === undefined ? [] : [gitLine(run.git)]),
     ...imageLines(run, wide),
+    ...unplaceableLines(run.unplaceable),
   ].join('\n');
   const blocks = [
     head,

@@ -64,6 +64,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'paths',
   'notify',
   'keepFailed',
+  'unplaceable',
   // The compiler writes the facts that a module uses into its expressions.
   'git',
   // The key has it only for a module that names it (`visibleTrigger`).

@@ -46,6 +46,7 @@ import {
 import { summarise, valuesBytes } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
+import { unplaceableLacks } from '../state/unplaceable.ts';
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';
@@ -215,6 +216,8 @@ function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
   if (ending !== null) return ['cancelled', endingNote(ending)];
   const spec = specOf(module);
   const { condition } = spec;
+  const lacks = unplaceableLacks(run.spec, spec.name);
+  if (lacks !== undefined) return ['skipped', sentence('unplaceable', { lacks })];
   const needs = countingNeeds(spec);
   const lacking = needs.find((at) => standings[at] !== SUCCESS);
   // If a whole reusable pipeline was skipped, the note names the dependency instead of the module's

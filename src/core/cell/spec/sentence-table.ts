@@ -54,6 +54,7 @@ export const notes = {
   conditionFalse: { stored: 'its `if` is false' },
   conditionFalseWithText: { stored: 'its `if` is false: {condition}' },
   conditionFalseForAll: { stored: 'its `if` is false for each item' },
+  unplaceable: { stored: 'no node can run it: it needs {lacks}' },
   dependencyFailed: { stored: 'needs {module}, which failed' },
   dependencyEnded: { stored: 'needs {module}, which was {phase}' },
   dependencyRanAnyway: {

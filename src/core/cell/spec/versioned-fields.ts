@@ -138,6 +138,7 @@ const features: readonly VersionedFeature[] = [
         : [container ?? null, serviceContainers ?? null],
     ),
   },
+  { since: 5, name: '`--skip-unplaceable`', usage: ({ unplaceable }) => unplaceable },
   { since: 5, name: '`home`', usage: ofModules(({ temporaryHome }) => temporaryHome) },
   {
     since: 5,

@@ -206,6 +206,13 @@ export const runViewSchema = z
       .array(z.strictObject({ name: z.string(), arch: z.string(), id: z.string() }))
       .exactOptional()
       .meta({ description: 'The container images that the run has pinned, by CPU architecture' }),
+    unplaceable: z
+      .array(z.strictObject({ name: z.string(), lacks: z.string() }))
+      .exactOptional()
+      .meta({
+        description:
+          'The modules and items that `--skip-unplaceable` has skipped, with the requirements that no node met',
+      }),
     moduleList: z.array(moduleView),
   })
   .meta({ id: 'Run' });
@@ -393,6 +400,7 @@ export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
     params: run.params,
     ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
     ...(run.images && { images: run.images.map((image) => ({ ...image })) }),
+    ...(run.unplaceable && { unplaceable: [...run.unplaceable] }),
     moduleList: new MappedList(run.moduleList, presentModule),
   };
 }

@@ -180,7 +180,7 @@ export function* runViewInSlices(
     if (seen === run) seen = copyOfRun(run);
     yield undefined;
   }
-  const { params, origin } = seen.spec;
+  const { params, origin, unplaceable } = seen.spec;
   const images = seen.images.map(({ name, arch, id }) => ({ name, arch, id }));
   const spelledParams = origin?.written ?? {};
   return {
@@ -189,6 +189,7 @@ export function* runViewInSlices(
     params,
     ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
     ...(images.length > 0 && { images }),
+    ...(unplaceable && { unplaceable }),
     moduleList,
   };
 }
