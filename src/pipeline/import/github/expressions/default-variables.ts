@@ -42,7 +42,7 @@ export class DefaultVariables {
         else if (ON_DEMAND.test(name) || (isTested && TESTED.test(name))) {
           this.#named.add(name);
           for (const effect of this.#values.github([propertyOf(name)]).effects.keys())
-            effect(node, isTested);
+            effect(node, !line.includes(`{${name}:-`));
         }
       }
     }

@@ -6,7 +6,7 @@ import { oneLine, type Notes } from '../../notes.ts';
 import { markRead, readEntries, textOf, type YamlValue } from '../../yaml-access.ts';
 import type { Limits, Scope } from '../scope.ts';
 import { translateScript, type Script } from './script.ts';
-import { concatenated, Untranslatable, valueText, type Term } from './term.ts';
+import { concatenated, hasFallback, tested, Untranslatable, valueText, type Term } from './term.ts';
 import {
   readable,
   templateOf,
@@ -53,7 +53,7 @@ export class ExpressionScope implements Scope {
       if (expression === undefined)
         throw new Untranslatable(`it is not a ${type}`, `write a ${type}`);
       const term = translateExpression(expression, this.#surroundings.resolve);
-      this.#accept([term], node, { isDecisive: true, ...limits });
+      this.#accept([term], node, limits);
       return term.isLiteral && typeof term.values[0] === type ? term.values[0] : templateOf([term]);
     });
   }
@@ -70,7 +70,7 @@ export class ExpressionScope implements Scope {
         );
       const { resolve, conditionContexts: contexts } = this.#surroundings;
       const term = translateExpression(expression, resolve);
-      this.#accept([term], node, { contexts, isDecisive: true });
+      this.#accept([tested(term)], node, { contexts });
       return term.text;
     });
   }
@@ -173,7 +173,7 @@ export class ExpressionScope implements Scope {
 
   /** Checks that the expressions are valid where they are used, and applies their effects. */
   #accept(parts: Parts, node: InputNode, limits: Limits): void {
-    const { contexts = this.#surroundings.contexts, isDecisive = false } = limits;
+    const { contexts = this.#surroundings.contexts } = limits;
     const terms = parts.filter((part) => typeof part !== 'string');
     for (const { text, reads } of terms) {
       const other = [...reads].find((name) => !contexts.includes(name));
@@ -184,8 +184,8 @@ export class ExpressionScope implements Scope {
         );
       readable(() => parseStepCondition(text));
     }
-    for (const { effects } of terms)
-      for (const [effect, isTested] of effects) effect(node, isTested || isDecisive);
+    for (const term of terms)
+      for (const [effect, isTested] of term.effects) effect(node, isTested || !hasFallback(term));
   }
 
   #reporting<T>(node: InputNode, translate: () => T, text = textOf(node)): T | undefined {

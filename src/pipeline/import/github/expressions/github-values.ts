@@ -76,8 +76,8 @@ export class GithubValues {
   readonly #notes: Notes;
   readonly #readsRef: boolean;
   readonly #params = new Map<string, YamlMap>();
-  /** The payload keys that a condition expects to be missing, as they are for the default event. */
-  readonly #missingKeys = new Set<string>();
+  /** The values that are taken to be missing, as for the default event, with their payload keys. */
+  readonly #missing = new Map<string, string>();
 
   constructor(root: InputNode, notes: Notes) {
     this.#root = root;
@@ -95,15 +95,25 @@ export class GithubValues {
     return this.#params.has(name);
   }
 
+  /** A field that is missing for the default event must not stay empty for an event that has it. */
   params(): Record<string, YamlValue> {
     const params = Object.fromEntries(this.#params);
     const { github_event_name: event } = params;
-    if (event === undefined || peek(this.#root, 'on', 'workflow_call') !== undefined) return params;
-    // With another event, a condition would test a field that is empty only because it is unknown.
-    const allowed = this.events.filter(
-      (name) => ![...this.#missingKeys].some((key) => mayHave(name, key)),
-    );
-    return { ...params, github_event_name: { ...event, enum: allowed } };
+    if (event === undefined || this.#missing.size === 0) return params;
+    const keys = [...this.#missing.values()];
+    const allowed = this.events.filter((name) => !keys.some((key) => mayHave(name, key)));
+    if (peek(this.#root, 'on', 'workflow_call') !== undefined)
+      for (const name of Array.from(this.#missing.keys(), paramName)) {
+        const { required: _, ...spec } = params[name] ?? {};
+        if (Object.hasOwn(params, name)) params[name] = spec;
+      }
+    else if (allowed.length < this.events.length)
+      params['github_event_name'] = {
+        ...event,
+        enum: allowed,
+        description: `github.event_name in GitHub Actions. To allow another event, add it here and supply ${[...this.#missing.keys()].join(', ')}`,
+      };
+    return params;
   }
 
   /** @param path The names after `github`, in lower case. */
@@ -171,7 +181,7 @@ export class GithubValues {
     const event = this.events[0]!;
     const isPresent = mayHave(event, key);
     if (isContainer && isPresent) throw unsupported(written);
-    if (isContainer) return this.#missing(constant(null), written, key);
+    if (isContainer) return this.#absent(constant(null), written, key);
     if (isPresent && Object.hasOwn(ALIASES, field)) return this.github([ALIASES[field]!]);
     if (field === 'ref' && /^(?:push|workflow_dispatch)$/.test(event)) return this.github(['ref']);
     if (field === 'after' && event === 'push') return this.github(['sha']);
@@ -183,12 +193,12 @@ export class GithubValues {
   /** Translates a value that only events with the payload key `key` have. */
   #field(written: string, key: string, type: string): Term {
     if (mayHave(this.events[0]!, key)) return this.#param(written, type);
-    return this.#missing(this.#param(written, type, true), written, key);
+    return this.#absent(this.#param(written, type, true), written, key);
   }
 
-  #missing(term: Term, written: string, key: string): Term {
-    return withEffect(term, (node, isTested) => {
-      if (isTested) this.#missingKeys.add(key);
+  #absent(term: Term, written: string, key: string): Term {
+    return withEffect(term, (node, isNeeded) => {
+      if (isNeeded) this.#missing.set(written, key);
       if (term.isLiteral)
         this.#notes.info(
           node,
@@ -199,7 +209,7 @@ export class GithubValues {
   }
 
   #param(written: string, type = 'string', isOptional = false): Term {
-    const name = written.replaceAll(/\W/g, '_');
+    const name = paramName(written);
     if (this.#declaredInput(name) !== undefined)
       throw new Untranslatable(
         `the input ${quote(name)} has the name of its parameter`,
@@ -320,6 +330,10 @@ export class GithubValues {
     });
     return found[0] && [found[0][0], found.map(([, value]) => value)];
   }
+}
+
+function paramName(written: string): string {
+  return written.replaceAll(/\W/g, '_');
 }
 
 function knownInput(input: InputNode): Known {

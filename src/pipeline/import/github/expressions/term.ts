@@ -23,9 +23,9 @@ export type Origin = (typeof ORIGINS)[number];
 
 /**
  * What must happen if an expression ends up in the pipeline, such as declaring a parameter.
- * @param isTested Whether a condition or a comparison depends on the value.
+ * @param isNeeded Whether a value that is wrongly empty would change what runs.
  */
-export type Effect = (node: InputNode, isTested: boolean) => void;
+export type Effect = (node: InputNode, isNeeded: boolean) => void;
 
 export interface Known {
   /** Every possible value if the origin is `file`, and otherwise some examples. */
@@ -121,7 +121,13 @@ function combined(text: string, precedence: number, known: Known, parts: readonl
   return { text, precedence, values: known.values, origin: known.origin, reads, effects };
 }
 
-function tested(term: Term): Term {
+/** Whether the expression has the form `a || b`, which allows for a missing value. */
+export function hasFallback({ precedence }: Term): boolean {
+  return precedence === PRECEDENCE['||'];
+}
+
+/** Marks the values that an expression reads as deciding what runs. */
+export function tested(term: Term): Term {
   return { ...term, effects: new Map(Array.from(term.effects.keys(), (each) => [each, true])) };
 }
 
