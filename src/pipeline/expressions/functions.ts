@@ -24,6 +24,7 @@ const STEPS_PER_PLACEHOLDER = 8;
  * longer search strings.
  */
 const SEARCH_PREFIX_LENGTH = 128;
+const SLUG_LENGTH_MAX = 63;
 const SHOWN_LENGTH_MAX = 80;
 
 export type Functions = Readonly<Record<string, (...args: Value[]) => Value>>;
@@ -68,6 +69,7 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
     matches: (text, pattern) => new data.BooleanData(patternOf(pattern).test(textOf(meter, text))),
     extract: (text, pattern) =>
       new data.StringData(patternOf(pattern).extract(textOf(meter, text))),
+    slug: (text) => new data.StringData(slug(textOf(meter, text))),
     ...more,
   };
   return new Map(
@@ -76,6 +78,15 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
       { name, minArgs: 0, maxArgs: Infinity, call },
     ]),
   );
+}
+
+/** Returns text that is valid as a label of a host name, as GitLab does for `CI_COMMIT_REF_SLUG`. */
+function slug(text: string): string {
+  const start = text.slice(0, 2 * SLUG_LENGTH_MAX).toLowerCase();
+  return start
+    .replaceAll(/[^a-z\d]/gu, '-')
+    .slice(0, SLUG_LENGTH_MAX)
+    .replaceAll(/^-+|-+$/g, '');
 }
 
 function join(meter: Meter, list: Value, separator: Value | undefined): string {

@@ -44,7 +44,10 @@ const laterNames: readonly string[] = ['inputs'];
 /** The status functions, which test how the dependencies finished. Only `if` can use them. */
 export const statusFunctions: readonly string[] = ['success', 'failure', 'always', 'cancelled'];
 const statusCalls = statusFunctions.map((name) => ({ name, minArgs: 0, maxArgs: 0 }));
-const ownCalls = ownFunctions.map((name) => ({ name, minArgs: 2, maxArgs: 2 }));
+const ownCalls = ownFunctions.map((name) => {
+  const count = name === 'slug' ? 1 : 2;
+  return { name, minArgs: count, maxArgs: count };
+});
 /** The names that are available in steps. */
 const stepNames: readonly string[] = [...contextNames, 'steps'];
 /** Hints for common mistakes, such as `and` instead of `&&`. */
@@ -67,6 +70,7 @@ const functionNames: readonly string[] = [
   'fromJSON',
   'join',
   'matches',
+  'slug',
   'startsWith',
   'toJSON',
 ];

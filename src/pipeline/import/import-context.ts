@@ -1,5 +1,4 @@
 /** The context that is passed to the importer of each workflow format. */
-import type { Draft } from './draft.ts';
 import type { InputNode } from '../text/input.ts';
 import type { Draft } from './draft.ts';
 import type { Notes } from './notes.ts';
@@ -28,8 +27,8 @@ export interface Variant {
  */
 export type ImportReusable = (
   file: string,
-  variant?: Variant,
   secrets?: PassedSecrets,
+  variant?: Variant,
 ) => ImportedReusable | undefined;
 
 export interface ImportContext {

@@ -68,21 +68,27 @@ export function importPipeline(
   const found = new Map<string, { readonly name: string; imported?: Imported }>();
   const names = new Set<string>();
   const inProgress = new Map<string, string>();
-  const importReusable: ImportReusable = (beside, passedSecrets = 'inherit') => {
+  const importReusable: ImportReusable = (beside, passedSecrets = 'inherit', variant) => {
     // A workflow that uses itself must not recurse forever. Pipeline validation reports the cycle.
-    const key = inProgress.get(beside) ?? JSON.stringify([beside, passedSecrets]);
+    const key = variant?.name ?? inProgress.get(beside) ?? JSON.stringify([beside, passedSecrets]);
     let part = found.get(key);
     if (part === undefined) {
       const content = readBeside(beside);
       if (content === undefined) return undefined;
       chargePipeline(STEPS_PER_INCLUDE + content.length, 'importing its reusable workflows');
-      const stem = beside.replace(/^.*\//, '').replace(/\.ya?ml$/, '');
+      const stem = (variant?.name ?? beside).replace(/^.*\//, '').replace(/\.ya?ml$/, '');
       let name = `${stem}.yaml`;
       for (let number = 2; names.has(name); number++) name = `${stem}-${number}.yaml`;
       names.add(name);
       found.set(key, (part = { name }));
       inProgress.set(beside, key);
-      part.imported = importOne(content, beside, readBeside, { ...context, passedSecrets });
+      part.imported = importOne(
+        content,
+        beside,
+        readBeside,
+        { ...context, passedSecrets },
+        variant,
+      );
       inProgress.delete(beside);
     }
     const draft = part.imported?.draft;
@@ -120,6 +126,7 @@ function importOne(
   file: string,
   readBeside: ReadRepositoryFile,
   context: Omit<ImportContext, 'notes' | 'sources'>,
+  variant?: Variant,
 ): Imported {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
     throw new SkeinError(
@@ -141,7 +148,7 @@ function importOne(
   }
   const format = formats.find(({ is }) => is(root))!;
   const notes = new Notes(sources);
-  const draft = format.read(root, { ...context, notes, sources });
+  const draft = (variant ?? format).read(root, { ...context, notes, sources });
   addRemainingTodos(draft, notes);
   const modules = draft.count('modules');
   if (modules === 0)

@@ -25,7 +25,10 @@ export function entriesOf(node: InputNode | undefined): readonly InputEntry[] {
   const merged = node.entries.find(({ key }) => key === '<<')?.value;
   if (merged?.kind !== 'list') return node.entries;
   const own = node.entries.filter(({ key }) => key !== '<<');
-  const all = new Map(merged.items.flatMap(entriesOf).map((entry) => [entry.key, entry]));
+  const all = new Map<string, InputEntry>();
+  // Of several merged maps, the first that has a key wins.
+  for (const entry of merged.items.flatMap(entriesOf))
+    if (!all.has(entry.key)) all.set(entry.key, entry);
   for (const entry of own) all.set(entry.key, entry);
   return [...all.values()];
 }

@@ -7,7 +7,7 @@ import type { ModuleSpec, RunSpec } from './types.ts';
 /** The contexts that describe one execution. Only the node that runs it knows their values. */
 export const executionContexts = ['paths', 'module', 'node'] as const;
 /** The functions that GitHub's expression library does not have. */
-export const ownFunctions: readonly string[] = ['equals', 'extract', 'matches'];
+export const ownFunctions: readonly string[] = ['equals', 'extract', 'matches', 'slug'];
 
 /** Matches a name, with the dot before it and the property after it. */
 const NAME = /(\.\s*)?([\w-]+)(?:\s*\.\s*([\w-]+))?/g;
