@@ -13,7 +13,7 @@ const OWN_REF =
 const OWN_REPOSITORY =
   /^\$\{\{(?:\s*github\.(?:repository|event\.pull_request\.head\.repo\.full_name)\s*(?:\|\|)?)+\}\}$/;
 
-const RUNS_GIT = /(?<![\w./-])git\s/;
+const RUNS_GIT = /(?<![\w./-])(?:git|pre-commit)[\s/]/;
 const USES_REMOTE = /(?<![\w./-])git\s(?:[^\n;&|]{0,200}\s)?(?:fetch|pull|push|origin)\b/;
 
 export function translateCheckout(call: ActionCall): ActionTranslation {
@@ -57,7 +57,7 @@ function readHistory(call: ActionCall): void {
   const isNumber = /^\d{1,6}$/.test(written);
   if (!isNumber) call.mention('fetch-depth', 'is not a number', 'the whole history is sent');
   const depth = call.flag('fetch-tags') || !isNumber ? 0 : Number(written);
-  const scripts = scriptsOf(call.steps);
+  const scripts = [scriptsOf(call.steps), ...call.steps.map(actionNameOf)].join('\n');
   if (USES_REMOTE.test(scripts))
     call.refuse(
       'uses',

@@ -3,6 +3,7 @@
  * may upload a matching name, and a step copies those that do match.
  */
 import { literal } from '../../../expressions/renaming.ts';
+import { hasExpression } from '../../../expressions/syntax.ts';
 import type { InputNode } from '../../../text/input.ts';
 import { chargePipeline } from '../../../work-limit.ts';
 import { STEPS_PER_EXPANSION } from '../../limits.ts';
@@ -121,7 +122,22 @@ function findProducers(call: ActionCall, key: string, wanted: string): Producer[
   ]);
   if (isReplaced && new Set(names).size < names.length)
     call.refuse(key, 'matches an artifact that one job overwrites for another', BY_HAND);
+  if (producers.some(sharesName))
+    call.refuse(key, 'matches a name that several combinations upload', 'give each its own name');
   return producers;
+}
+
+/** Since version 4, uploads under one name are not merged: the second one fails or replaces. */
+function sharesName({ job, uploads }: Producer): boolean {
+  const matrix = at(job, 'strategy', 'matrix');
+  const isMany =
+    matrix?.kind === 'scalar' ||
+    entriesOf(matrix).some(({ value }) => value.kind !== 'list' || value.items.length > 1);
+  const isFixed = (step: InputNode): boolean =>
+    !has(step, 'if') &&
+    !/@v[1-3](?:\.|$)/.test(textAt(step, 'uses')!) &&
+    !hasExpression(textAt(step, 'with', 'name') ?? '');
+  return isMany && uploads.some(isFixed);
 }
 
 /** Returns the direct and indirect dependencies of a job. */

@@ -116,6 +116,8 @@ export function translateSetup(call: ActionCall, setup: Setup): ActionTranslatio
   const commands = [...(toolchain?.commands ?? []), ...(setup.commands?.(call) ?? [])];
   const range = toolchain?.range ?? rangeFor(call, setup);
   requireTool(call, tool, range);
+  if (call.use.condition !== undefined)
+    call.mention('uses', 'has a condition', `the module requires ${tool} even if it is false`);
   // The action also provides `python`, which on a node may be another version or missing.
   if (tool === 'python3' && /(?<![\w./-])python\s/.test(scriptsOf(call.steps)))
     requireTool(call, 'python', range);

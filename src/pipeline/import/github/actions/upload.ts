@@ -4,7 +4,6 @@
  */
 import { shellQuote } from '../../../../core/lib/shell-quote.ts';
 import { hasExpression } from '../../../expressions/syntax.ts';
-import { has } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
 import { info } from '../../notes.ts';
 import { actionNameOf, type ActionCall } from './action-call.ts';
@@ -30,7 +29,8 @@ type Segments = readonly string[];
 export function translateUpload(call: ActionCall): ActionTranslation {
   const name = call.template('name', call.resolved('name') ?? 'artifact');
   const isReplacing = call.flag('overwrite');
-  checkName(call, name, isReplacing);
+  if (/["/:<>|*?\\\n]|^[.~-]/.test(masked(name, 'x')))
+    call.refuse('name', 'is not a usable artifact name', 'rename the artifact');
   const ifMissing = call.choice('if-no-files-found', ['warn', 'error', 'ignore']);
   const complaint = 'echo "No files were found for ${artifact##*/}" >&2';
   const run = [
@@ -44,22 +44,6 @@ export function translateUpload(call: ActionCall): ActionTranslation {
     'retention-days': info('nodes keep artifacts for the time set by --blob-retention'),
   });
   return { commands: [{ name: `Upload ${name}`, run: run.join('\n') }] };
-}
-
-function checkName(call: ActionCall, name: string, isReplacing: boolean): void {
-  if (/["/:<>|*?\\\n]|^[.~-]/.test(masked(name, 'x')))
-    call.refuse('name', 'is not a usable artifact name', 'rename the artifact');
-  // Before version 4, uploads under one name were merged, as they are here.
-  const isShared =
-    has(call.use.job.job, 'strategy') &&
-    call.use.condition === undefined &&
-    !hasExpression(call.text('name') ?? '');
-  if (isShared && !isReplacing && (call.major ?? 4) >= 4)
-    call.mention(
-      'name',
-      'is the same in every combination',
-      'their files are merged, whereas GitHub refuses a second upload',
-    );
 }
 
 /**
