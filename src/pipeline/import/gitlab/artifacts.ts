@@ -1,94 +1,213 @@
-/** Translates GitLab `artifacts` into a module's outputs and the inputs of downstream modules. */
-import type { InputMap } from '../../text/input.ts';
+/** Translates GitLab `artifacts` into a module's outputs and the inputs of later modules. */
+import { FILES_PER_MODULE_MAX } from '../../../core/cell/spec/limits.ts';
+import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, has, readEntries, textAt, textsOf, type YamlValue } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
-import { word } from '../shell-text.ts';
-import { downloadsArtifactsOf, type Job, type Output } from './needs.ts';
+import { Draft } from '../draft.ts';
+import { at, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
+import type { Job } from './jobs.ts';
+import { flattened } from './reader.ts';
+import { needOf } from './schedule.ts';
+import type { Variables } from './variables.ts';
 
-export function filesOf(node: InputMap, notes: Notes): Output[] {
-  const artifacts = at(node, 'artifacts');
-  const paths = textsOf(at(artifacts, 'paths')).map((path) => ({ path, name: 'files' }));
-  const reports = readEntries(at(artifacts, 'reports')).flatMap(({ key, value }) => {
-    const all = value.kind === 'map' ? [textAt(value, 'path') ?? ''] : textsOf(value);
-    return all.map((path) => ({ path, name: key }));
-  });
-  const counts = new Map<string, number>();
-  return [...paths, ...reports].flatMap(({ path, name }) => {
-    const plain = path.replace(/^(?:\$\{?CI_PROJECT_DIR\}?|\.)\//, '').replace(/(?<=.)\/$/, '');
-    if (plain === '') return [];
-    if (/[$]|^[/~]|^\.\./.test(plain)) {
-      notes.add(
-        at(artifacts, name === 'files' ? 'paths' : 'reports')!,
-        `the artifact path ${quote(plain)} was dropped`,
-        'under `outputs`, list a path inside the working directory, without variables',
-      );
-      return [];
-    }
-    const count = (counts.get(name) ?? 0) + 1;
-    counts.set(name, count);
-    const isEnv = name === 'dotenv';
-    return [{ name: count === 1 ? name : `${name}-${count}`, path: plain, isEnv }];
-  });
-}
+const EXPRESSION = /\$\{\{.*?\}\}/g;
+const FILE_EXTENSION =
+  /\.(?:apk|bin|csv|deb|env|exe|gz|html|jar|json|log|pdf|png|rpm|tgz|txt|war|whl|xml|xz|zip)$/;
 
-export interface ReceivedArtifacts {
-  readonly inputs: Readonly<Record<string, string>>;
-  /** Shell lines that copy each artifact to the path that it had in the job that produced it. */
-  readonly copies: readonly string[];
+export interface Artifacts {
+  readonly outputs: YamlMap;
+  /** The outputs that later jobs find in their working directory. */
+  readonly files: readonly string[];
+  /** The paths of those that may be one file in a subdirectory. Such a file arrives without it. */
+  readonly nested: ReadonlyMap<string, string>;
+  /** The outputs whose lines become environment variables of later jobs. */
+  readonly dotenv: readonly string[];
+  readonly paths: readonly string[];
+  readonly when: 'on_success' | 'on_failure' | 'always';
+  readonly isKeptOnFailure: boolean;
 }
 
 /**
- * Returns the artifacts that a job receives from its dependencies. Reports are not passed on,
- * except for `dotenv` reports.
+ * Returns a path as a template relative to the working directory, or undefined if it is outside.
  */
-export function receivedArtifacts(
-  node: InputMap,
-  before: readonly Job[],
-  nameOf: (job: string) => string,
-): ReceivedArtifacts {
-  const files = before
-    .filter((job) => downloadsArtifactsOf(node, job.name))
-    .flatMap((job) =>
-      job.outputs
-        .filter(({ name, isEnv }) => isEnv || /^files(?:-\d+)?$/.test(name))
-        .map((output) => ({
-          ...output,
-          variable: `${job.name}_${output.name}`
-            .toUpperCase()
-            .replaceAll(/\W+/g, '_')
-            .replace(/^(?=\d)/, '_'),
-          from: `\${{ needs['${nameOf(job.name)}'].outputs.${output.name} }}`,
-          isMany: has(job.node, 'parallel'),
-        })),
+export function relativePath(
+  text: string,
+  node: InputNode,
+  variables: Variables,
+): string | undefined {
+  const path = variables
+    .expand(text, node)
+    .replace(/^(?:\$\{\{ paths\.work \}\}(?:\/|$)|\.\/|\.$)+/, '');
+  if (
+    /^[!~/]|\\|(?:^|\/)\.\.(?:\/|$)|\b(?:paths|run|module|env|secrets)\.[\w-]+[^{]*\}\}/.test(path)
+  )
+    return undefined;
+  return path === '' ? '.' : path;
+}
+
+/** @param isReceived Whether a later job receives the artifacts. */
+export function artifactsOf({ node: job, variables }: Job, isReceived: boolean): Artifacts {
+  const { read } = variables;
+  const node = read.map(at(job, 'artifacts'));
+  const outputs: Record<string, YamlMap> = {};
+  const nested = new Map<string, string>();
+  const add = (kind: string, items: readonly InputNode[]): string[] =>
+    items.flatMap((item, index) => {
+      const written = read.text(item);
+      const path = written === undefined ? undefined : relativePath(written, item, variables);
+      const name = `${kind.replaceAll(/\W/g, '_')}${index === 0 ? '' : `-${index + 1}`}`;
+      if (path !== undefined) {
+        const kept = asOutput(path);
+        if (kind === 'files' && mayBeNestedFile(path)) nested.set(name, path);
+        // A missing artifact is only a warning in GitLab.
+        outputs[name] = { path: kept, optional: true };
+        return name;
+      }
+      const what = `the artifact ${quote(written ?? '')} is not a fixed path in the project`;
+      read.notes.attention(item, what, 'list it under `outputs`');
+      return [];
+    });
+  const paths = read.flatList(at(node, 'paths')) ?? [];
+  const files = add('files', paths);
+  const reports = read.entries(at(node, 'reports')).map(({ key, value }) => {
+    read.text(at(value, 'coverage_format'));
+    return [key, add(key, itemsOf(at(value, 'path') ?? value).flatMap(flattened))] as const;
+  });
+  const exclude = markRead(at(node, 'exclude'));
+  if (exclude !== undefined)
+    read.notes[isReceived ? 'attention' : 'info'](
+      exclude,
+      `the artifacts also contain ${quote(subtreeText(exclude))}`,
+      'delete these files in a last step',
+    );
+  if (read.flag(at(node, 'untracked')) === true)
+    read.notes[isReceived ? 'attention' : 'info'](
+      node!,
+      'untracked files are not kept as artifacts',
+      'list them under `outputs`',
+    );
+  const when = read.oneOf(at(node, 'when'), ['on_success', 'on_failure', 'always']) ?? 'on_success';
+  if (when === 'on_failure')
+    read.notes.info(
+      node!,
+      'the artifacts are also kept after a success',
+      'no module receives them',
     );
   return {
-    inputs: Object.fromEntries(files.map(({ variable, from }) => [variable, from])),
-    copies: files.map(copyOf),
+    outputs,
+    files,
+    nested,
+    dotenv: new Map(reports).get('dotenv') ?? [],
+    paths: paths.map(subtreeText),
+    when,
+    isKeptOnFailure: Object.keys(outputs).length > (when === 'on_success' ? files.length : 0),
   };
 }
 
-interface Copied extends Output {
-  readonly variable: string;
-  readonly isMany: boolean;
+function isPattern(path: string): boolean {
+  return /[*?[{]/.test(path.replaceAll(EXPRESSION, ''));
 }
 
-function copyOf({ variable, path, isMany, isEnv }: Copied): string {
-  if (isEnv) {
-    const files = isMany ? `"$${variable}"/*/*` : `"$${variable}"`;
-    return `for file in ${files}; do if [ -f "$file" ]; then while IFS= read -r line; do case $line in *=*) export "$line" ;; esac; done < "$file"; fi; done`;
+function mayBeNestedFile(path: string): boolean {
+  return path.includes('/') && !path.endsWith('/') && !isPattern(path);
+}
+
+/** In GitLab, a pattern also takes the directories that it matches, with all their files. */
+function asOutput(written: string): string {
+  const path = written.replace(/\/$/, '');
+  const directory = path.replace(/(?:^|\/)(?:\*\*\/\*|\*\*?)$/, '');
+  if (!isPattern(directory)) return directory === '' ? '.' : directory;
+  return path.endsWith('**') || FILE_EXTENSION.test(path) ? path : `${path}{,/**}`;
+}
+
+export interface Received {
+  /** The modules that the inputs come from. */
+  readonly modules: readonly string[];
+  readonly inputs: YamlMap;
+  /** The steps that put the files and variables in place. */
+  readonly steps: readonly Draft[];
+}
+
+interface Input {
+  readonly source: Job;
+  readonly reference: string;
+  /** See `Artifacts.nested`. */
+  readonly path: string | undefined;
+}
+
+/** Returns what a job receives from the jobs before it. Of the reports, that is only `dotenv`. */
+export function receivedBy(job: Job, sources: readonly (readonly [Job, Artifacts])[]): Received {
+  const inputsOf = (outputs: (artifacts: Artifacts) => readonly string[]): Input[] =>
+    sources.flatMap(([source, artifacts]) =>
+      outputs(artifacts).map((name) => ({
+        source,
+        reference: `\${{ ${needOf(source.module)}.outputs.${name} }}`,
+        path: artifacts.nested.get(name),
+      })),
+    );
+  const files = inputsOf((artifacts) => (artifacts.when === 'on_failure' ? [] : artifacts.files));
+  const dotenv = inputsOf((artifacts) => artifacts.dotenv);
+  for (const [source, artifacts] of sources) reportLostOnFailure(job, source, artifacts);
+  if (files.length + dotenv.length > FILES_PER_MODULE_MAX) {
+    const what = `${quote(job.key)} receives more than ${FILES_PER_MODULE_MAX} artifacts`;
+    job.variables.read.notes.attention(job.node, what, 'list those that it uses under `inputs`');
+    return { modules: [], inputs: {}, steps: [] };
   }
-  if (isMany) return `cp -r "$${variable}"/*/. .`;
-  const folder = path.includes('/') ? path.replace(/\/[^/]*$/, '') : '.';
-  const file = /[*?[]/.test(path)
-    ? ''
-    : `; elif [ -f "$${variable}" ]; then ${folder === '.' ? '' : `mkdir -p ${word(folder)} && `}cp "$${variable}" ${word(path)}`;
-  return `if [ -d "$${variable}" ]; then cp -r "$${variable}"/. .${file}; fi`;
+  const groups: Input[][] = [];
+  for (const input of files) {
+    const last = groups.at(-1);
+    if (last !== undefined && (input.path ?? last[0]!.path) === undefined) last.push(input);
+    else groups.push([input]);
+  }
+  const inputs: Record<string, string | string[]> = {};
+  const declare = (variable: string, group: readonly Input[]): string => {
+    inputs[variable] = group.length === 1 ? group[0]!.reference : group.map((one) => one.reference);
+    return variable;
+  };
+  const copies = groups.map((group, index) =>
+    copyCommand(declare(`JOB_ARTIFACTS${index === 0 ? '' : `_${index + 1}`}`, group), group),
+  );
+  const steps: Draft[] = [];
+  if (copies.length > 0)
+    steps.push(new Draft().set('name', 'Extract artifacts').set('run', copies.join('\n')));
+  if (dotenv.length > 0) {
+    const find = `find "\${${declare('JOB_DOTENV', dotenv)}:-/dev/null}" -type f | sort`;
+    const run = `${find} | while read -r file; do tr -d '\\r' < "$file"; echo; done >> "$SKEIN_ENV"`;
+    steps.push(new Draft().set('name', 'Load dotenv reports').set('run', run));
+  }
+  return { modules: [...files, ...dotenv].map(({ source }) => source.module), inputs, steps };
 }
 
-export function outputsOf(outputs: readonly Output[]): YamlValue {
-  return Object.fromEntries(
-    // Every output is optional, because a missing artifact is only a warning in GitLab.
-    outputs.map(({ name, path }) => [name, { path, optional: true }]),
+/** Copies inputs into the working directory. The variable is empty if their job has not run. */
+function copyCommand(variable: string, group: readonly Input[]): string {
+  const [{ source, path }] = group as [Input];
+  const quoted = (text: string): string =>
+    text.replaceAll(/\$\{\{.*?\}\}|[\\"$`]/g, (part) => (part.length === 1 ? `\\${part}` : part));
+  const directory = path && `"./${quoted(path.replace(/\/[^/]*$/, ''))}"`;
+  const copy = (from: string): string =>
+    directory === undefined
+      ? `cp -Rfp "${from}" .`
+      : `mkdir -p ${directory}; cp -Rfp "${from}" ${directory}`;
+  if (group.length === 1 && source.matrix === undefined) {
+    const from = `$${variable}`;
+    return `if [ -d "${from}" ]; then cp -Rfp "${from}/." .; elif [ -f "${from}" ]; then ${copy(from)}; fi`;
+  }
+  const whole =
+    path === undefined ? 'if' : `if [ -d "$from/${quoted(path)}" ]; then cp -Rfp "$from/." .; elif`;
+  return `for from in "\${${variable}:-/dev/null}"/*; do ${whole} [ -d "$from" ]; then ${copy('$from/.')}; fi; done`;
+}
+
+/** GitLab passes on the artifacts of a failed job, but Skein only keeps them for download. */
+function reportLostOnFailure(job: Job, source: Job, { when, paths, dotenv }: Artifacts): void {
+  const mayFollowFailure =
+    source.rules.some(({ allowFailure }) => allowFailure === true) ||
+    job.rules.some((rule) => rule.when === 'always' || rule.when === 'on_failure');
+  if (!mayFollowFailure || (dotenv.length === 0 && (when === 'on_success' || paths.length === 0)))
+    return;
+  const text = subtreeText(job.node);
+  const isUsed = paths.some((path) => text.includes(/[\w-][\w.-]*/.exec(path)?.[0] ?? '\0'));
+  job.variables.read.notes[isUsed && when !== 'on_success' ? 'attention' : 'info'](
+    job.node,
+    `${quote(job.key)} does not receive the artifacts of ${quote(source.key)} if that job fails`,
+    'to pass them on, set `continue-on-error` on the step that may fail',
   );
 }

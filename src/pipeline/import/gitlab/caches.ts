@@ -1,48 +1,67 @@
 /**
  * Translates a GitLab job's `cache`. GitLab overwrites a cache after each job, but Skein's caches
- * are immutable, so a fixed key gets the run ID as a suffix and is restored by prefix.
+ * are immutable. So each job saves under a key of its own, and restores the newest by prefix.
  */
+import { literal } from '../../expressions/renaming.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { at, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../yaml-access.ts';
-import type { GitlabFile } from './file.ts';
+import { Draft } from '../draft.ts';
+import { at } from '../yaml-access.ts';
+import { relativePath } from './artifacts.ts';
+import type { Job } from './jobs.ts';
+import { flattened } from './reader.ts';
+import type { Variables } from './variables.ts';
 
-export function cachesOf(job: InputNode, file: GitlabFile): YamlValue[] {
+export function cachesOf({ node: job, module, variables }: Job, project: string): Draft[] {
+  const { read } = variables;
   const node = at(job, 'cache');
-  return (node?.kind === 'map' ? [node] : itemsOf(node)).flatMap((cache): YamlValue[] => {
-    const paths = textsOf(at(cache, 'paths')).flatMap((path) => placeOf(path, cache, file));
-    if (paths.length === 0) return [];
-    const policy = textAt(cache, 'policy') ?? 'pull-push';
-    const when = textAt(cache, 'when');
-    const rest = {
-      paths,
-      ...(/^(?:pull|push)$/.test(policy) ? { policy } : {}),
-      ...(when === undefined ? {} : { when }),
-    };
-    const others = textsOf(at(cache, 'fallback_keys')).map((key) => textWith(key, file));
-    const key = at(cache, 'key');
-    const files = textsOf(at(key, 'files'));
-    if (files.length > 0) {
-      const prefix = textAt(key, 'prefix');
-      const made = { files, ...(prefix === undefined ? {} : { prefix: textWith(prefix, file) }) };
-      return [{ key: made, ...(others.length === 0 ? {} : { 'restore-keys': others }), ...rest }];
-    }
-    const name = textWith(textOf(key) ?? 'default', file);
-    return [{ key: `${name}-\${{ run.id }}`, 'restore-keys': [`${name}-`, ...others], ...rest }];
+  return (node === undefined ? [] : flattened(node)).flatMap((cache, index) => {
+    if (read.map(cache) === undefined) return [];
+    const paths = (read.flatList(at(cache, 'paths')) ?? []).flatMap((item) => {
+      const written = read.text(item) ?? '';
+      const path = relativePath(written, item, variables);
+      if (path !== undefined && !path.includes('${{')) return [path];
+      const what = `${quote(written)} is not cached, because it is not a fixed path in the project`;
+      read.notes.info(item, what, 'add a path to `cache`');
+      return [];
+    });
+    const prefix = (key: string): string => `${project}:${key}:`;
+    const key = prefix(keyOf(at(cache, 'key'), variables));
+    const others = read.texts(at(cache, 'fallback_keys'));
+    const draft = new Draft()
+      .set('key', `${key}\${{ run.id }}-${module}${index === 0 ? '' : `-${index + 1}`}`)
+      .set('restore-keys', [key, ...others.map((each) => prefix(variables.expand(each, cache)))])
+      .set('paths', paths)
+      .set('policy', policyOf(at(cache, 'policy'), variables))
+      .set('when', read.oneOf(at(cache, 'when'), ['on_success', 'on_failure', 'always']));
+    if (paths.length > 0) return [draft];
+    if (cache.kind === 'map' && cache.entries.length > 0)
+      read.notes.info(cache, `the cache ${quote(key)} is left out`, 'it has no paths to keep');
+    return [];
   });
 }
 
-function textWith(text: string, file: GitlabFile): string {
-  return file.env(new Map([['key', text]]))['key']!;
+function keyOf(node: InputNode | undefined, variables: Variables): string {
+  const { read } = variables;
+  if (node === undefined) return 'default';
+  if (node.kind !== 'map') return variables.expand(read.text(node) ?? '', node);
+  const files = [...read.texts(at(node, 'files')), ...read.texts(at(node, 'files_commits'))];
+  const prefix = read.text(at(node, 'prefix'));
+  const digest =
+    files.length === 0 ? 'default' : `\${{ hashFiles(${files.map(literal).join(', ')}) }}`;
+  return prefix === undefined ? digest : `${variables.expand(prefix, node)}-${digest}`;
 }
 
-function placeOf(written: string, node: InputNode, { notes }: GitlabFile): readonly string[] {
-  const path = written.replace(/^\$\{?CI_PROJECT_DIR\}?\//, '');
-  if (!/^[!~/]|\$|(?:^|\/)\.\.(?:\/|$)/.test(path)) return [path];
-  notes.add(
+function policyOf(node: InputNode | undefined, variables: Variables): string | undefined {
+  const { read } = variables;
+  const policies = ['pull', 'push', 'pull-push'];
+  if (node?.kind !== 'scalar' || !node.source.includes('$')) return read.oneOf(node, policies);
+  const policy = variables.expand(node.source, node);
+  if (policies.includes(policy)) return policy;
+  read.notes.info(
     node,
-    `the cache path ${quote(written)} was dropped`,
-    'under `paths`, list a directory inside the working directory, without variables',
+    `the policy ${quote(node.source)} varies`,
+    'the cache is restored and saved',
   );
-  return [];
+  return undefined;
 }

@@ -1,186 +1,199 @@
-/** A GitLab CI file with its `include`, `extends`, `default` and global variables resolved. */
+/** Resolves `include`, `extends`, `!reference` and `default` of a GitLab CI file, in that order. */
 import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { asTemplate, literal } from '../../expressions/renaming.ts';
 import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
+import { harmless } from '../notes.ts';
+import type { Sources } from '../sources.ts';
 import {
   at,
   entriesOf,
+  has,
   itemsOf,
-  readEntries,
-  yamlValueOf,
   markRead,
-  textAt,
+  subtreeText,
   textOf,
-  textsOf,
-  type YamlValue,
+  yamlValueOf,
+  type YamlMap,
 } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
-import type { ImportContext } from '../import-context.ts';
-import { withInputs } from './inputs.ts';
+import { INPUT, REFERENCE, withInputs } from './inputs.ts';
+import type { Reader } from './reader.ts';
 
-/** The job keys that can be inherited from `default` or from the top level of the file. */
-const inherited =
-  'after_script before_script cache hooks id_tokens image services artifacts retry tags timeout interruptible'.split(
-    ' ',
-  );
-const globalKeys = new Set(
-  'after_script before_script cache default image include services spec stages variables workflow'.split(
-    ' ',
-  ),
-);
-/** Variables that come from the node's environment and therefore never become parameters. */
-const ofTheMachine = new Set(['HOME', 'PATH', 'PWD', 'SHELL', 'TMPDIR', 'USER']);
-const SCRIPT_DEPTH_MAX = 10;
+/** The job keys that may also be set for all jobs at the top level, instead of under `default`. */
+const LEGACY_DEFAULTS = ['after_script', 'before_script', 'cache', 'image', 'services'];
+const DEFAULTS = [
+  ...LEGACY_DEFAULTS,
+  ...'artifacts hooks id_tokens interruptible retry tags timeout'.split(' '),
+];
+const GLOBAL_KEYS = new Set([
+  ...LEGACY_DEFAULTS,
+  ...'default include stages variables workflow'.split(' '),
+]);
+const REFERENCE_DEPTH_MAX = 10;
+const EXTENDS_DEPTH_MAX = 11;
 const INCLUDE_DEPTH_MAX = 20;
+const STEPS_PER_MERGED_KEY = 20;
 
-export function isJob({ key, value }: InputEntry): boolean {
-  return !globalKeys.has(key) && !key.startsWith('.') && value.kind === 'map';
-}
-
-interface Variable {
-  readonly text: string;
-  /** Whether the variable becomes a pipeline parameter. */
-  readonly isParam: boolean;
+export function isJob({ key }: InputEntry): boolean {
+  return !GLOBAL_KEYS.has(key) && !key.startsWith('.');
 }
 
 export class GitlabFile {
-  readonly root: InputMap;
-  readonly notes: Notes;
-  readonly params = new Map<string, YamlValue>();
-  readonly variables: ReadonlyMap<string, Variable>;
-  /** The `CI_*` and `GITLAB_*` variables that the scripts use. */
-  readonly used = new Set<string>();
-  readonly #extended = new Map<string, InputMap>();
+  readonly #read: Reader;
+  readonly #sources: Sources;
+  readonly #top: ReadonlyMap<string, InputEntry>;
+  /** The keys of the file that are not jobs. */
+  readonly globals: InputMap;
+  readonly #defaults: readonly InputEntry[];
 
-  constructor(root: InputNode, reading: ImportContext) {
-    this.notes = reading.notes;
-    this.root = withIncluded(root as InputMap, reading);
-    this.variables = this.#variables();
+  constructor(root: InputMap, read: Reader, sources: Sources) {
+    this.#read = read;
+    this.#sources = sources;
+    const entries = entriesOf(this.#withIncluded(root, 0));
+    this.#top = new Map(entries.map((entry) => [entry.key, entry]));
+    const globals = entries.filter(({ key }) => GLOBAL_KEYS.has(key) && key !== 'include');
+    this.globals = this.#resolved({ ...root, entries: globals }, 0) as InputMap;
+    const defaults = read.map(at(this.globals, 'default'));
+    for (const { key, value } of entriesOf(defaults))
+      if (!DEFAULTS.includes(key))
+        read.invalid(value, `${quote(key)} in a job, not in \`default\``);
+    this.#defaults = [
+      ...entriesOf(this.globals).filter(({ key }) => LEGACY_DEFAULTS.includes(key)),
+      ...entriesOf(defaults).filter(({ key }) => DEFAULTS.includes(key)),
+    ];
   }
 
-  /** Returns the job merged with the jobs that it extends and the defaults that it inherits. */
-  jobOf(name: string, node: InputMap): InputMap {
-    const own = this.resolved(name, node);
-    if (textAt(own, 'inherit', 'default') === 'false') return own;
-    const wanted = at(own, 'inherit', 'default');
-    const chosen = wanted?.kind === 'list' ? textsOf(wanted) : inherited;
-    const entries = inherited.flatMap((key) => {
-      if (!chosen.includes(key) || entriesOf(own).some((entry) => entry.key === key)) return [];
-      const of = (from: InputNode | undefined): InputEntry | undefined =>
-        entriesOf(from).find((entry) => entry.key === key);
-      return (
-        of(at(this.root, 'default')) ?? (globalKeys.has(key) ? of(this.root) : undefined) ?? []
-      );
-    });
-    return { ...own, entries: [...entriesOf(own), ...entries] };
+  get jobs(): InputEntry[] {
+    return [...this.#top.values()].filter(isJob);
   }
 
-  resolved(name: string, node: InputMap, within: readonly string[] = []): InputMap {
-    const known = this.#extended.get(name);
-    if (known !== undefined) return known;
-    let result: InputMap = { ...node, entries: [] };
-    for (const item of itemsOf(at(node, 'extends'))) {
-      const parent = textOf(item) ?? '';
-      const found = entriesOf(this.root).find(({ key }) => key === parent)?.value;
-      if (found?.kind !== 'map' || within.includes(parent))
-        this.notes.add(
+  /** The text of all values, for finding out whether anything mentions a name. */
+  get text(): string {
+    return Array.from(this.#top.values(), ({ value }) => subtreeText(value)).join('\n');
+  }
+
+  /** Returns a job with everything that it extends, refers to and inherits. */
+  job(written: InputNode): InputMap {
+    if (written.kind !== 'map') {
+      this.#read.invalid(written, 'a job, or start the key with a dot');
+      return { kind: 'map', span: written.span, entries: [] };
+    }
+    const own = this.#resolved(this.#extended(written, 0), 0) as InputMap;
+    const isInherited = inherits(own, 'default', this.#read, DEFAULTS);
+    const inherited = this.#defaults.filter(({ key }) => isInherited(key) && !has(own, key));
+    const entries = new Map([...own.entries, ...inherited].map((entry) => [entry.key, entry]));
+    return { ...own, entries: [...entries.values()] };
+  }
+
+  #extended(job: InputMap, depth: number): InputMap {
+    let result: InputMap = { ...job, entries: [] };
+    for (const item of itemsOf(at(job, 'extends'))) {
+      const name = this.#read.text(item) ?? '';
+      const parent = this.#top.get(name)?.value;
+      chargePipeline(STEPS_PER_EXPANSION, 'extending its jobs');
+      if (parent?.kind === 'map' && depth < EXTENDS_DEPTH_MAX)
+        result = merged(result, this.#extended(parent, depth + 1));
+      else
+        this.#read.notes.attention(
           item,
-          `\`extends: ${parent}\` was ignored`,
-          found === undefined
-            ? 'that job is not defined; add it to this file'
-            : 'a job cannot extend itself',
+          `the job ${quote(name)} in \`extends\` ${parent?.kind === 'map' ? 'extends itself, or is nested too deeply' : 'is not defined'}`,
+          'add its keys to the module',
         );
-      else result = merged(result, this.resolved(parent, found, [...within, name]));
     }
-    result = merged(result, node);
-    this.#extended.set(name, result);
-    return result;
+    return merged(result, job);
   }
 
-  /**
-   * Returns the expression for a variable: a string literal for a constant global variable, and
-   * otherwise a parameter, which is added on first use.
-   */
-  lookup(name: string, node: InputNode): string {
-    const known = this.variables.get(name);
-    if (known?.isParam === false && !known.text.includes('$')) return literal(known.text);
-    if (!this.params.has(name)) {
-      this.params.set(name, { required: false });
-      this.notes.add(
-        node,
-        `\`$${name}\` is set by GitLab`,
-        `it became a parameter, which is empty unless you pass -p ${name}=VALUE`,
-      );
+  /** Replaces every `!reference`, and reports every input that has no value. */
+  #resolved(node: InputNode, depth: number): InputNode {
+    const text = textOf(node) ?? '';
+    chargePipeline(STEPS_PER_EXPANSION + STEPS_PER_CHARACTER * text.length, 'expanding its jobs');
+    for (const [input] of text.matchAll(INPUT))
+      if (input.includes('inputs.'))
+        this.#read.notes.attention(
+          node,
+          `${quote(input)} has no valid value`,
+          'write the value in its place, or give the input a default and import again',
+        );
+    if (node.kind === 'map') {
+      const entries = entriesOf(node).map((entry) => ({
+        ...entry,
+        value: this.#resolved(entry.value, depth),
+      }));
+      return { ...node, entries };
     }
-    return `params.${name}`;
-  }
-
-  /** Converts GitLab variables into `env` entries, turning `$NAME` references into expressions. */
-  env(variables: ReadonlyMap<string, string>): Record<string, string> {
-    return Object.fromEntries(
-      Array.from(variables, ([name, text]) => [name, this.#value(name, text, variables)]),
+    if (node.kind !== 'list') return node;
+    const [first, name = '', ...keys] = node.items.map((item) => textOf(item) ?? '');
+    if (first !== REFERENCE)
+      return { ...node, items: node.items.map((item) => this.#resolved(item, depth)) };
+    const top = this.#top.get(name)?.value;
+    const found = keys.reduce(
+      (map: InputNode | undefined, key) => entriesOf(map).find((entry) => entry.key === key)?.value,
+      top?.kind === 'map' && !GLOBAL_KEYS.has(name) ? this.#extended(top, 0) : top,
     );
-  }
-
-  #value(name: string, text: string, variables: ReadonlyMap<string, string>): string {
-    return asTemplate(text).replaceAll(
-      /\$\$|\$\{?([A-Za-z_]\w*)\}?/g,
-      (whole, other: string | undefined) => {
-        if (other === undefined) return '$';
-        if (other === 'CI_PROJECT_DIR') return '.';
-        if (variables.has(other) || this.variables.has(other))
-          return other === name ? '' : `\${{ env.${other} }}`;
-        return ofTheMachine.has(other) ? whole : `\${{ ${this.lookup(other, this.root)} }}`;
-      },
+    if (found !== undefined && depth < REFERENCE_DEPTH_MAX) return this.#resolved(found, depth + 1);
+    this.#read.notes.attention(
+      node,
+      `the reference to ${quote([name, ...keys].join(':'))} ${found === undefined ? 'finds nothing' : 'is nested too deeply'}`,
+      'write what it stands for',
     );
+    return { ...node, items: [] };
   }
 
-  /**
-   * Flattens a script into lines. Expands nested lists and `!reference [JOB, KEY]`, which has been
-   * parsed as an ordinary list.
-   */
-  script(node: InputNode | undefined, depth = 0): string[] {
-    if (node === undefined) return [];
-    const length = textOf(node)?.length ?? 0;
-    chargePipeline(STEPS_PER_EXPANSION + STEPS_PER_CHARACTER * length, 'expanding its scripts');
-    if (depth > SCRIPT_DEPTH_MAX) return [];
-    if (node.kind !== 'list') {
-      const text = (textOf(node) ?? '').trimEnd();
-      for (const [name] of text.matchAll(/(?<=\$\{?)(?:CI|GITLAB)_\w+/g)) this.used.add(name);
-      return [asTemplate(text)];
+  /** Merges the included files into `root`, whose own keys take precedence. */
+  #withIncluded(root: InputMap, depth: number): InputMap {
+    let result: InputMap = { ...root, entries: [] };
+    for (const item of itemsOf(at(root, 'include'))) {
+      const found = this.#included(item, depth);
+      if (found !== undefined) result = merged(result, this.#withIncluded(found, depth + 1));
     }
-    const [job, ...keys] = node.items.map((item) => textOf(item));
-    const referred = entriesOf(this.root).find(({ key }) => key === job)?.value;
-    if (referred?.kind === 'map' && keys.length > 0 && keys.every((key) => key !== undefined)) {
-      const found = at(this.resolved(job!, referred), ...keys);
-      if (found !== undefined) return this.script(found, depth + 1);
-    }
-    return node.items.flatMap((item) => this.script(item, depth + 1));
+    return merged(result, root);
   }
 
-  /**
-   * Reads the global variables. Those with a description become parameters, because GitLab prompts
-   * for them when a pipeline is started manually.
-   */
-  #variables(): ReadonlyMap<string, Variable> {
-    return new Map(
-      readEntries(at(this.root, 'variables')).map(({ key, value }) => {
-        const text = textOf(value) ?? textAt(value, 'value') ?? '';
-        const description = textAt(value, 'description');
-        const options = textsOf(at(value, 'options'));
-        const isParam = description !== undefined && !text.includes('$');
-        if (isParam)
-          this.params.set(key, {
-            default: text,
-            ...(options.length === 0 ? {} : { enum: options }),
-            description,
-          });
-        return [key, { text, isParam }];
-      }),
+  #included(item: InputNode, depth: number): InputMap | undefined {
+    const { notes } = this.#read;
+    const file = localFileOf(item);
+    let found: InputNode | string = 'is not in this repository';
+    if (depth >= INCLUDE_DEPTH_MAX) found = 'includes itself, or is nested too deeply';
+    else if (file !== undefined && /[*$]/.test(file)) found = 'has a wildcard or a variable';
+    else if (file !== undefined) {
+      const given = this.#read.map(at(item, 'inputs'));
+      const inputs = given === undefined ? {} : (yamlValueOf(given) as YamlMap);
+      found = this.#sources.readIncluded(file, (text) => withInputs(text, inputs));
+    }
+    if (typeof found !== 'string' && found.kind === 'map') {
+      const rules = 'the file was included; add the conditions to the `if` of its modules';
+      notes.unread(item, { rules, cache: harmless }, 'include');
+      return found;
+    }
+    notes.attention(
+      markRead(item),
+      `the include ${quote(subtreeText(item).replaceAll('\n', ' '))} ${typeof found === 'string' ? found : 'is not a YAML map'}`,
+      'it may add or change any job; include a local copy by its path, and import again',
     );
+    return undefined;
   }
+}
+
+/** Returns the path in the repository that an entry of `include` names, if it is local. */
+export function localFileOf(item: InputNode): string | undefined {
+  const file = textOf(item.kind === 'map' ? at(item, 'local') : item);
+  return file === undefined || /^\w+:\/\//.test(file) ? undefined : file.replace(/^\/+/, '');
+}
+
+/** Reads `inherit:default` or `inherit:variables` of a job. */
+export function inherits(
+  job: InputNode,
+  key: 'default' | 'variables',
+  read: Reader,
+  allowed?: readonly string[],
+): (name: string) => boolean {
+  const node = at(read.map(at(job, 'inherit')), key);
+  if (node?.kind !== 'list') {
+    const isAll = read.flag(node) ?? true;
+    return () => isAll;
+  }
+  const names = node.items.map((item) => (allowed ? read.oneOf(item, allowed) : read.text(item)));
+  return (name) => names.includes(name);
 }
 
 /** Merges maps recursively. For any other kind of value, `above` replaces `below`. */
@@ -194,42 +207,6 @@ function merged(below: InputMap, above: InputMap): InputMap {
         : entry.value;
     entries.set(entry.key, { ...entry, value });
   }
+  chargePipeline(STEPS_PER_MERGED_KEY * entries.size, 'merging its jobs');
   return { ...above, entries: [...entries.values()] };
-}
-
-/**
- * Merges included local files into `root`, whose own keys take precedence. Other kinds of `include`
- * are reported as unsupported.
- */
-function withIncluded(root: InputMap, reading: ImportContext, depth = 0): InputMap {
-  let result: InputMap = { ...root, entries: [] };
-  for (const item of itemsOf(at(root, 'include'))) {
-    const written = textOf(item) ?? textAt(item, 'local');
-    const file = written === undefined || /^\w+:\/\//.test(written) ? undefined : written;
-    const found =
-      file === undefined || depth > INCLUDE_DEPTH_MAX
-        ? 'is not in this repository'
-        : reading.sources.readIncluded(file.replace(/^\/+/, ''), (text) =>
-            withInputs(text, inputsOf(item)),
-          );
-    if (typeof found !== 'string' && found.kind === 'map') {
-      result = merged(result, withIncluded(found, reading, depth + 1));
-      continue;
-    }
-    const name = ['project', 'template', 'remote', 'component'].flatMap(
-      (key) => textAt(item, key) ?? [],
-    );
-    markRead(item);
-    reading.notes.add(
-      item,
-      `the include ${quote(written ?? name[0] ?? '')} ${typeof found === 'string' ? found : 'is not a YAML map'}`,
-      'copy its content into the file that you import',
-    );
-  }
-  return merged(result, root);
-}
-
-function inputsOf(item: InputNode): Readonly<Record<string, YamlValue>> {
-  const inputs = at(item, 'inputs');
-  return inputs === undefined ? {} : (yamlValueOf(inputs) as Readonly<Record<string, YamlValue>>);
 }

@@ -1,25 +1,26 @@
-/**
- * Imports GitLab CI files. Each job becomes a module, and the order of the stages becomes `needs`.
- */
-import type { InputEntry, InputMap, InputNode } from '../../text/input.ts';
-import { NAME_LENGTH_MAX } from '../../limits.ts';
+/** Imports GitLab CI files. Each job becomes a module, and the order of the stages becomes `needs`. */
+import { CONDITION_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import type { InputMap, InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, entriesOf, has, textAt, textsOf } from '../yaml-access.ts';
-import type { Hints } from '../notes.ts';
 import type { ImportContext } from '../import-context.ts';
+import { oneLine } from '../notes.ts';
+import { at, entriesOf, has, subtreeText } from '../yaml-access.ts';
+import { artifactsOf, type Artifacts } from './artifacts.ts';
+import { FileTests } from './file-tests.ts';
 import { GitlabFile, isJob } from './file.ts';
-import { filesOf } from './artifacts.ts';
-import { isPerJobVariable, readJob } from './job.ts';
-import { needsOf, type Job } from './needs.ts';
-import {
-  both,
-  conditionOfRefs,
-  not,
-  readRules,
-  type Condition,
-  type TranslatedRules,
-} from './rules.ts';
+import { bodyOf, jobHints, type Body } from './job.ts';
+import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
+import { all, conditionText, isPossible, within, type Condition } from './logic.ts';
+import { dependenciesOf } from './needs.ts';
+import { Parameters } from './predefined.ts';
+import { Reader } from './reader.ts';
+import { CANCEL_HINT, whenRule, workflowRules } from './rules.ts';
+import { Schedule, type Start } from './schedule.ts';
+import { triggerKeys, triggerOf, type Parent, type Translated } from './trigger.ts';
+import { conditionalDefinitions, definitionsOf, Variables, type Definition } from './variables.ts';
+
+const USUAL_STAGES = ['build', 'test', 'deploy'];
 
 export function isGitlab(root: InputNode): boolean {
   const services = entriesOf(root).find(({ key }) => key === 'services')?.value;
@@ -33,128 +34,198 @@ export function isGitlab(root: InputNode): boolean {
   );
 }
 
-export function readGitlab(root: InputNode, reading: ImportContext): Draft {
-  const file = new GitlabFile(root, reading);
-  const written = textsOf(at(file.root, 'stages'));
-  const stages = ['.pre', ...(written.length > 0 ? written : usualStages), '.post'];
-  const entries = entriesOf(file.root).filter(isJob);
-  const names = moduleNames(entries.map(({ key }) => key));
-  const jobs = entries.map((entry, index) => jobOf(file, entry, names[index]!, stages));
-  const modules = new Draft();
-  const byName = new Map(jobs.map((job) => [job.name, job]));
-  const needs = needsOf(jobs, byName, file.notes);
-  for (const job of jobs)
-    modules.set(job.module, readJob(job, { ...reading, file, needs, byName }));
-  const env = file.env(new Map(Array.from(file.variables, ([name, { text }]) => [name, text])));
-  for (const [name, { isParam }] of file.variables)
-    if (isParam) env[name] = `\${{ params.${name} }}`;
-  for (const name of file.used)
-    if (!isPerJobVariable(name) && !Object.hasOwn(env, name))
-      env[name] =
-        `\${{ ${/^CI_PIPELINE_I?ID$/.test(name) ? 'run.id' : file.lookup(name, file.root)} }}`;
-  const name = textAt(file.root, 'workflow', 'name');
-  return new Draft()
-    .set('name', name === undefined || name.includes('$') ? undefined : name)
-    .set('params', Object.fromEntries(file.params))
-    .set('env', env)
-    .set('source', '.')
-    .set('modules', modules)
-    .lead(...restOf(file));
+export function readGitlab(root: InputNode, context: ImportContext): Draft {
+  return translate(root, context).draft;
 }
 
-const usualStages = ['build', 'test', 'deploy'];
-
-const hints: Hints = {
-  auto_cancel: 'stop a run with `skein runs cancel`',
-  rules:
-    'the pipeline runs whenever it is submitted, so check the conditions before calling `skein run`',
-  spec: 'declare the inputs under `params`',
-};
-
-/**
- * Reports unsupported file-level keys. Each job reports its own keys, including those inherited
- * from `default`.
- */
-function restOf({ root, notes }: GitlabFile): string[] {
-  const entries = ['workflow', 'spec'].flatMap(
-    (key) => entriesOf(root).find((entry) => entry.key === key) ?? [],
-  );
-  return notes.unread({ kind: 'map', span: root.span, entries }, hints);
+/** What the keys outside the jobs say. */
+interface Globals extends JobsContext {
+  readonly name: string | undefined;
+  /** When `workflow:rules` let the pipeline run. */
+  readonly runs: Condition;
 }
 
-function jobOf(
-  file: GitlabFile,
-  { key: name, value }: InputEntry,
-  module: string,
-  stages: readonly string[],
-): Job & { readonly ruled: TranslatedRules | undefined } {
-  const node = file.jobOf(name, value as InputMap);
-  const written = textAt(node, 'stage') ?? 'test';
-  const stage = stages.indexOf(written);
-  if (stage === -1)
-    file.notes.add(
-      at(node, 'stage') ?? node,
-      `the stage ${quote(written)} is not listed in \`stages\``,
-      'the module runs before all other stages',
+interface Module {
+  readonly job: Job;
+  readonly start: Start;
+  readonly body: Body;
+}
+
+function translate(root: InputNode, context: ImportContext, parent?: Parent): Translated {
+  const [globals, todo] = context.notes.during(() => globalsOf(root as InputMap, context, parent));
+  const { base, files, names, runs } = globals;
+  const jobs = readJobs(globals);
+  const workflow = runs === true ? undefined : names.take('workflow');
+  const schedule = new Schedule(names, workflow, files.module);
+  const translated = modulesOf(jobs, schedule, globals, context, parent);
+  const shared = sharedEnv(translated, globals);
+  const modules = new Draft().set(files.module, files.draft());
+  if (workflow !== undefined && jobs.length > 0) {
+    const condition = runs === false ? runs : conditionText(runs);
+    const needs = String(condition).includes('needs.') ? [files.module] : [];
+    modules.set(
+      workflow,
+      schedule.draft({ needs, condition }).set('run', 'echo "the pipeline runs"'),
     );
-  return {
-    name,
-    module,
-    node,
-    stage,
-    outputs: filesOf(node, file.notes),
-    ...conditionOf(file, name, module, node),
-  };
-}
-
-function conditionOf(
-  file: GitlabFile,
-  name: string,
-  module: string,
-  node: InputMap,
-): Pick<Job, 'condition' | 'statusCondition'> & { readonly ruled: TranslatedRules | undefined } {
-  const { notes } = file;
-  let statusCondition: string | undefined;
-  const lookup = (variable: string, place: InputNode): string => file.lookup(variable, place);
-  const whenOf = (when: string, place: InputNode): Condition => {
-    if (when === 'never') return false;
-    if (when === 'always') statusCondition = 'always()';
-    else if (when === 'on_failure') statusCondition = 'failure()';
-    else if (when === 'manual') {
-      const param = `run-${module.replaceAll(/[^A-Za-z0-9_-]+/g, '-')}`;
-      file.params.set(param, { type: 'boolean', default: false });
-      notes.add(place, `${quote(name)} is a manual job`, `pass -p ${param}=true to run it`);
-      return `params.${param}`;
-    }
-    return true;
-  };
-  const rules = at(node, 'rules');
-  if (rules !== undefined) {
-    const ruled = readRules(rules, notes, lookup, whenOf);
-    return { condition: ruled.condition, statusCondition, ruled };
   }
-  let condition = whenOf(textAt(node, 'when') ?? 'on_success', at(node, 'when') ?? node);
-  const only = at(node, 'only');
-  const except = at(node, 'except');
-  if (only !== undefined) condition = both(condition, conditionOfRefs(only, notes, lookup));
-  if (except !== undefined)
-    condition = both(condition, not(conditionOfRefs(except, notes, lookup)));
-  return { condition, statusCondition, ruled: undefined };
+  for (const module of translated) {
+    for (const [name, wait] of module.start.waits) modules.set(name, wait);
+    modules.set(module.job.module, draftOf(module, shared));
+  }
+  addNeedsChecks(modules, schedule, globals);
+  const usesGit = translated.some(({ body }) => body.usesGit);
+  const draft = new Draft()
+    .set('todo', todo)
+    .set('name', globals.name)
+    .set('params', Object.fromEntries(base.parameters.declared))
+    .set('source', usesGit ? { paths: '.', git: true } : '.')
+    .set('defaults', { home: 'temporary' })
+    .set('env', { ...base.parameters.env(), ...shared })
+    .set('modules', modules);
+  return { draft, parameters: base.parameters.declared, usesGit };
 }
 
-/** Converts job names into valid, unique module names. */
-function moduleNames(jobs: readonly string[]): string[] {
-  const taken = new Set<string>();
-  return jobs.map((job) => {
-    const base =
-      job
-        .replaceAll(/[^A-Za-z0-9_@.:+/-]+/g, '-')
-        .replaceAll(/\.{2,}/g, '.')
-        .replace(/^[^A-Za-z0-9_@]+|-+$/g, '')
-        .slice(0, NAME_LENGTH_MAX - 4) || 'job';
-    let name = base;
-    for (let number = 2; taken.has(name); number++) name = `${base}-${number}`;
-    taken.add(name);
-    return name;
+function globalsOf(root: InputMap, context: ImportContext, parent: Parent | undefined): Globals {
+  const { notes } = context;
+  const read = new Reader(notes);
+  const file = new GitlabFile(root, read, context.sources);
+  const parameters = new Parameters(notes, context.project);
+  const base = new Variables(read, parameters);
+  const forwarded = new Map<string, Definition>();
+  if (parent !== undefined) {
+    forwarded.set('CI_PIPELINE_SOURCE', { text: 'parent_pipeline', expand: false, node: root });
+    for (const name of parent.variables)
+      forwarded.set(name, { template: `\${{ ${parameters.declare(name, { required: true })} }}` });
+  } else if (/merge_requests?\b|CI_MERGE_REQUEST_|CI_PIPELINE_SOURCE *[=!]/.test(file.text))
+    parameters.variable('CI_PIPELINE_SOURCE', root, true);
+  const variables = definitionsOf(at(file.globals, 'variables'), read, true);
+  // GitLab asks for the variables that have a description when a pipeline is started by hand.
+  for (const [name, definition] of variables)
+    if ('text' in definition && Object.keys(definition.parameter ?? {}).length > 1)
+      parameters.declare(name, definition.parameter!);
+  const names = new ModuleNames();
+  const isTaken = file.jobs.some(({ key }) => key === 'find-files');
+  const files = new FileTests(names.take(isTaken ? 'find-files-for-rules' : 'find-files'));
+  const workflow = read.map(at(file.globals, 'workflow'));
+  const written = at(workflow, 'rules');
+  const rules =
+    written && workflowRules(written, { variables: base.with(variables, forwarded), files });
+  let runs =
+    rules === undefined ||
+    within(
+      true,
+      whenRule(rules, () => true),
+    );
+  if (conditionText(runs).length > CONDITION_LENGTH_MAX) {
+    notes.attention(written!, '`workflow:rules` give too long a condition', 'write a shorter `if`');
+    runs = true;
+  }
+  let name = read.text(at(workflow, 'name'));
+  if (name !== undefined && !/^\w[\w .-]{0,99}$/.test(name)) {
+    notes.info(workflow!, `the name ${quote(name)} is left out`, 'set a fixed `name`');
+    name = undefined;
+  }
+  const stages = read
+    .flatList(at(file.globals, 'stages'))
+    ?.flatMap((item) => read.text(item) ?? []);
+  notes.unread(workflow, { auto_cancel: CANCEL_HINT }, 'workflow');
+  notes.unread(at(file.globals, 'variables'), {}, 'variables');
+  return {
+    file,
+    files,
+    names,
+    base,
+    forwarded,
+    name,
+    runs,
+    stages: [
+      '.pre',
+      ...(stages ?? USUAL_STAGES).filter((each) => !/^\.(?:pre|post)$/.test(each)),
+      '.post',
+    ],
+    globals: [variables, conditionalDefinitions(rules ?? [])],
+    hasWorkflowRules: rules !== undefined,
+  };
+}
+
+function modulesOf(
+  jobs: readonly Job[],
+  schedule: Schedule,
+  { base }: Globals,
+  context: ImportContext,
+  parent: Parent | undefined,
+): Module[] {
+  const dependencies = dependenciesOf(jobs, base.read);
+  const received = new Set([...dependencies.values()].flatMap(({ sources }) => sources));
+  const artifacts = new Map<Job, Artifacts>();
+  return Array.from(dependencies, ([job, own]) => {
+    const [module, reasons] = context.notes.during((): Module => {
+      const start = schedule.startOf(job, own);
+      if (has(job.node, 'trigger')) {
+        const body = triggerOf(job, context, parent?.path ?? [], translate);
+        context.notes.unread(triggerKeys(job), jobHints);
+        return { job, start, body };
+      }
+      artifacts.set(job, artifactsOf(job, received.has(job)));
+      const sources = own.sources.flatMap((source) =>
+        artifacts.has(source) ? [[source, artifacts.get(source)!] as const] : [],
+      );
+      const body = bodyOf(job, artifacts.get(job)!, sources, context.project);
+      context.notes.unread(job.node, jobHints);
+      return { job, start, body };
+    });
+    job.reasons.push(...reasons);
+    return module;
   });
+}
+
+/** Returns the global variables that can be written once, in the pipeline's `env`. */
+function sharedEnv(modules: readonly Module[], context: Globals): Record<string, string> {
+  const envs = modules.map(({ body }) => body.env).filter((env) => env !== undefined);
+  const shared = new Map<string, string>();
+  for (const name of [...context.globals, context.forwarded].flatMap((each) => [...each.keys()])) {
+    const values = [...Map.groupBy(envs, (env) => env[name])];
+    const [commonest] = values.toSorted((a, b) => b[1].length - a[1].length)[0] ?? [];
+    const isEverywhere = values.every(([value]) => value !== undefined);
+    if (commonest !== undefined && isEverywhere && !/\b(?:matrix|item|needs)\./.test(commonest))
+      shared.set(name, commonest);
+  }
+  const usual = context.base.parameters.env();
+  for (let size = 0; size !== shared.size;) {
+    size = shared.size;
+    for (const [name, value] of shared)
+      for (const [, other = ''] of value.matchAll(/\{\{ env\.(\w+)/g))
+        if (!shared.has(other) && !Object.hasOwn(usual, other)) shared.delete(name);
+  }
+  return Object.fromEntries(shared);
+}
+
+function draftOf({ job, start, body }: Module, shared: Readonly<Record<string, string>>): Draft {
+  const env = Object.entries(body.env ?? {}).filter(([name, value]) => shared[name] !== value);
+  const readsFiles = env.flatMap(
+    ([, value]) => /\bneeds\.(find-files[\w-]*)\./.exec(value)?.[1] ?? [],
+  );
+  const draft = new Draft()
+    .set('todo', [...new Set(job.reasons)])
+    .set('needs', [...new Set([...start.needs, ...readsFiles, ...body.needs])]);
+  if (job.isUnknown)
+    for (const { key, value } of job.node.entries)
+      if (/^(?:rules|only|except|when)$/.test(key))
+        draft.comment(oneLine(`${key}: ${subtreeText(value).replaceAll('\n', '; ')}`));
+  return draft
+    .set('if', start.condition)
+    .append(body.head)
+    .set('env', Object.fromEntries(env))
+    .append(body.tail);
+}
+
+/** GitLab refuses a pipeline in which a job needs an omitted one. These modules fail such a run. */
+function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Globals): void {
+  for (const [text, isMissing] of schedule.missingNeeds) {
+    const start = schedule.first(isMissing);
+    if (!isPossible(all(runs, isMissing)) || String(start.condition).length > CONDITION_LENGTH_MAX)
+      continue;
+    const run = `echo "${text}, which its rules have left out" >&2; exit 1`;
+    modules.set(names.take(text), schedule.draft(start).set('run', run));
+  }
 }

@@ -1,122 +1,125 @@
-/** Computes the dependencies and the `if` condition of each GitLab job. */
-import type { InputMap, InputNode } from '../../text/input.ts';
-import { at, has, itemsOf, textAt, textOf, textsOf, type YamlValue } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
-import { both, type Condition } from './rules.ts';
+/** Finds the jobs that each job waits for, and those whose artifacts it receives. */
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { chargePipeline } from '../../work-limit.ts';
+import { at, has, markRead, subtreeText } from '../yaml-access.ts';
+import type { Job } from './jobs.ts';
+import { parallelOf } from './parallel.ts';
+import type { Reader } from './reader.ts';
+import type { Rule } from './rules.ts';
 
-export interface Job {
-  readonly name: string;
-  /** The name of the module that the job becomes. */
-  readonly module: string;
-  readonly node: InputMap;
-  readonly stage: number;
-  readonly outputs: readonly Output[];
-  readonly condition: Condition;
-  /** `failure()` for `when: on_failure`, `always()` for `when: always`, and otherwise undefined. */
-  readonly statusCondition: string | undefined;
+const STEPS_PER_EDGE = 10;
+
+export interface Need {
+  readonly job: Job;
+  readonly isOptional: boolean;
+  readonly hasArtifacts: boolean;
 }
 
-export interface Output {
-  readonly name: string;
-  readonly path: string;
-  /**
-   * Whether this is a `dotenv` report, whose lines become environment variables in downstream jobs.
-   */
-  readonly isEnv: boolean;
+export interface Dependencies {
+  /** The `needs` of each rule that has any, or of the job. Other rules wait for earlier stages. */
+  readonly byRule: ReadonlyMap<Rule, readonly Need[]>;
+  /** The jobs to wait for, without those of earlier stages that others wait for already. */
+  readonly direct: readonly Job[];
+  /** All jobs that end before this one starts. */
+  readonly upstream: ReadonlySet<Job>;
+  /** The jobs whose artifacts it receives, in the order in which they are extracted. */
+  readonly sources: readonly Job[];
 }
 
-export type Needs = ReadonlyMap<string, ReadonlySet<string>>;
+/** Returns the dependencies of all jobs. Each job comes after those that it waits for. */
+export function dependenciesOf(jobs: readonly Job[], read: Reader): Map<Job, Dependencies> {
+  const byKey = Map.groupBy(jobs, ({ key }) => key);
+  const byName = Map.groupBy(jobs, ({ name }) => name);
+  const named = (name: string): readonly Job[] => byKey.get(name) ?? byName.get(name) ?? [];
+  const inOrder = jobs.toSorted((a, b) => a.stage - b.stage);
+  const done = new Map<Job, Dependencies>();
+  const open = new Set<Job>();
 
-/**
- * Returns each job's dependencies: its `needs` if it has that key, and otherwise all jobs of
- * earlier stages.
- */
-export function needsOf(
-  jobs: readonly Job[],
-  byName: ReadonlyMap<string, Job>,
-  notes: Notes,
-): Needs {
-  const needs = new Map<string, ReadonlySet<string>>();
-  const behind = new Map<string, ReadonlySet<string>>();
-  const latestFirst = jobs.toSorted((a, b) => b.stage - a.stage);
-  for (const job of jobs.toSorted((a, b) => a.stage - b.stage)) {
-    const own = new Set<string>();
-    const all = new Set<string>();
-    const add = (name: string): void => {
-      own.add(name);
-      all.add(name);
-      for (const each of behind.get(name) ?? []) all.add(each);
+  const visit = (job: Job): Dependencies => {
+    chargePipeline(STEPS_PER_EDGE * jobs.length, 'ordering its jobs');
+    open.add(job);
+    const rules = job.rules.filter(({ when, applies }) => when !== 'never' && applies !== false);
+    const byRule = new Map<Rule, readonly Need[]>();
+    const [chosen, reasons] = read.notes.during(() => {
+      const isEarlier = (other: Job): boolean => other.stage <= job.stage && !open.has(other);
+      for (const rule of job.rules)
+        if (rule.needs !== undefined) byRule.set(rule, needsOf(rule.needs, named, isEarlier, read));
+      if (new Set(rules.map(({ needs }) => needs)).size > 1)
+        read.notes.info(
+          job.node,
+          `the rules of ${quote(job.key)} have different \`needs\``,
+          'the module waits for all of them, and gets the artifacts of all',
+        );
+      return read.flatList(at(job.node, 'dependencies'))?.flatMap((item) => {
+        const found = named(read.text(item) ?? '').filter(isEarlier);
+        return found.length > 0 ? found : (read.invalid(item, 'the name of an earlier job') ?? []);
+      });
+    });
+    job.reasons.push(...reasons);
+    const needs = rules.flatMap((rule) => byRule.get(rule) ?? []);
+    const isStaged = job.isUnknown ? byRule.size === 0 : rules.some((rule) => !byRule.has(rule));
+    const earlier = isStaged ? inOrder.filter(({ stage }) => stage < job.stage) : [];
+    const direct = new Set(needs.map((need) => need.job));
+    const upstream = new Set<Job>();
+    for (const other of [...direct, ...earlier.toReversed()]) {
+      if (upstream.has(other)) continue;
+      const above = (done.get(other) ?? visit(other)).upstream;
+      chargePipeline(STEPS_PER_EDGE * above.size, 'ordering its jobs');
+      direct.add(other);
+      for (const each of [other, ...above]) upstream.add(each);
+    }
+    const offered = new Set([
+      ...earlier,
+      ...needs.filter(({ hasArtifacts }) => hasArtifacts).map((need) => need.job),
+    ]);
+    const result = {
+      byRule,
+      direct: inOrder.filter((other) => direct.has(other)),
+      upstream,
+      sources: inOrder.filter((other) => offered.has(other) && (chosen?.includes(other) ?? true)),
     };
-    if (job.node.entries.some(({ key }) => key === 'needs'))
-      for (const item of itemsOf(at(job.node, 'needs'))) {
-        const name = needed(item, byName, notes);
-        if (name !== undefined) add(name);
-      }
-    else
-      for (const other of latestFirst)
-        // Omit transitive dependencies, except for jobs with artifacts: GitLab passes those to all
-        // later stages.
-        if (other.stage < job.stage && (!all.has(other.name) || other.outputs.length > 0))
-          add(other.name);
-    needs.set(job.name, own);
-    behind.set(job.name, all);
-  }
-  return needs;
+    open.delete(job);
+    done.set(job, result);
+    return result;
+  };
+
+  for (const job of inOrder) if (!done.has(job)) visit(job);
+  return done;
 }
 
-function needed(
-  item: InputNode,
-  byName: ReadonlyMap<string, Job>,
-  notes: Notes,
-): string | undefined {
-  const name = textOf(item) ?? textAt(item, 'job') ?? '';
-  const isElsewhere = has(item, 'project') || has(item, 'pipeline');
-  if (byName.has(name) && !isElsewhere) return name;
-  if (textAt(item, 'optional') !== 'true' && !isElsewhere)
-    notes.add(
-      item,
-      `the dependency \`${name}\` is not a job in this file`,
-      'the module does not wait for it',
-    );
-  return undefined;
-}
-
-/**
- * Whether any upstream job may be skipped. In GitLab, a skipped job does not block downstream jobs.
- */
-export function hasSkippableUpstream(
-  job: Job,
-  needs: Needs,
-  byName: ReadonlyMap<string, Job>,
-): boolean {
-  const seen = new Set<string>();
-  const open = [...needs.get(job.name)!];
-  for (let name = open.pop(); name !== undefined; name = open.pop()) {
-    if (seen.has(name)) continue;
-    seen.add(name);
-    const { condition, statusCondition: standing } = byName.get(name)!;
-    if (condition !== true || standing === 'failure()') return true;
-    open.push(...(needs.get(name) ?? []));
-  }
-  return false;
-}
-
-export function conditionText(
-  { condition, statusCondition: standing }: Job,
-  unsure: boolean,
-): YamlValue | undefined {
-  const base = standing ?? (unsure ? '!failure() && !cancelled()' : true);
-  const all = both(base, condition);
-  return all === true ? undefined : all;
-}
-
-/** Whether the job `node` downloads the artifacts of the job called `name`. */
-export function downloadsArtifactsOf(node: InputMap, name: string): boolean {
-  const isRefused = itemsOf(at(node, 'needs')).some(
-    (item) => textAt(item, 'job') === name && textAt(item, 'artifacts') === 'false',
-  );
-  const isChosen =
-    !node.entries.some(({ key }) => key === 'dependencies') ||
-    textsOf(at(node, 'dependencies')).includes(name);
-  return isChosen && !isRefused;
+function needsOf(
+  list: InputNode,
+  named: (name: string) => readonly Job[],
+  isEarlier: (job: Job) => boolean,
+  read: Reader,
+): Need[] {
+  return (list.kind === 'map' ? [list] : (read.flatList(list) ?? [])).flatMap((item) => {
+    if (has(item, 'project') || has(item, 'pipeline')) {
+      read.notes.attention(
+        markRead(item),
+        `the job needs ${quote(subtreeText(item))} of another pipeline`,
+        'pass its artifacts as a file parameter',
+      );
+      return [];
+    }
+    const name = read.named(item, 'job') ?? '';
+    const isOptional = read.flag(at(item, 'optional')) ?? false;
+    const hasArtifacts = read.flag(at(item, 'artifacts')) ?? true;
+    const copies = parallelOf(name, at(item, 'parallel'), read)?.copies.map((copy) => copy.name);
+    read.notes.unread(item, {}, 'needs');
+    return (copies ?? [name]).flatMap((each) => {
+      const jobs = named(each);
+      const what = `the job ${quote(each)} in \`needs\``;
+      if (jobs.length === 0 && isOptional)
+        read.notes.info(item, `${what} is not defined`, 'it is optional, so nothing waits for it');
+      else if (jobs.length === 0 || !jobs.every(isEarlier))
+        read.notes.attention(
+          item,
+          `${what} ${jobs.length === 0 ? 'is not defined' : 'cannot run first'}`,
+          "correct the module's `needs`",
+        );
+      return jobs.filter(isEarlier).map((job) => ({ job, isOptional, hasArtifacts }));
+    });
+  });
 }

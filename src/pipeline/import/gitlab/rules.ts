@@ -1,222 +1,178 @@
-/** Translates GitLab's `rules`, `only` and `except` into `if` expressions. */
+/** Reads `rules`, `only`, `except` and `when` into one list of rules, of which the first match counts. */
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
-import { literal } from '../../expressions/renaming.ts';
-import { allOf } from '../all-of.ts';
-import { at, itemsOf, textAt, textOf, textsOf } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
-import { variablesOf } from './variables.ts';
+import { harmless, info, type Hints } from '../notes.ts';
+import { at, has, itemsOf } from '../yaml-access.ts';
+import { conditionOf } from './expression.ts';
+import type { FileTests } from './file-tests.ts';
+import { all, any, firstOf, not, type Condition } from './logic.ts';
+import { definitionsOf, type Definitions, type Variables } from './variables.ts';
 
-/** An expression, or a boolean if the result is known at import time. */
-export type Condition = string | boolean;
+const WHEN = ['on_success', 'on_failure', 'always', 'manual', 'delayed', 'never'] as const;
 
-/** Returns the expression for a GitLab variable. */
-export type Lookup = (name: string, node: InputNode) => string;
-
-export function both(a: Condition, b: Condition): Condition {
-  if (a === false || b === false) return false;
-  if (a === true) return b;
-  return b === true ? a : allOf([a, b]);
+export interface Rule {
+  readonly applies: Condition;
+  readonly when: (typeof WHEN)[number];
+  /** The delay of a rule with `when: delayed`. */
+  readonly startIn: string | undefined;
+  /** Whether the job may fail, or the exit codes with which it may. */
+  readonly allowFailure: boolean | readonly number[];
+  readonly variables: Definitions;
+  readonly needs: InputNode | undefined;
 }
 
-export function either(a: Condition, b: Condition): Condition {
-  if (a === true || b === true) return true;
-  if (a === false) return b;
-  return b === false ? a : `${a} || ${b}`;
+export interface RuleContext {
+  readonly variables: Variables;
+  readonly files: FileTests;
 }
 
-export function not(a: Condition): Condition {
-  return typeof a === 'boolean' ? !a : `!(${a})`;
-}
-
-export interface TranslatedRules {
-  readonly condition: Condition;
-  /** Whether the job is allowed to fail. Undefined if no rule sets `allow_failure`. */
-  readonly tolerated: boolean | undefined;
-  /**
-   * For each variable that a rule sets, the condition and value of every rule, in order. The first
-   * true condition wins, and an undefined value keeps the variable's default.
-   */
-  readonly variables: ReadonlyMap<string, readonly (readonly [Condition, string | undefined])[]>;
-}
-
-interface Rule {
-  readonly node: InputNode;
-  readonly fits: Condition;
-  readonly runs: Condition;
-}
-
-/** Translates a job's `rules`. The first rule that matches decides whether the job runs. */
-export function readRules(
-  rules: InputNode,
-  notes: Notes,
-  lookup: Lookup,
-  whenOf: (when: string, node: InputNode) => Condition,
-): TranslatedRules {
-  const all = itemsOf(rules)
-    .flatMap((each) => itemsOf(each))
-    .map((node): Rule => {
-      const written = at(node, 'if');
-      return {
-        node,
-        fits:
-          written === undefined ? true : conditionOf(textOf(written) ?? '', written, notes, lookup),
-        runs: whenOf(textAt(node, 'when') ?? 'on_success', node),
-      };
-    });
-  let condition: Condition = false;
-  // In general, each rule gives `(fits && runs) || (!fits && laterRules)`. If `runs` is true, this
-  // simplifies to `fits || laterRules`.
-  for (const { fits, runs } of all.toReversed())
-    condition =
-      runs === true
-        ? either(fits, condition)
-        : either(both(fits, runs), both(not(fits), condition));
-  return { condition, tolerated: toleratedBy(all, notes), variables: variablesBy(all) };
-}
-
-function toleratedBy(rules: readonly Rule[], notes: Notes): boolean | undefined {
-  const open = rules.filter(({ runs }) => runs !== false);
-  const given = open.map(({ node }) => textAt(node, 'allow_failure'));
-  if (given.every((value) => value === undefined)) return undefined;
-  if (given.every((value) => value === 'true')) return true;
-  if (given.includes('true'))
-    notes.add(
-      open.map(({ node }) => at(node, 'allow_failure')).find((node) => node !== undefined)!,
-      '`allow_failure` differs between rules and was dropped',
-      'set `continue-on-error: true` if the module is always allowed to fail',
-    );
-  return false;
-}
-
-function variablesBy(rules: readonly Rule[]): TranslatedRules['variables'] {
-  const named = rules.map(({ node }) => variablesOf(at(node, 'variables')));
-  const names = new Set(named.flatMap((variables) => [...variables.keys()]));
-  return new Map(
-    Array.from(names, (name) => [
-      name,
-      rules.map(({ fits }, index) => [fits, named[index]!.get(name)] as const),
-    ]),
-  );
-}
-
-const tokenPattern =
-  /\s*(&&|\|\||==|!=|=~|!~|!|\(|\)|\$\{?\w+\}?|"[^"]*"|'[^']*'|\/(?:\\.|[^/\\])*\/i?|null|\S+)/y;
-
-/** Translates the `if` of a rule. If that is not possible, adds a note and returns false. */
-function conditionOf(written: string, node: InputNode, notes: Notes, lookup: Lookup): Condition {
-  const parts: string[] = [];
-  tokenPattern.lastIndex = 0;
-  for (let found = tokenPattern.exec(written); found !== null; found = tokenPattern.exec(written))
-    parts.push(found[1]!);
-  const result: string[] = [];
-  for (let index = 0; index < parts.length; index++) {
-    const part = parts[index]!;
-    const next = parts[index + 1];
-    if (part.startsWith('$') && (next === '=~' || next === '!~')) {
-      const match = patternTest(lookup(nameOf(part), node), parts[index + 2] ?? '');
-      if (match === undefined) {
-        notes.add(
-          node,
-          `the condition ${quote(written)} cannot be converted`,
-          'only exact, prefix, suffix and substring patterns are supported; the condition counts as false until you rewrite `if`',
-        );
-        return false;
-      }
-      result.push(next === '=~' ? match : `!(${match})`);
-      index += 2;
-    } else if (part.startsWith('$')) result.push(lookup(nameOf(part), node));
-    else if (/^["']/.test(part)) result.push(literal(part.slice(1, -1)));
-    else if (/^(?:&&|\|\||==|!=|!|\(|\)|null)$/.test(part)) result.push(part);
-    else {
-      notes.add(
-        node,
-        `the condition ${quote(written)} cannot be converted`,
-        'the condition counts as false until you rewrite `if`',
-      );
-      return false;
-    }
-  }
-  return result.join(' ').replaceAll('( ', '(').replaceAll(' )', ')').replaceAll('! ', '!');
-}
-
-function nameOf(variable: string): string {
-  return variable.replaceAll(/[${}]/g, '');
-}
-
-/**
- * Translates a regular expression into an exact, prefix, suffix or substring test, or an
- * alternation of these. Returns undefined for more complex patterns.
- */
-function patternTest(value: string, pattern: string): string | undefined {
-  const inner = /^\/(.*)\/i?$/.exec(pattern)?.[1];
-  if (inner === undefined) return undefined;
-  const tests = alternativesOf(inner).map((each) => plainTest(value, each));
-  if (tests.includes(undefined)) return undefined;
-  return tests.length === 1 ? tests[0] : `(${tests.join(' || ')})`;
-}
-
-const ALTERNATIVES_MAX = 20;
-
-/** Splits a pattern into its alternatives: `^(a|b)$` becomes `^a$` and `^b$`. */
-function alternativesOf(inner: string): string[] {
-  const [, before, group, after] = /^([^()|]*)\((?:\?:)?([^()]*)\)([^()|]*)$/.exec(inner) ?? [];
-  const parts = (group ?? inner).split('|');
-  return parts.length > ALTERNATIVES_MAX
-    ? [inner]
-    : parts.map((part) => (group === undefined ? part : `${before}${part}${after}`));
-}
-
-function plainTest(value: string, inner: string): string | undefined {
-  const [, from = '', text = '', to = ''] =
-    /^(\^?)((?:\\[./-]|[\w /:@-])*)(\$?)$/.exec(
-      inner.replace(/\.\*\$?$/, '').replace(/^\^?\.\*/, ''),
-    ) ?? [];
-  if (text === '') return undefined;
-  const known = literal(text.replaceAll('\\', ''));
-  if (from !== '' && to !== '') return `${value} == ${known}`;
-  return `${from === '' ? (to === '' ? 'contains' : 'endsWith') : 'startsWith'}(${value}, ${known})`;
-}
-
-const sources: Readonly<Record<string, string>> = {
-  api: 'api',
-  external: 'external',
-  merge_requests: 'merge_request_event',
-  pipelines: 'pipeline',
-  pushes: 'push',
-  schedules: 'schedule',
-  triggers: 'trigger',
-  web: 'web',
+export const CANCEL_HINT = info(
+  'a newer run does not cancel this one; to change that, set `concurrency` with `cancel-in-progress`',
+);
+const hints: Hints = {
+  interruptible: CANCEL_HINT,
+  auto_cancel: CANCEL_HINT,
+  description: harmless,
 };
 
+/** The keywords of `only` and `except` that stand for what started the pipeline. */
+const SOURCES = new Map([
+  ['api', 'api'],
+  ['chat', 'chat'],
+  ['external', 'external'],
+  ['external_pull_requests', 'external_pull_request_event'],
+  ['merge_requests', 'merge_request_event'],
+  ['pipelines', 'pipeline'],
+  ['pushes', 'push'],
+  ['schedules', 'schedule'],
+  ['triggers', 'trigger'],
+  ['web', 'web'],
+]);
+
+/** Returns when the first matching rule puts the job into the pipeline and satisfies `result`. */
+export function whenRule(rules: readonly Rule[], result: (rule: Rule) => Condition): Condition {
+  return firstOf(rules.map((rule) => [rule.applies, rule.when !== 'never' && result(rule)]));
+}
+
 /**
- * Translates the value of `only` or `except` into a condition that is true if any of its refs
- * matches.
+ * Reads the rules of a job.
+ * @param usualOnly When a job without `rules` and `only` is in the pipeline.
  */
-export function conditionOfRefs(refs: InputNode, notes: Notes, lookup: Lookup): Condition {
-  if (refs.kind === 'map') {
-    const given = at(refs, 'refs');
-    const variables = textsOf(at(refs, 'variables')).map((text) =>
-      conditionOf(text, refs, notes, lookup),
-    );
-    return both(
-      given === undefined ? true : conditionOfRefs(given, notes, lookup),
-      variables.length === 0 ? true : variables.reduce(either),
-    );
+export function jobRules(job: InputNode, context: RuleContext, usualOnly: () => Condition): Rule[] {
+  const { read } = context.variables;
+  const when = read.oneOf(at(job, 'when'), has(job, 'rules') ? WHEN : WHEN.slice(0, -1));
+  const allowed = at(job, 'allow_failure');
+  const codes = at(allowed, 'exit_codes');
+  const own: Rule = {
+    applies: true,
+    when: when ?? 'on_success',
+    startIn: when === 'delayed' && !has(job, 'rules') ? delayOf(job, context) : undefined,
+    allowFailure:
+      codes === undefined
+        ? (read.flag(allowed) ?? when === 'manual')
+        : itemsOf(codes).flatMap((code) => read.integer(code, 0, 255) ?? []),
+    variables: new Map(),
+    needs: at(job, 'needs'),
+  };
+  const [only, except] = [at(job, 'only'), at(job, 'except')];
+  if (has(job, 'rules')) {
+    for (const other of [only, except])
+      if (other !== undefined) read.invalid(other, 'either `rules`, or `only` and `except`');
+    return readRules(at(job, 'rules')!, context, (rule, applies) => {
+      const ruleWhen = read.oneOf(at(rule, 'when'), WHEN) ?? own.when;
+      return {
+        applies,
+        when: ruleWhen,
+        startIn: ruleWhen === 'delayed' ? delayOf(rule, context) : undefined,
+        allowFailure: read.flag(at(rule, 'allow_failure')) ?? own.allowFailure,
+        variables: definitionsOf(at(rule, 'variables'), read),
+        needs: at(rule, 'needs') ?? own.needs,
+      };
+    });
   }
-  return itemsOf(refs)
-    .map((node): Condition => {
-      const ref = textOf(node) ?? '';
-      if (ref === 'branches') return `${lookup('CI_COMMIT_BRANCH', node)} != ''`;
-      if (ref === 'tags') return `${lookup('CI_COMMIT_TAG', node)} != ''`;
-      const source = Object.hasOwn(sources, ref) ? sources[ref] : undefined;
-      if (source !== undefined)
-        return `${lookup('CI_PIPELINE_SOURCE', node)} == ${literal(source)}`;
-      if (ref === 'external_pull_requests' || ref === 'chat')
-        return `${lookup('CI_PIPELINE_SOURCE', node)} == ${literal(ref.replace(/s$/, '_event'))}`;
-      if (ref.startsWith('/'))
-        return conditionOf(`$CI_COMMIT_REF_NAME =~ ${ref}`, node, notes, lookup);
-      return `${lookup('CI_COMMIT_REF_NAME', node)} == ${literal(ref.replace(/@.*$/, ''))}`;
-    })
-    .reduce(either, false);
+  const isChosen = only === undefined ? usualOnly() : all(...policyOf(only, context));
+  const isExcepted = except === undefined ? false : any(...policyOf(except, context));
+  return [{ ...own, applies: all(isChosen, not(isExcepted)) }];
+}
+
+export function workflowRules(node: InputNode, context: RuleContext): Rule[] {
+  const { read } = context.variables;
+  return readRules(node, context, (rule, applies) => ({
+    applies,
+    when: read.oneOf(at(rule, 'when'), ['always', 'never']) ?? 'always',
+    startIn: undefined,
+    allowFailure: false,
+    variables: definitionsOf(at(rule, 'variables'), read),
+    needs: undefined,
+  }));
+}
+
+function readRules(
+  node: InputNode,
+  { variables, files }: RuleContext,
+  ruleOf: (rule: InputNode, applies: Condition) => Rule,
+): Rule[] {
+  const { read } = variables;
+  return (read.flatList(node) ?? []).flatMap((item) => {
+    if (read.map(item) === undefined) return [];
+    const [written, changes, exists] = ['if', 'changes', 'exists'].map((key) => at(item, key));
+    const text = read.text(written);
+    const applies = all(
+      text === undefined || conditionOf(text, written!, variables),
+      changes === undefined || files.changes(changes, variables),
+      exists === undefined || files.exists(exists, variables),
+    );
+    const rule = ruleOf(item, applies);
+    const rest = { ...item, entries: item.kind === 'map' ? item.entries : [] };
+    // The keys of `needs` are read with the order of the jobs.
+    const entries = rest.entries.filter(({ key }) => key !== 'needs' || rule.needs === undefined);
+    read.notes.unread({ kind: 'map', span: item.span, entries }, hints, 'rules');
+    return [rule];
+  });
+}
+
+function delayOf(node: InputNode, { variables: { read } }: RuleContext): string | undefined {
+  return has(node, 'start_in')
+    ? read.duration(at(node, 'start_in'))
+    : read.invalid(node, '`start_in` beside `when: delayed`');
+}
+
+/** Returns a condition for each key of `only` or `except`. */
+function policyOf(node: InputNode, { variables, files }: RuleContext): Condition[] {
+  const { read } = variables;
+  const some = (list: InputNode, each: (text: string, item: InputNode) => Condition): Condition =>
+    any(...(read.list(list) ?? []).map((item) => each(read.text(item) ?? '', item)));
+  const refs = node.kind === 'map' ? at(node, 'refs') : node;
+  const [tests, changes] = [at(node, 'variables'), at(node, 'changes')];
+  const conditions = [
+    refs && some(refs, (text, item) => refCondition(text, item, variables)),
+    tests && some(tests, (text, item) => conditionOf(text, item, variables)),
+    changes && files.changes(changes, variables),
+  ];
+  read.notes.unread(node, {}, 'only');
+  return conditions.filter((each) => each !== undefined);
+}
+
+function refCondition(text: string, node: InputNode, variables: Variables): Condition {
+  const holds = (expression: string): Condition => conditionOf(expression, node, variables);
+  const [ref = '', project] = text.split(/@(.*)/s);
+  if (/["\n]/.test(text))
+    variables.read.notes.attention(node, `${quote(text)} is not a valid ref`, 'correct it');
+  const inProject = project === undefined || holds(`$CI_PROJECT_PATH == "${project}"`);
+  const source = SOURCES.get(ref);
+  if (source !== undefined) return all(holds(`$CI_PIPELINE_SOURCE == "${source}"`), inProject);
+  const isRef = not(isMergeRequest(node, variables));
+  if (ref === 'branches') return all(holds('$CI_COMMIT_BRANCH'), isRef, inProject);
+  if (ref === 'tags') return all(holds('$CI_COMMIT_TAG'), inProject);
+  // Unlike in a variable expression, the slashes inside this pattern need not be escaped.
+  const pattern = /^\/.+\/[ismU]*$/.test(ref);
+  return all(holds(`$CI_COMMIT_REF_NAME ${pattern ? '=~' : '=='} "${ref}"`), isRef, inProject);
+}
+
+/** Whether the pipeline is for a merge request. It can be only if a condition asks for its source. */
+export function isMergeRequest(node: InputNode, variables: Variables): Condition {
+  return (
+    variables.parameters.declared.has('CI_PIPELINE_SOURCE') &&
+    conditionOf('$CI_PIPELINE_SOURCE == "merge_request_event"', node, variables)
+  );
 }

@@ -1,0 +1,110 @@
+/** Translates a GitLab job's scripts into a command or steps, and finds the variables they need. */
+import { asTemplate } from '../../expressions/renaming.ts';
+import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
+import { Draft } from '../draft.ts';
+import { at, has, type YamlMap } from '../yaml-access.ts';
+import type { Job } from './jobs.ts';
+import { isPredefined, isSecret } from './predefined.ts';
+import { flattened, type Reader } from './reader.ts';
+
+export interface Scripts {
+  /** `before_script` and `script`, which share one shell. */
+  readonly main: string;
+  readonly after: string;
+}
+
+const AFTER_SCRIPT_TIMEOUT_MINUTES = 5;
+const JOB_STATUS =
+  "${{ case(steps.script.outcome == 'cancelled', 'canceled', steps.script.outcome == 'success' && !steps.script.outputs.allowed-failure, 'success', 'failed') }}";
+const SHELL_VARIABLES =
+  /^(?:BASH\w*|E?UID|HOME|HOSTNAME|IFS|LANG|LD_LIBRARY_PATH|LINENO|OLDPWD|OSTYPE|PATH|PIPESTATUS|PPID|PWD|RANDOM|SECONDS|SHELL|TMPDIR|USER|NF)$/;
+
+export function scriptsOf(job: InputNode, read: Reader): Scripts {
+  const lines = (key: string): string[] => {
+    const node = at(job, key);
+    const items = node === undefined ? [] : flattened(node);
+    return items.flatMap((item) => read.text(item)?.replace(/\n+$/, '') ?? []);
+  };
+  const script = lines('script');
+  if (script.length === 0 && !has(job, 'run'))
+    read.notes.attention(job, 'the job has no `script`', 'write its commands under `run`');
+  return {
+    main: [...lines('before_script'), ...script].join('\n'),
+    after: lines('after_script').join('\n'),
+  };
+}
+
+/** Returns the names to which shell text assigns a value. */
+export function assignedIn(script: string): Set<string> {
+  const found = script.matchAll(/(?<![\w$])([A-Za-z_]\w*)\+?=|\b(?:for|read(?: -\w+)*) (\w+)/g);
+  return new Set(Array.from(found, (match) => (match[1] ?? match[2])!));
+}
+
+/**
+ * Declares the predefined variables that the scripts read, and returns the secrets among the rest.
+ * @param received The variables that dotenv reports may set.
+ */
+export function secretsOf(job: Job, { main, after }: Scripts, received: Set<string>): string[] {
+  const { node, variables } = job;
+  const text = `${main}\n${after}`;
+  const assigned = assignedIn(text);
+  const place = at(node, 'script') ?? node;
+  const secrets = new Set<string>();
+  const unset = new Set<string>();
+  for (const [, name = '', preset] of text.matchAll(/(?<!\\)\$\{?([A-Z][A-Z\d_]*)\b(:?[-+=])?/g)) {
+    if (variables.has(name) || received.has(name) || SHELL_VARIABLES.test(name)) continue;
+    const hasDefault = preset !== undefined && text.includes(`\${${name}${preset}`);
+    if (assigned.has(name) && !isPredefined(name) && !text.includes(`${name}=$${name}`)) continue;
+    if (isSecret(name) && !hasDefault) secrets.add(name);
+    else if (isPredefined(name) && !isSecret(name))
+      variables.parameters.variable(name, place, false);
+    else unset.add(name);
+  }
+  if (unset.size > 0)
+    variables.read.notes.info(
+      place,
+      `the script reads ${Array.from(unset, (name) => quote(name)).join(', ')}, which the file does not set`,
+      'if the project or the runner did, add them to `env` or `secrets`',
+    );
+  return [...secrets];
+}
+
+/**
+ * Returns `run`, or `steps` if more than one command is needed.
+ * @param before The steps that prepare the job.
+ * @param env The variables that can be evaluated only after those steps.
+ * @param exitCodes The exit codes with which the job may fail.
+ */
+export function commandOf(
+  { main, after }: Scripts,
+  before: readonly Draft[],
+  env: YamlMap,
+  exitCodes: readonly number[],
+): Draft {
+  const run = asTemplate(allowing(exitCodes, main.trim() === '' ? 'true' : main));
+  if (before.length === 0 && after.trim() === '') return new Draft().set('run', run);
+  const steps = [...before, new Draft().set('id', 'script').set('env', env).set('run', run)];
+  const status = exitCodes.length > 0 ? JOB_STATUS : JOB_STATUS.replace(/ && !\S+,/, ',');
+  if (after.trim() !== '')
+    steps.push(
+      new Draft()
+        .set('name', 'after_script')
+        .set(
+          'if',
+          before.length === 0 ? 'always()' : "always() && steps.script.outcome != 'skipped'",
+        )
+        .set('continue-on-error', true)
+        .set('timeout-minutes', AFTER_SCRIPT_TIMEOUT_MINUTES)
+        .set('env', { ...env, CI_JOB_STATUS: status })
+        .set('run', asTemplate(after)),
+    );
+  return new Draft().set('steps', steps);
+}
+
+/** No key allows only some exit codes, so the script runs in a subshell whose code is checked. */
+function allowing(exitCodes: readonly number[], script: string): string {
+  if (exitCodes.length === 0) return script;
+  const allowed = `${exitCodes.join(' | ')}) echo allowed-failure=$code >> "$SKEIN_OUTPUT"`;
+  return `set +e\n(\nset -e\n${script}\n)\ncode=$?\ncase $code in 0) ;; ${allowed} ;; *) exit $code ;; esac`;
+}
