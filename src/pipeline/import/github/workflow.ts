@@ -1,223 +1,152 @@
-/**
- * Imports GitHub Actions workflows. Each job becomes a module, and its steps become one command.
- */
-import { hasExpression } from '../../expressions/syntax.ts';
+/** Imports a GitHub Actions workflow. Each job becomes a module. */
+import { isModuleName } from '../../fields/module/name.ts';
+import { NAME_LENGTH_MAX } from '../../limits.ts';
 import type { InputNode } from '../../text/input.ts';
 import { Draft } from '../draft.ts';
+import type { ImportContext } from '../import-context.ts';
+import { harmless, oneLine, type Notes } from '../notes.ts';
 import {
   at,
   entriesOf,
   has,
-  itemsOf,
   readEntries,
-  yamlValueOf,
-  markRead,
-  textAt,
   textOf,
-  textsOf,
+  type YamlMap,
   type YamlValue,
 } from '../yaml-access.ts';
-import { noNote, type Hints, type Notes } from '../notes.ts';
-import type { ImportContext } from '../import-context.ts';
-import type { Artifact } from './action-step.ts';
-import { artifactsOf } from './artifacts.ts';
-import { Expressions, ImportedParams, UntranslatableError } from './expressions.ts';
-import { readJob } from './job.ts';
-import { shellOf } from './shells.ts';
-import { inlineLocalActions } from './local-actions.ts';
-import { readVariables, type Variables } from './variables.ts';
+import { actionTranslator } from './actions/actions.ts';
+import { inlineLocalActions } from './actions/local-actions.ts';
+import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
+import { ambiguousSettings } from './jobs/environment.ts';
+import { addJob, PERMISSIONS_NOTE, type JobRequests } from './jobs/job.ts';
+import { readCallEvent, readEvents, type Events } from './on/events.ts';
+import { isInput } from './on/inputs.ts';
+import { readCallOutputs } from './on/outputs.ts';
+import { readSchedule } from './on/schedule.ts';
+import { withPassedSecrets } from './passed-secrets.ts';
+import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
+import { workflowScope } from './workflow-scope.ts';
+
+const EVENT_PARAM = 'github_event_name';
 
 export function isGithubWorkflow(root: InputNode): boolean {
   const jobs = entriesOf(entriesOf(root).find(({ key }) => key === 'jobs')?.value);
-  return jobs.length > 0 && jobs.every(({ value }) => has(value, 'steps') || has(value, 'uses'));
+  return jobs.some(({ value }) => ['steps', 'uses', 'runs-on'].some((key) => has(value, key)));
 }
 
-export function readGithubWorkflow(root: InputNode, reading: ImportContext): Draft {
-  return new Workflow(root, reading).read();
-}
-
-const hints: Hints = {
-  permissions:
-    'commands have the permissions of the user that runs the node, and there is no GitHub token',
-  'run-name': "runs are named after the pipeline's `name`",
-  'inputs.deprecationMessage': "put the message in the parameter's `description`",
-  'workflow_call.secrets': 'set them as environment variables on the nodes that may use them',
-  'outputs.description': noNote,
-};
-
-class Workflow {
-  readonly #root: InputNode;
-  readonly #reading: ImportContext;
-  readonly #notes: Notes;
-  readonly #params: ImportedParams;
-  readonly #artifacts = new Map<string, Artifact[]>();
-
-  constructor(root: InputNode, reading: ImportContext) {
-    this.#root = root;
-    this.#reading = reading;
-    this.#notes = reading.notes;
-    const inputs = ['workflow_dispatch', 'workflow_call'].flatMap((trigger) =>
-      entriesOf(at(root, 'on', trigger, 'inputs')).map(({ key }) => key),
-    );
-    this.#params = new ImportedParams(reading.notes, new Set(inputs));
-  }
-
-  read(): Draft {
-    const root = this.#root;
-    const jobs = readEntries(at(root, 'jobs')).map((entry) => ({
-      ...entry,
-      value: inlineLocalActions(entry.value, this.#reading),
-    }));
-    for (const { key, value } of jobs)
-      for (const [name, artifact] of itemsOf(at(value, 'steps')).flatMap((step) =>
-        artifactsOf(step, key, has(value, 'strategy')),
-      ))
-        this.#artifacts.set(name, [...(this.#artifacts.get(name) ?? []), artifact]);
-    const triggers = this.#triggers();
-    const variables: Variables = { env: new Map(), inlined: new Map(), exports: [] };
-    readVariables(at(root, 'env'), { params: this.#params, notes: this.#notes }, variables);
-    const modules = new Draft();
-    let hasSource = false;
-    for (const entry of jobs) {
-      const found = readJob(entry, {
-        ...this.#reading,
-        root,
-        params: this.#params,
-        variables,
-        artifacts: this.#artifacts,
-      });
-      hasSource ||= found.hasSource;
-      modules.set(entry.key, found.module);
-    }
-    const concurrency = this.#concurrency(at(root, 'concurrency'));
-    const defaults = defaultsOf(root);
-    const params = this.#paramsDraft();
-    const outputs = this.#outputs();
-    const rest = entriesOf(root).filter(({ key }) => key !== 'jobs');
-    const draft = new Draft()
-      .set('name', textAt(root, 'name'))
-      .set('params', params)
-      .set('env', Object.fromEntries(variables.env))
-      .set('defaults', defaults)
-      .set('source', hasSource ? '.' : undefined)
-      .set('concurrency', concurrency)
-      .set('outputs', outputs)
-      .set('modules', modules);
-    const all = { kind: 'map', span: root.span, entries: rest } as const;
-    return draft.lead(...this.#notes.unread(all, hints), ...triggers);
-  }
-
-  /** Translates `concurrency`, which is either a group name or a map with a `group` key. */
-  #concurrency(node: InputNode | undefined): YamlValue | undefined {
-    if (node === undefined) return undefined;
-    const expressions = new Expressions({
-      id: '',
-      changesEnv: false,
-      runnerOs: undefined,
-      asked: new Set(),
-      tolerated: new Set(),
-      ports: new Map(),
-      params: this.#params,
-      notes: this.#notes,
-      env: new Set(),
-      inlined: new Map(),
-    });
-    const translated = (value: InputNode): YamlValue => {
-      const text = textOf(value) ?? '';
-      return hasExpression(text) ? expressions.value(text, value) : yamlValueOf(value);
-    };
-    try {
-      return node.kind === 'map'
-        ? Object.fromEntries(readEntries(node).map(({ key, value }) => [key, translated(value)]))
-        : translated(node);
-    } catch (error) {
-      if (!(error instanceof UntranslatableError)) throw error;
-      this.#notes.add(
-        node,
-        `\`concurrency\` cannot be converted: ${error.message}`,
-        'build the group name from parameters',
-      );
-      return undefined;
-    }
-  }
-
-  #triggers(): string[] {
-    const on = at(this.#root, 'on');
-    if (on === undefined) return [];
-    const names = on.kind === 'map' ? readEntries(on).map(({ key }) => key) : textsOf(on);
-    const triggers = names.filter(
-      (name) => name !== 'workflow_dispatch' && name !== 'workflow_call',
-    );
-    if (triggers.length === 0) return [];
-    for (const name of triggers) markRead(at(on, name));
-    const times = itemsOf(at(on, 'schedule')).flatMap((each) => textAt(each, 'cron') ?? []);
-    return [
-      this.#notes.add(
-        on,
-        `triggers are not converted (${triggers.join(', ')})`,
-        `write \`on.schedule\`${times.length === 0 ? '' : ` (${times.join('; ')})`} or \`on.webhook\`, and use \`skein trigger add\``,
-      ),
-    ];
-  }
-
-  /** Translates the outputs that a reusable workflow declares under `workflow_call`. */
-  #outputs(): YamlValue {
-    return Object.fromEntries(
-      readEntries(at(this.#root, 'on', 'workflow_call', 'outputs')).map(({ key, value }) => [
-        key,
-        (textAt(value, 'value') ?? '').replaceAll(/\bjobs\./g, 'modules.'),
-      ]),
-    );
-  }
-
-  #paramsDraft(): Draft {
-    const draft = new Draft();
-    // Triggers such as `push` supply no inputs. If the workflow has such a trigger, all its inputs
-    // become optional parameters.
-    const isOptional = entriesOf(at(this.#root, 'on')).some(
-      ({ key }) => !/^workflow_(?:dispatch|call)$/.test(key),
-    );
-    for (const trigger of ['workflow_dispatch', 'workflow_call'])
-      for (const { key, value } of readEntries(at(this.#root, 'on', trigger, 'inputs'))) {
-        const type = textAt(value, 'type') ?? 'string';
-        const options = at(value, 'options');
-        const fallback = at(value, 'default');
-        // Read `required` even if it is not needed, because unread keys are reported as
-        // unsupported.
-        const isRequired = textAt(value, 'required') === 'true';
-        draft.set(key, {
-          type: type === 'boolean' || type === 'number' ? type : 'string',
-          ...(options === undefined ? {} : { enum: textsOf(options) }),
-          ...(fallback === undefined
-            ? {}
-            : {
-                default:
-                  type === 'boolean' || type === 'number'
-                    ? yamlValueOf(fallback)
-                    : (textOf(fallback) ?? ''),
-              }),
-          ...(fallback === undefined && (isOptional || !isRequired) ? { required: false } : {}),
-          ...(at(value, 'description') === undefined
-            ? {}
-            : { description: textAt(value, 'description')! }),
-        });
-      }
-    for (const [name, written] of this.#params.names)
-      draft.set(name, { required: false, description: `${written} at GitHub` });
-    return draft;
-  }
-}
-
-/**
- * Translates `defaults.run`. `powershell` becomes `pwsh`; the `cmd` shell and a working directory
- * with expressions are dropped.
- */
-function defaultsOf(root: InputNode): YamlValue {
-  const shell = shellOf(textAt(root, 'defaults', 'run', 'shell'), [root]);
-  const folder = textAt(root, 'defaults', 'run', 'working-directory');
-  const run = {
-    ...(shell === undefined || shell === 'cmd' ? {} : { shell }),
-    ...(folder === undefined || hasExpression(folder) ? {} : { 'working-directory': folder }),
+export function readGithubWorkflow(written: InputNode, reading: ImportContext): Draft {
+  const { notes, project, passedSecrets } = reading;
+  const root = withPassedSecrets(written, passedSecrets);
+  const isCalled = passedSecrets !== undefined;
+  const scope = workflowScope(root, reading);
+  const events = isCalled ? readCallEvent(root, scope) : readEvents(root, scope);
+  const env = scope.env(mapAt(root, 'env', notes));
+  const jobs = readJobs(root, reading);
+  const context = {
+    ...reading,
+    root,
+    jobs,
+    ids: new Map([...jobs.keys()].map((id) => [id.toLowerCase(), id])),
+    translateAction: actionTranslator({ ...reading, root, jobs }),
+    env,
+    gate: events.gate,
+    ambiguousSettings: ambiguousSettings(jobs.values()),
   };
-  return Object.keys(run).length === 0 ? {} : { run };
+  const modules = new Draft();
+  const requests = [...jobs].map(([id, job]) => addJob(scope.job(id, job), context, modules));
+  const source = sourceOf(requests);
+  // Without source files, no module has to decline them.
+  if (source === undefined)
+    for (const module of modules.values) if (module instanceof Draft) module.take('source');
+  if (isCalled) reportCallConcurrency(root, notes);
+  const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
+  const outputs = readCallOutputs(root, context.ids, scope);
+  const variables = scope.variables();
+  const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
+  const on = events.schedule && readSchedule(events.schedule, unscheduled(params), notes);
+  const draft = new Draft()
+    .set('name', nameOf(root, notes))
+    .comment(...events.comments)
+    .set('source', source)
+    .set('on', on)
+    .set('concurrency', concurrency)
+    .set('params', params)
+    .set('env', { ...variables, ...env })
+    .set('defaults', takeDefaults(modules))
+    .set('outputs', outputs)
+    .set('modules', modules);
+  leaveOut(root, 'permissions', PERMISSIONS_NOTE, notes);
+  leaveOut(root, 'run-name', "runs are named after the pipeline's `name`", notes);
+  leaveOut(root, 'description', 'a pipeline has no description', notes);
+  const entries = entriesOf(root).filter(({ key }) => key !== 'jobs');
+  notes.unread({ kind: 'map', span: root.span, entries }, { deprecationMessage: harmless });
+  return draft;
+}
+
+function readJobs(root: InputNode, reading: ImportContext): ReadonlyMap<string, InputNode> {
+  return new Map(
+    readEntries(at(root, 'jobs')).flatMap(({ key, value }) => {
+      if (/^[A-Za-z_][\w-]{0,99}$/.test(key) && isModuleName(key) && value.kind === 'map')
+        return [[key, inlineLocalActions(value, reading)] as const];
+      return refuse(value, key, 'a map, named with letters, digits, - and _', reading.notes) ?? [];
+    }),
+  );
+}
+
+function nameOf(root: InputNode, notes: Notes): string | undefined {
+  const name = oneLine(textOf(scalarAt(root, 'name', notes)) ?? '');
+  return name.slice(0, NAME_LENGTH_MAX).toWellFormed() || undefined;
+}
+
+/** Removes the settings that all modules with steps share, and returns them as `defaults`. */
+function takeDefaults(modules: Draft): YamlMap {
+  const all = modules.values.filter(
+    (module): module is Draft => module instanceof Draft && module.get('steps') !== undefined,
+  );
+  const take = (key: string): string | undefined => {
+    const values = new Set(all.map((module) => module.get(key)));
+    const [shared] = values;
+    if (all.length < 2 || values.size > 1 || typeof shared !== 'string') return undefined;
+    for (const module of all) module.take(key);
+    return shared;
+  };
+  const [home, shell] = [take('home'), take('shell')];
+  return { ...(home !== undefined && { home }), ...(shell !== undefined && { run: { shell } }) };
+}
+
+function sourceOf(requests: readonly JobRequests[]): YamlValue | undefined {
+  if (!requests.some(({ hasSource }) => hasSource)) return undefined;
+  const depths = requests.flatMap(({ gitDepth }) => gitDepth ?? []);
+  if (depths.length === 0) return '.';
+  const depth = depths.reduce((a, b) => (a === 0 || b === 0 ? 0 : Math.max(a, b)));
+  return { git: true, ...(depth > 0 && { depth }) };
+}
+
+/** Returns the inputs, followed by the values that GitHub sets here or in a called workflow. */
+function paramsOf(
+  own: Readonly<Record<string, YamlMap>>,
+  requests: readonly JobRequests[],
+  { inputs, eventName }: Events,
+): Record<string, YamlMap> {
+  const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
+  Object.assign(params, own);
+  const event = params[EVENT_PARAM];
+  if (event !== undefined && eventName !== undefined) {
+    const allowed = event['enum'] as readonly string[] | undefined;
+    params[EVENT_PARAM] = {
+      ...event,
+      default: eventName.template,
+      ...(allowed && { enum: [...new Set([...allowed, ...eventName.values])] }),
+    };
+  }
+  return { ...inputs, ...params };
+}
+
+/** Returns the parameters whose defaults would be wrong in a scheduled run, which has no inputs. */
+function unscheduled(params: Readonly<Record<string, YamlMap>>): string[] {
+  return Object.entries(params)
+    .filter(([name, spec]) =>
+      name === EVENT_PARAM ? spec['default'] !== 'schedule' : isInput(spec) && spec['default'],
+    )
+    .map(([name]) => name);
 }
