@@ -212,7 +212,7 @@ jobs:
     runs-on: ubuntu-latest
     outputs: { url: 'https://\${{ inputs.to }}' }
     env: { KEY: '\${{ secrets.key }}', EXTRA: '\${{ secrets.extra }}' }
-    ${STEPS}`;
+    steps: [{ uses: actions/checkout@v4, with: { fetch-depth: 0 } }, { run: make }]`;
 
 async function compiledWithCalled(t: TestContext, text: string) {
   const { files, attention } = imported(text, { '.github/workflows/deploy.yml': CALLED });
@@ -222,7 +222,8 @@ async function compiledWithCalled(t: TestContext, text: string) {
     Object.fromEntries(files.map(({ name, yaml }) => [name || 'ci.yaml', yaml])),
   );
   const pipeline = await loadPipeline(path.join(folder, 'ci.yaml'));
-  return compileRun(pipeline, { github_ref: 'refs/heads/main' });
+  assert.match(files[0]!.yaml, /^source: \{ git: true \}$/m);
+  return compileRun(pipeline, { github_ref: 'refs/heads/main' }, { isOnlySeen: true });
 }
 
 test('each call of a reusable workflow passes its own secrets, and the ref of the run', async (t) => {

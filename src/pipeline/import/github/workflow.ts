@@ -18,9 +18,9 @@ import { actionTranslator } from './actions/actions.ts';
 import { inlineLocalActions } from './actions/local-actions.ts';
 import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
 import { ambiguousSettings } from './jobs/environment.ts';
-import { addJob, PERMISSIONS_NOTE, type JobRequests } from './jobs/job.ts';
+import { addJob, PERMISSIONS_NOTE } from './jobs/job.ts';
+import { calledWorkflows, type Requests } from './jobs/workflow-call.ts';
 import { readCallEvent, readEvents, type Events } from './on/events.ts';
-import { isInput } from './on/inputs.ts';
 import { readCallOutputs } from './on/outputs.ts';
 import { readSchedule } from './on/schedule.ts';
 import { withPassedSecrets } from './passed-secrets.ts';
@@ -54,23 +54,23 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   };
   const modules = new Draft();
   const requests = [...jobs].map(([id, job]) => addJob(scope.job(id, job), context, modules));
-  const source = sourceOf(requests);
+  const { hasSource, gitDepth } = sourceOf(requests);
   // Without source files, no module has to decline them.
-  if (source === undefined)
+  if (!hasSource && !isCalled)
     for (const module of modules.values) if (module instanceof Draft) module.take('source');
   if (isCalled) reportCallConcurrency(root, notes);
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
   const variables = scope.variables();
   const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
-  const on = events.schedule && readSchedule(events.schedule, unscheduled(params), notes);
+  const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
   const draft = new Draft()
     .set('name', nameOf(root, notes))
     .comment(...events.comments)
-    .set('source', source)
+    .set('source', hasSource && !isCalled ? sourceKey(gitDepth) : undefined)
     .set('on', on)
     .set('concurrency', concurrency)
-    .set('params', params)
+    .set('params', { ...events.inputs, ...params })
     .set('env', { ...variables, ...env })
     .set('defaults', takeDefaults(modules))
     .set('outputs', outputs)
@@ -80,6 +80,7 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   leaveOut(root, 'description', 'a pipeline has no description', notes);
   const entries = entriesOf(root).filter(({ key }) => key !== 'jobs');
   notes.unread({ kind: 'map', span: root.span, entries }, { deprecationMessage: harmless });
+  if (isCalled) calledWorkflows.set(draft, { inputs: events.inputs, params, hasSource, gitDepth });
   return draft;
 }
 
@@ -114,19 +115,23 @@ function takeDefaults(modules: Draft): YamlMap {
   return { ...(home !== undefined && { home }), ...(shell !== undefined && { run: { shell } }) };
 }
 
-function sourceOf(requests: readonly JobRequests[]): YamlValue | undefined {
-  if (!requests.some(({ hasSource }) => hasSource)) return undefined;
-  const depths = requests.flatMap(({ gitDepth }) => gitDepth ?? []);
-  if (depths.length === 0) return '.';
-  const depth = depths.reduce((a, b) => (a === 0 || b === 0 ? 0 : Math.max(a, b)));
-  return { git: true, ...(depth > 0 && { depth }) };
+function sourceOf(requests: readonly Requests[]): Omit<Requests, 'params'> {
+  const depths = requests.flatMap(({ gitDepth }) => gitDepth ?? []).toSorted((a, b) => a - b);
+  return {
+    hasSource: requests.some(({ hasSource }) => hasSource),
+    gitDepth: depths.includes(0) ? 0 : depths.at(-1),
+  };
 }
 
-/** Returns the inputs, followed by the values that GitHub sets here or in a called workflow. */
+function sourceKey(depth: number | undefined): YamlValue {
+  return depth === undefined ? '.' : { git: true, ...(depth > 0 && { depth }) };
+}
+
+/** Returns the parameters for the values that GitHub sets, here or in a called workflow. */
 function paramsOf(
   own: Readonly<Record<string, YamlMap>>,
-  requests: readonly JobRequests[],
-  { inputs, eventName }: Events,
+  requests: readonly Requests[],
+  { eventName }: Events,
 ): Record<string, YamlMap> {
   const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
   Object.assign(params, own);
@@ -139,14 +144,14 @@ function paramsOf(
       ...(allowed && { enum: [...new Set([...allowed, ...eventName.values])] }),
     };
   }
-  return { ...inputs, ...params };
+  return params;
 }
 
 /** Returns the parameters whose defaults would be wrong in a scheduled run, which has no inputs. */
-function unscheduled(params: Readonly<Record<string, YamlMap>>): string[] {
-  return Object.entries(params)
-    .filter(([name, spec]) =>
-      name === EVENT_PARAM ? spec['default'] !== 'schedule' : isInput(spec) && spec['default'],
-    )
-    .map(([name]) => name);
+function unscheduled(params: Readonly<Record<string, YamlMap>>, { inputs }: Events): string[] {
+  const event = params[EVENT_PARAM];
+  return [
+    ...(event === undefined || event['default'] === 'schedule' ? [] : [EVENT_PARAM]),
+    ...Object.keys(inputs).filter((name) => inputs[name]!['default']),
+  ];
 }

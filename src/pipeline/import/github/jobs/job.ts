@@ -19,7 +19,7 @@ import { readRunsOn } from './runs-on.ts';
 import { readServices } from './services.ts';
 import { AT_SUBMISSION, readStrategy, type Strategy } from './strategy.ts';
 import { reportSystemChanges } from './system-changes.ts';
-import { readWorkflowCall } from './workflow-call.ts';
+import { readWorkflowCall, type Requests } from './workflow-call.ts';
 
 export const PERMISSIONS_NOTE = 'the secret GITHUB_TOKEN, if you set one, has its own permissions';
 
@@ -47,15 +47,7 @@ export interface WorkflowContext extends ImportContext {
   readonly ambiguousSettings: ReadonlySet<string>;
 }
 
-/** What a job needs from the pipeline. */
-export interface JobRequests {
-  readonly hasSource: boolean;
-  /** The depth of the `.git` among the source files, where 0 is the whole history. */
-  readonly gitDepth: number | undefined;
-  readonly params: Readonly<Record<string, YamlMap>>;
-}
-
-interface Body extends JobRequests {
+interface Body extends Requests {
   readonly keys: Draft;
   /** Further dependencies, whose artifacts the job takes. */
   readonly needs: Iterable<string>;
@@ -63,7 +55,7 @@ interface Body extends JobRequests {
 }
 
 /** Adds the modules of a job to `modules`. */
-export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft): JobRequests {
+export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft): Requests {
   const { id, job, notes } = scope;
   let approval = `approve-${id}`;
   while (context.ids.has(approval.toLowerCase())) approval += '_';
@@ -145,16 +137,7 @@ function readCall(scope: JobScope, context: WorkflowContext): Body {
   const call = readWorkflowCall(scope, context);
   reportCallConcurrency(scope.job, scope.notes);
   const keys = new Draft().set('strategy', strategy?.value).append(call?.keys ?? new Draft());
-  const { git = false, depth = 0 } = (
-    typeof call?.source === 'object' ? call.source : {}
-  ) as YamlMap;
-  return {
-    keys,
-    needs: [],
-    hasSource: call?.source !== undefined,
-    gitDepth: git === true ? Number(depth) : undefined,
-    params: call?.params ?? {},
-  };
+  return { hasSource: false, gitDepth: undefined, params: {}, ...call, keys, needs: [] };
 }
 
 function readCommands(scope: JobScope, context: WorkflowContext, approval: string): Body {

@@ -11,18 +11,29 @@ import {
   type YamlMap,
   type YamlValue,
 } from '../../yaml-access.ts';
-import { isInput } from '../on/inputs.ts';
 import type { JobScope } from '../scope.ts';
 import { mapAt, refuse, shown } from '../typed-values.ts';
 
-export interface WorkflowCall {
-  /** The keys `uses` and `with`. */
-  readonly keys: Draft;
-  /** The `source` of the called pipeline, which the caller must provide. */
-  readonly source: YamlValue | undefined;
-  /** The called pipeline's parameters for `github.*` and `vars.*`, which the caller passes on. */
+/** What a job or a called workflow needs from the pipeline around it. */
+export interface Requests {
+  readonly hasSource: boolean;
+  /** The depth of the `.git` among the source files, where 0 is the whole history. */
+  readonly gitDepth: number | undefined;
+  /** The parameters for `github.*` and `vars.*`, which a caller passes on. */
   readonly params: Readonly<Record<string, YamlMap>>;
 }
+
+interface CalledWorkflow extends Requests {
+  readonly inputs: Readonly<Record<string, YamlMap>>;
+}
+
+export interface WorkflowCall extends Requests {
+  /** The keys `uses` and `with`. */
+  readonly keys: Draft;
+}
+
+/** What its caller must know about each pipeline that was imported for a call. */
+export const calledWorkflows = new WeakMap<Draft, CalledWorkflow>();
 
 /** Returns undefined, with a note, if the workflow is not at hand. */
 export function readWorkflowCall(
@@ -33,10 +44,15 @@ export function readWorkflowCall(
   const node = at(job, 'uses')!;
   const file = /^\.\/(\.github\/workflows\/[\w.-]+\.ya?ml)$/.exec(shown(node))?.[1];
   const secrets = readSecrets(scope, context.passedSecrets ?? 'inherit');
-  const called = file === undefined ? undefined : context.importReusable(file, undefined, secrets);
-  if (called?.draft === undefined) {
+  const called = file === undefined ? undefined : context.importReusable(file, secrets);
+  const workflow = called?.draft && calledWorkflows.get(called.draft);
+  if (called === undefined || workflow === undefined) {
     const given = ['with', 'secrets'].flatMap((key) => at(job, key) ?? []).map(shown);
-    const why = called ? 'calls itself' : file ? 'was not found' : 'is not in this repository';
+    const why = called
+      ? 'cannot be called here'
+      : file
+        ? 'was not found'
+        : 'is not in this repository';
     notes.attention(
       node,
       `the workflow ${[shown(node), ...given].join(' ')} ${why}`,
@@ -44,8 +60,7 @@ export function readWorkflowCall(
     );
     return undefined;
   }
-  const all = Object.entries((called.draft.get('params') ?? {}) as Record<string, YamlMap>);
-  const params = Object.fromEntries(all.filter(([, spec]) => !isInput(spec)));
+  const { inputs, params, hasSource, gitDepth } = workflow;
   // The defaults of these two depend on the caller's events, so the caller declares them itself.
   for (const name of ['ref', 'event_name'])
     if (Object.hasOwn(params, `github_${name}`))
@@ -53,12 +68,10 @@ export function readWorkflowCall(
   return {
     keys: new Draft().set('uses', `./${called.name}`).set('with', {
       ...Object.fromEntries(Object.keys(params).map((name) => [name, `\${{ params.${name} }}`])),
-      ...readInputs(
-        all.filter(([, spec]) => isInput(spec)),
-        scope,
-      ),
+      ...readInputs(Object.entries(inputs), scope),
     }),
-    source: called.draft.get('source') as YamlValue | undefined,
+    hasSource,
+    gitDepth,
     params,
   };
 }
@@ -94,7 +107,7 @@ function readSecrets({ job, notes }: JobScope, inherited: PassedSecrets): Passed
   return Object.fromEntries(
     readEntries(mapAt(job, 'secrets', notes)).flatMap(({ key, value }) => {
       const expression = onlyExpression(yamlValueOf(value))?.trim() ?? '';
-      if (/^(?:secrets\.\w+|github\.token)$/i.test(expression))
+      if (/^(?:(?:secrets|vars)\.\w+|github\.token)$/i.test(expression))
         return [[key.toUpperCase(), expression]];
       notes.attention(
         value,

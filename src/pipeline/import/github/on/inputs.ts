@@ -16,13 +16,6 @@ const emptyValues: Readonly<Record<string, Constant>> = {
   number: 0,
 };
 
-const inputSpecs = new WeakSet<YamlMap>();
-
-/** Whether a parameter is an input, as opposed to a value that GitHub sets. */
-export function isInput(spec: YamlMap): boolean {
-  return inputSpecs.has(spec);
-}
-
 /** @param mayRequire False if a plain run stands for another event, which has no inputs. */
 export function readInputs(
   event: InputNode | undefined,
@@ -35,9 +28,7 @@ export function readInputs(
     readEntries(inputs).flatMap(({ key, value }) => {
       if (!/^[A-Za-z_][\w-]{0,99}$/.test(key) || isReserved(key))
         return refuse(value, key, 'named with letters, digits, - and _', notes) ?? [];
-      const spec = readInput(mapAt(inputs, key, notes), mayRequire, scope);
-      inputSpecs.add(spec);
-      return [[key, spec]];
+      return [[key, readInput(mapAt(inputs, key, notes), mayRequire, scope)]];
     }),
   );
 }
