@@ -12,7 +12,7 @@ import { actionNameOf, scriptsOf, type ActionCall } from './action-call.ts';
 import { CHECKOUT } from './checkout.ts';
 import { GLOB, isPlainGlob, pathOf, segmentsOf, shellWord } from './paths.ts';
 
-export interface Cache {
+interface Cache {
   /** The translated key, without the project's name. */
   readonly key: string;
   readonly restoreKeys?: readonly string[];
@@ -43,8 +43,8 @@ export function translateCache(call: ActionCall): ActionTranslation {
   if (written === '' || paths.length === 0) call.refuse('uses', 'lacks `key` or `path`', BY_HAND);
   call.finish('enableCrossOsArchive upload-chunk-size');
 
-  const restored = module.caches.findLast(
-    (cache) => String((cache as YamlMap)['paths']) === String(cachedPaths(paths)),
+  const restored = module.caches.findLast((cache) =>
+    hasPaths(cache as YamlMap, cachedPaths(paths)),
   ) as YamlMap | undefined;
   const isPrimaryKey = /^\$\{\{\s*steps\.[\w-]+\.outputs\.cache-primary-key\s*\}\}$/.test(written);
   const keys = isPrimaryKey ? [] : [written, ...restoreKeys].map((text) => keyOf(call, text));
@@ -171,9 +171,10 @@ export function addCache(call: ActionCall, cache: Cache): ActionCommand[] {
       ...(policy !== undefined && { policy }),
       ...when,
     });
-  else if (earlier === 'pull' && policy === 'push' && String(other['paths']) === String(paths))
+  else if (earlier === 'pull' && policy === 'push' && hasPaths(other, paths))
     caches[same] = { ...other, ...when };
-  else return addOther(call, cache, String(other['paths']) === String(paths));
+  // The keys of one module must differ.
+  else return hasPaths(other, paths) ? [] : addCache(call, { ...cache, key: `${cache.key}-2` });
   const home = cache.paths.filter(isInHome);
   if (home.length === 0) return [];
   const archive = paths.at(-1)!;
@@ -194,7 +195,6 @@ export function addCache(call: ActionCall, cache: Cache): ActionCommand[] {
   return policy === 'push' ? [] : [{ name: `Restore ${home.join(', ')}`, run }];
 }
 
-/** Handles a cache whose key the module already uses. The keys of one module must differ. */
-function addOther(call: ActionCall, cache: Cache, isSame: boolean): ActionCommand[] {
-  return isSame ? [] : addCache(call, { ...cache, key: `${cache.key}-2` });
+function hasPaths(cache: YamlMap, paths: readonly string[]): boolean {
+  return JSON.stringify(cache['paths']) === JSON.stringify(paths);
 }
