@@ -6,6 +6,10 @@ import type { YamlValue } from './yaml-access.ts';
 const BASE_IMAGE =
   /^(?:docker\.io\/)?(?:library\/)?(?:alpine|busybox|debian|ubuntu)(?::[\w.-]+)?(?:@sha256:\w+)?$/;
 
+export function isBaseImage(image: string): boolean {
+  return BASE_IMAGE.test(image);
+}
+
 /**
  * Whether shell scripts need their image. They do not if it is a bare base image, and they use only
  * shell builtins, basic POSIX utilities and relative paths.
@@ -16,7 +20,7 @@ export function needsImage(
   scripts: readonly string[],
   values: readonly string[] = [],
 ): boolean {
-  return !BASE_IMAGE.test(image) || !scripts.every(isPortableScript) || values.some(hasOutsidePath);
+  return !isBaseImage(image) || !scripts.every(isPortableScript) || values.some(hasOutsidePath);
 }
 
 /** Returns the two texts of the note, for information, on an image that is not needed. */

@@ -1,148 +1,145 @@
 /**
- * Tests that the tasks of an Argo workflow become modules, with templates and parameters expanded.
+ * Tests what the Argo importer reports and writes. test/e2e/import-argo.e2e.ts runs imported
+ * workflows.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { execute, importWritten } from './written.ts';
+import { parse } from 'yaml';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { readWhen } from '../../../src/pipeline/import/argo/expressions.ts';
+import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { load } from '../helpers.ts';
 
-function workflow(tasks: string, templates: string): string {
-  return `apiVersion: argoproj.io/v1alpha1
-kind: Workflow
-metadata: { generateName: some- }
-spec:
-  entrypoint: main
-  arguments: { parameters: [{ name: who, value: world }] }
-  templates:
-    - name: main
-      dag:
-        tasks:
-${tasks.replaceAll(/^/gm, '          ')}
-${templates.replaceAll(/^/gm, '    ')}
-`;
+type Keys = Readonly<Record<string, unknown>>;
+
+const container = { image: 'alpine', command: ['echo', 'hello'] };
+
+/** Imports a workflow whose step `a` uses a template, and checks that the result compiles. */
+async function imported(
+  template: Keys,
+  step: Keys = {},
+  spec: Keys = {},
+): Promise<{ pipeline: Keys; module: Keys }> {
+  const templates = [
+    { name: 'main', steps: [[{ name: 'a', template: 'work', ...step }]] },
+    { name: 'work', ...template },
+  ];
+  const parameters = [{ name: 'text', value: 'echo a; echo b' }, { name: 'unknown' }];
+  const workflowSpec = { entrypoint: 'main', arguments: { parameters }, templates };
+  const manifest = {
+    apiVersion: 'argoproj.io/v1alpha1',
+    kind: 'schedules' in spec ? 'CronWorkflow' : 'Workflow',
+    spec: 'schedules' in spec ? { ...spec, workflowSpec } : { ...workflowSpec, ...spec },
+  };
+  const [file] = importPipeline(JSON.stringify(manifest), 'a.yaml', () => undefined, 'shop');
+  await compileRun(await load(file!.yaml), { unknown: 'x' }, { isOnlySeen: true });
+  const pipeline = parse(file!.yaml) as { modules: Record<string, Keys> };
+  return { pipeline, module: pipeline.modules['a']! };
 }
-const say = `- name: say
-  inputs: { parameters: [{ name: text }, { name: mark, value: "!" }] }
-  container: { command: [echo], args: ["{{inputs.parameters.text}}{{inputs.parameters.mark}}"] }`;
 
-test('tasks, conditions, loops and templates within templates', async (t) => {
-  const { yaml, notes } = await importWritten(
-    t,
-    workflow(
-      `- { name: A, template: say, arguments: { parameters: [{ name: text, value: "hello {{workflow.parameters.who}}" }] } }
-- { name: B, template: say, dependencies: [A], withItems: [x, y], arguments: { parameters: [{ name: text, value: "{{item}}" }] } }
-- { name: C, template: twice, depends: "A.Failed || B" }
-- { name: D, template: say, depends: C, when: "{{workflow.parameters.who}} == world", arguments: { parameters: [{ name: text, value: it's }] } }`,
-      `- name: twice
-  steps:
-    - [{ name: one, template: say, arguments: { parameters: [{ name: text, value: 1 }] } }]
-    - [{ name: two, template: say, arguments: { parameters: [{ name: text, value: 2 }] } }]
-${say}`,
-    ),
-  );
-  assert.deepEqual(notes, []);
-  assert.equal(
-    yaml.slice(yaml.indexOf('name:')).replaceAll('    timeout: 0\n', ''),
-    `name: some
-params: { who: { default: world } }
-modules:
-  A:
-    run: 'echo "hello \${{ params.who }}!"'
-  B:
-    needs: [A]
-    foreach: [x, y]
-    run: 'echo "\${{ item }}!"'
-  C/one:
-    needs: [A, B]
-    if: "!cancelled() && (needs.A.result == 'failure' || needs.B.result == 'success')"
-    run: echo '1!'
-  C/two:
-    needs: [C/one]
-    if: "!failure() && !cancelled()"
-    run: echo '2!'
-  D:
-    needs: [C/two]
-    if: "!cancelled() && (needs['C/two'].result == 'success' || needs['C/two'].result == 'skipped') && params.who == 'world'"
-    run: echo 'it'\\''s!'
-`,
-  );
-  assert.equal((await execute(t, yaml, 'D')).printed, "it's!\n");
+test('`when` takes its types from the text', () => {
+  const cases = {
+    'true == true': true,
+    "true == 'true'": false,
+    false: false,
+    'Heads == heads': false,
+    '10 > 9': true,
+    '1.0 == 1': true,
+    "'1.0' == '1'": false,
+    'a == b || (1 <= 1 && !false)': true,
+    'us-east == us-east': undefined,
+    '== a': undefined,
+    word: undefined,
+  };
+  for (const [text, expected] of Object.entries(cases))
+    assert.equal(readWhen([text]), expected, text);
 });
 
-test('output parameters, the result, and a shell that continues after a failed command', async (t) => {
-  const { yaml } = await importWritten(
-    t,
-    workflow(
-      `- { name: A, template: make }
-- { name: B, template: say, depends: A, arguments: { parameters: [{ name: text, value: "{{tasks.A.outputs.parameters.size}} {{tasks.A.outputs.result}}" }] } }`,
-      `- name: make
-  container: { command: [sh, -c], args: ["false; echo text; echo 7 > /tmp/size"] }
-  outputs: { parameters: [{ name: size, valueFrom: { path: /tmp/size } }] }
-${say}`,
-    ),
-  );
-  const { code, output } = await execute(t, yaml, 'A');
-  assert.deepEqual(
-    [code, output],
-    [0, 'result<<END_OF_RESULT\ntext\nEND_OF_RESULT\nsize<<END_OF_VALUE\n7\nEND_OF_VALUE\n'],
-  );
-  assert.match(
-    yaml,
-    /echo "\$\{\{ needs\.A\.outputs\.size \}\} \$\{\{ needs\.A\.outputs\.result \}\}!"/,
-  );
+test('the settings of a template become those of its module', async () => {
+  const { module } = await imported({
+    container: {
+      image: 'trainer:2',
+      command: ['train', '$(MODE)'],
+      env: [
+        { name: 'MODE', value: 'fast one' },
+        { name: 'KEY', valueFrom: { secretKeyRef: { name: 'my-api', key: 'key' } } },
+      ],
+      resources: { requests: { cpu: '500m' }, limits: { memory: '2Gi', 'nvidia.com/gpu': 2 } },
+    },
+    nodeSelector: { 'kubernetes.io/arch': 'amd64', disk: 'ssd' },
+    timeout: '1h30m',
+    retryStrategy: { limit: '2', backoff: { duration: '10', factor: 3, cap: '1m' } },
+    synchronization: { mutexes: [{ name: 'db' }] },
+    sidecars: [{ name: 'cache', image: 'redis', command: ['redis-server'] }],
+  });
+  assert.deepEqual(module, {
+    container: { image: 'trainer:2', options: '--user root' },
+    services: {
+      cache: { container: { image: 'redis', options: '--user root' }, run: 'redis-server' },
+    },
+    requires: { memory: '2GiB', gpu: 2, cpu: 0.5, arch: 'x64', labels: ['disk=ssd'] },
+    timeout: '90m',
+    retry: { attempts: 3, backoff: '10s', factor: 3, cap: '1m', jitter: false },
+    mutex: ['shop/db'],
+    env: { MODE: 'fast one', KEY: '${{ secrets.MY_API_KEY }}' },
+    run: "train 'fast one'",
+  });
 });
 
-test('a recursive template is reported and becomes a failing module', async (t) => {
-  const { yaml, notes } = await importWritten(t, workflow('- { name: A, template: main }', say));
-  assert.match(notes.join(), /^\d+ the template `main` is recursive: write the loop/);
-  assert.notEqual((await execute(t, yaml, 'A')).code, 0);
+test('schedules, workflow locks and suspension', async () => {
+  const cron = { schedules: ['@daily'], timezone: 'Asia/Tokyo', concurrencyPolicy: 'Forbid' };
+  const { pipeline, module } = await imported({ suspend: {} }, {}, cron);
+  assert.deepEqual(pipeline['on'], {
+    schedule: [{ cron: '0 0 * * *', timezone: 'Asia/Tokyo' }],
+    overlap: 'skip',
+    'catch-up': '1m',
+  });
+  assert.deepEqual(module, { wait: 'approval' });
+  const locked = await imported(
+    { suspend: { duration: '20' } },
+    {},
+    { synchronization: { mutex: { name: 'db' } } },
+  );
+  assert.deepEqual(locked.pipeline['concurrency'], { group: 'shop/db', queue: 'max' });
+  assert.deepEqual(locked.module, { wait: { duration: '20s' } });
 });
 
-test('artifacts pass between tasks, also through nested templates', async (t) => {
-  const { yaml, notes } = await importWritten(
-    t,
-    workflow(
-      `- { name: A, template: outer }
-- { name: B, template: read, depends: A, arguments: { artifacts: [{ name: text, from: "{{tasks.A.outputs.artifacts.all}}" }] } }`,
-      `- name: outer
-  outputs: { artifacts: [{ name: all, from: "{{tasks.make.outputs.artifacts.out}}" }] }
-  dag: { tasks: [{ name: make, template: make }] }
-- name: make
-  retryStrategy: { limit: "2", backoff: { duration: "10", factor: 2, maxDuration: 1m } }
-  container: { command: [sh, -c], args: ["echo hello > /tmp/out.txt"] }
-  outputs: { artifacts: [{ name: out, path: /tmp/out.txt }] }
-- name: read
-  inputs: { artifacts: [{ name: text, path: /data/in }, { name: more, path: /more, raw: { data: "it's\\n2" } }] }
-  container: { command: [cat], args: [/data/in, "{{inputs.artifacts.more.path}}"] }`,
-    ),
-  );
-  assert.deepEqual(
-    notes.map((note) => note.split(' is not supported')[0]),
-    ['17 `maxDuration` of `backoff`'],
-  );
-  assert.match(yaml, /A\/make:[^]*retry: \{ attempts: 3, backoff: 10s, factor: 2 \}/);
-  assert.match(yaml, /A\/make:[^]*outputs: \{ out: tmp\/out\.txt \}/);
-  assert.match(yaml, /inputs: \{ TEXT: "\$\{\{ needs\['A\/make'\]\.outputs\.out \}\}" \}/);
-  assert.match(yaml, /^ {6}cat data\/in more$/m);
+test('a parameter that is shell code accepts only its default', async () => {
+  const { pipeline, module } = await imported({
+    container: { image: 'alpine', command: ['sh', '-ec', '{{workflow.parameters.text}}'] },
+  });
+  assert.equal(module['run'], 'echo a; echo b');
+  assert.deepEqual((pipeline['params'] as Record<string, Keys>)['text']!['enum'], [
+    'echo a; echo b',
+  ]);
 });
 
-test('hooks become modules that run after the others', async (t) => {
-  const { yaml, notes } = await importWritten(
-    t,
-    workflow(
-      '- { name: A, template: make, onExit: make }',
-      `- { name: make, container: { command: [date] } }`,
-    ).replace(
-      'entrypoint: main',
-      `entrypoint: main
-  hooks:
-    bad: { expression: workflow.status == "Failed", template: make }
-    now: { expression: workflow.status == "Running", template: make }`,
-    ),
-  );
-  assert.match(yaml, /^ {2}A\/exit:\n {4}needs: \[A\]\n {4}if: always\(\)$/m);
-  assert.match(yaml, /^ {2}bad:\n {4}needs: \[A\]\n {4}if: failure\(\)$/m);
-  assert.deepEqual(
-    notes.map((note) => note.split(' (')[0]),
-    ['8 the hook `now`'],
-  );
+test('what cannot be translated becomes a todo of its module', async () => {
+  const shell = (script: string): Keys => ({
+    container: { image: 'alpine', command: ['sh', '-c', script] },
+  });
+  const cases: readonly (readonly [RegExp, Keys, Keys?])[] = [
+    [/entrypoint of `tool`/, { container: { image: 'tool', args: ['a'] } }],
+    [/is shell code/, shell('true && {{workflow.parameters.unknown}}')],
+    [/workflow\.duration/, shell('echo {{workflow.duration}}')],
+    [/the condition/, { container }, { when: '1 + 1 == 2' }],
+    [/is recursive/, { steps: [] }, { template: 'main' }],
+    [
+      /another resource/,
+      { container },
+      { template: null, templateRef: { name: 'x', template: 'y' } },
+    ],
+    [/`failed` is not true or false/, { container }, { continueOn: { failed: 'yes' } }],
+    [/`withItems` is not a list/, { container }, { withItems: 'a' }],
+    [/`limit` is not an integer/, { container, retryStrategy: { limit: 'many' } }],
+    [/`volumeMounts`/, { container: { ...container, volumeMounts: [{ name: 'a' }] } }],
+    [/`resource` templates/, { resource: { action: 'delete' } }],
+    [/`daemon`/, { container, daemon: true }],
+    [/no task supplies/, { container, inputs: { artifacts: [{ name: 'a', path: '/a' }] } }],
+  ];
+  for (const [reason, template, step] of cases) {
+    const { pipeline, module } = await imported(template, step);
+    assert.match(String(module['todo']), reason);
+    assert.equal(pipeline['todo'], undefined, String(reason));
+  }
 });

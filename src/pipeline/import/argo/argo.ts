@@ -1,25 +1,26 @@
 /**
- * Imports Argo Workflows. The tasks of the entrypoint template become modules, and nested templates
+ * Imports Argo Workflows. Each use of a container becomes a module, and `dag` and `steps` templates
  * are expanded inline.
  */
 import type { InputNode } from '../../text/input.ts';
+import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import {
-  at,
-  entriesOf,
-  has,
-  itemsOf,
-  textAt,
-  textOf,
-  textsOf,
-  type YamlValue,
-} from '../yaml-access.ts';
-import { noNote, type Hints, type Notes } from '../notes.ts';
 import type { ImportContext } from '../import-context.ts';
-import { hooksOf } from './hooks.ts';
-import { Templates } from './templates.ts';
-import { paramOf } from './text.ts';
-import type { TemplateUse } from './template-use.ts';
+import { at, entriesOf, has, markRead, textAt, textOf, unread } from '../yaml-access.ts';
+import { Fields, without } from './fields.ts';
+import { hints } from './hints.ts';
+import { expandHooks } from './hooks.ts';
+import { placeholder } from './leaves.ts';
+import { not } from './logic.ts';
+import { Modules } from './modules.ts';
+import { parametersOf } from './parameters.ts';
+import { scheduleOf } from './schedule.ts';
+import { integerIn, type Result, type Scope } from './scope.ts';
+import { mutexesOf } from './settings.ts';
+import { expand } from './templates.ts';
+import { oneOf, type Text } from './text.ts';
+
+const KINDS = ['Workflow', 'WorkflowTemplate', 'ClusterWorkflowTemplate', 'CronWorkflow'];
 
 export function isArgo(root: InputNode): boolean {
   const version = entriesOf(root).find(({ key }) => key === 'apiVersion')?.value;
@@ -32,97 +33,150 @@ function specOf(root: InputNode): InputNode | undefined {
   return has(spec, 'templates') || has(spec, 'workflowTemplateRef') ? spec : undefined;
 }
 
-const KUBERNETES = 'Skein does not run on Kubernetes';
-const CRON = 'write `on: { schedule: … }`, and register the pipeline with `skein trigger add`';
-
-const hints: Hints = {
-  'metadata.namespace': noNote,
-  'metadata.labels': noNote,
-  'metadata.annotations': noNote,
-  apiVersion: noNote,
-  kind: noNote,
-  status: noNote,
-  activeDeadlineSeconds: 'set `timeout` on the modules, or stop the run with `skein runs cancel`',
-  affinity: 'list the node requirements under `requires`',
-  'arguments.artifacts': 'declare parameters of type `files` and list them under `inputs`',
-  'parameters.description': noNote,
-  concurrencyPolicy: CRON,
-  schedule: CRON,
-  schedules: CRON,
-  timezone: CRON,
-  metrics: 'each node serves metrics for all runs at GET /metrics',
-  nodeSelector: 'list the required node labels under `requires: labels`',
-  priority: 'set `priority` on the pipeline, from 1 to 10',
-  synchronization: 'set the same `mutex` on modules that must not run concurrently',
-  volumes: 'pass files between modules with `inputs` and `outputs`',
-  volumeClaimTemplates: 'pass files between modules with `inputs` and `outputs`',
-  '*': KUBERNETES,
-};
-
-export function readArgo(root: InputNode, { notes }: ImportContext): Draft {
+export function readArgo(root: InputNode, { notes, project }: ImportContext): Draft {
   const spec = specOf(root)!;
-  const params = paramsOf(spec);
-  const defaults = itemsOf(at(spec, 'arguments', 'parameters')).flatMap((node) => {
-    const value = textAt(node, 'value') ?? textAt(node, 'default');
-    return value === undefined ? [] : [[textAt(node, 'name') ?? '', value] as const];
-  });
-  const templates = new Templates(spec, notes, new Map(defaults));
-  const other = textAt(spec, 'workflowTemplateRef', 'name');
-  const first = other ?? textAt(spec, 'entrypoint') ?? templates.first;
-  const use: TemplateUse = {
+  const fields = new Fields(notes);
+  const modules = new Modules(notes);
+  const templates = fields.named(spec, 'templates');
+  const { values: parameters, params } = parametersOf(spec, fields, notes);
+  const { name, values } = metadataOf(root, fields);
+  const scope: Scope = {
+    workflow: {
+      spec,
+      project,
+      notes,
+      fields,
+      modules,
+      templates,
+      parameters,
+      expand,
+      secrets: new Map(),
+      hasHandledFailures: false,
+    },
     name: '',
-    inputs: new Map(params.map(([name]) => [name, `\${{ ${paramOf(name)} }}`])),
-    files: new Map(),
-    needs: [],
-    conditions: [],
-    tasks: new Map(),
-    continues: false,
+    after: [],
+    guard: true,
+    isCleanup: false,
+    mayFail: false,
+    lacksValue: false,
     within: [],
-    place: spec,
+    values,
+    artifacts: new Map(),
+    tasks: new Map(),
   };
-  const task = templates.use(first, use);
-  for (const hook of hooksOf(spec, task, use, notes)) templates.use(hook.template, hook.use);
-  const parallel = textAt(spec, 'parallelism') ?? textAt(templates.nodeOf(first), 'parallelism');
-  const name =
-    textAt(root, 'metadata', 'name') ?? textAt(root, 'metadata', 'generateName')?.replace(/-$/, '');
-  return new Draft()
+  expandWorkflow(scope);
+  const outer = at(root, 'spec')!;
+  fields.choice(root, 'apiVersion', ['argoproj.io/v1alpha1']);
+  if ((fields.choice(root, 'kind', KINDS) === 'CronWorkflow') !== (outer !== spec))
+    notes.attention(root, 'only a CronWorkflow has a `workflowSpec`', 'correct `kind`');
+  const [group, ...otherLocks] = mutexesOf(spec, scope);
+  if (otherLocks.length > 0)
+    notes.attention(
+      spec,
+      `a run cannot also hold ${otherLocks.join(', ')}`,
+      'use one `concurrency` group',
+    );
+  if (integerIn(spec, 'activeDeadlineSeconds', scope, 1) !== undefined)
+    notes.info(
+      at(spec, 'activeDeadlineSeconds')!,
+      'the deadline applies to each module, not to the run',
+      'see `timeout` on the modules',
+    );
+  const draft = new Draft()
     .set('name', name)
-    .set('params', Object.fromEntries(params))
-    .set('max-parallel', parallel === undefined ? undefined : Number(parallel))
-    .set('modules', templates.modules)
-    .lead(...restOf(root, spec, notes));
+    .set('on', outer === spec ? undefined : scheduleOf(outer, scope))
+    .set('max-parallel', integerIn(spec, 'parallelism', scope) || undefined)
+    .set('concurrency', group === undefined ? undefined : { group, queue: 'max' });
+  reportRest(root, scope);
+  return draft.set('params', params).set('modules', modules.toDraft());
 }
 
-function paramsOf(spec: InputNode): [string, YamlValue][] {
-  return itemsOf(at(spec, 'arguments', 'parameters')).map((node) => {
-    const value = at(node, 'value') ?? at(node, 'default');
-    const options = textsOf(at(node, 'enum'));
-    const description = textAt(node, 'description');
-    return [
-      textAt(node, 'name') ?? '',
-      {
-        ...(value === undefined ? { type: 'string' } : { default: textOf(value) ?? '' }),
-        ...(options.length === 0 ? {} : { enum: options }),
-        ...(description === undefined ? {} : { description }),
-      },
-    ];
-  });
+function metadataOf(
+  root: InputNode,
+  fields: Fields,
+): { name: string | undefined; values: Map<string, Text> } {
+  const metadata = fields.map(root, 'metadata');
+  const [name, prefix, namespace] = ['name', 'generateName', 'namespace'].map((key) =>
+    fields.text(metadata, key),
+  );
+  const id = { expression: 'run.id' };
+  // Only a Workflow with a `name` keeps it. Every other run gets a unique one.
+  const isNamed = name !== undefined && textAt(root, 'kind') === 'Workflow';
+  const values = new Map<string, Text>([
+    ['workflow.uid', [id]],
+    ['workflow.name', isNamed ? [name] : [name === undefined ? (prefix ?? '') : `${name}-`, id]],
+  ]);
+  if (namespace !== undefined) values.set('workflow.namespace', [namespace]);
+  return { name: name ?? prefix?.replace(/-$/, ''), values };
+}
+
+function expandWorkflow(scope: Scope): void {
+  const { spec, modules } = scope.workflow;
+  const main = modules.covering(() => expandEntrypoint(scope));
+  concludeFailures([main], 'result', scope);
+  const status = oneOf([
+    [main.succeeded, 'Succeeded'],
+    [not(main.succeeded), 'Failed'],
+  ]);
+  const values = new Map(scope.values).set('workflow.status', status);
+  const hooks = expandHooks(spec, main, 'workflow.status', { ...scope, values });
+  concludeFailures(
+    hooks.flatMap(([name, result]) => (name === 'exit' ? result : [])),
+    'exit-result',
+    scope,
+  );
+}
+
+function expandEntrypoint(scope: Scope): Result {
+  const { spec, templates } = scope.workflow;
+  const place = { ...scope, name: 'main' };
+  const other = markRead(at(spec, 'workflowTemplateRef'));
+  const entrypoint = at(spec, 'entrypoint');
+  if (other !== undefined)
+    return placeholder(
+      other,
+      `the templates are in the resource ${quote(textAt(other, 'name') ?? '')}`,
+      'import that file instead',
+      place,
+    );
+  if (entrypoint?.kind === 'scalar') return expand(entrypoint, scope);
+  const [only, ...more] = templates.values();
+  const name = more.length === 0 && entrypoint === undefined ? at(only, 'name') : undefined;
+  if (name?.kind === 'scalar') return expand(name, scope);
+  return placeholder(
+    spec,
+    'the workflow names no `entrypoint`',
+    'add one, and import again',
+    place,
+  );
 }
 
 /**
- * Reports unsupported workflow-level keys. The keys of a template are reported where the template
- * is used.
+ * A failure that a later task may handle does not fail the run by itself. Adds a module that fails
+ * the run if Argo would fail the workflow.
  */
-function restOf(root: InputNode, spec: InputNode, notes: Notes): string[] {
-  const without = (node: InputNode, keys: readonly string[]): InputNode => ({
-    kind: 'map',
-    span: node.span,
-    entries: entriesOf(node).filter(({ key }) => !keys.includes(key)),
-  });
+function concludeFailures(results: readonly Result[], name: string, scope: Scope): void {
+  if (!scope.workflow.hasHandledFailures) return;
+  scope.workflow.hasHandledFailures = false;
+  for (const { failed, ends } of results)
+    scope.workflow.modules.add({ ...scope, name, after: ends, guard: failed }, () =>
+      new Draft().set(
+        'run',
+        'echo "a task failed, and no later task handled the failure" >&2; exit 1',
+      ),
+    );
+}
+
+/** Reports the keys outside the templates, and the templates that nothing uses. */
+function reportRest(root: InputNode, { workflow: { spec, notes, templates } }: Scope): void {
   const outer = at(root, 'spec')!;
-  return [
-    ...notes.unread(without(root, ['spec']), hints),
-    ...(outer === spec ? [] : notes.unread(without(outer, ['workflowSpec']), hints)),
-    ...notes.unread(without(spec, ['templates']), hints),
-  ];
+  notes.unread(without(root, 'spec'), hints);
+  if (outer !== spec) notes.unread(without(outer, 'workflowSpec'), hints);
+  notes.unread(without(spec, 'templates'), hints);
+  for (const [name, template] of templates)
+    if (
+      unread(template).filter(({ path }) => path.length === 1).length ===
+      entriesOf(template).length - 1
+    )
+      notes.info(template, `the template ${quote(name)} is left out`, 'no imported task uses it');
 }

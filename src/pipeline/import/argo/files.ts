@@ -1,142 +1,123 @@
 /**
- * Translates Argo artifacts and parameter files. Their absolute paths are moved into the working
- * directory, because modules on the same node share directories such as /tmp.
+ * Translates the artifacts and output parameters of a container. They stay at their own paths in
+ * the container, and steps copy them from and to the module's directory.
  */
+import { posix } from 'node:path';
 import type { InputNode } from '../../text/input.ts';
-import { at, itemsOf, markRead, textAt, type YamlValue } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
+import { quote } from '../../text/problems.ts';
 import { word } from '../shell-text.ts';
-import { needOf } from './conditions.ts';
-import { shellWord } from './text.ts';
-import type { TaskArtifact } from './template-use.ts';
+import { at, has, type YamlValue } from '../yaml-access.ts';
+import { shellWord } from './command.ts';
+import { fixedIn, textIn, type Scope } from './scope.ts';
+import type { Text } from './text.ts';
 
-export interface NamedFile {
-  readonly name: string;
-  /** The path as written in the Argo template, usually absolute. */
-  readonly path: string;
-  /** The path after import, relative to the working directory. */
-  readonly relativePath: string;
-  readonly node: InputNode;
+export interface Files {
+  /** The values of tags such as `outputs.artifacts.NAME.path`. */
+  readonly paths: Map<string, Text>;
+  /** The commands to run before and after the container's own. */
+  readonly before: string[];
+  readonly after: string[];
+  readonly inputs: Record<string, string>;
+  readonly outputs: Record<string, YamlValue>;
+  /** The `valueFrom.default` of each output parameter. */
+  readonly parameters: Map<string, Text | undefined>;
+  /** The path of each artifact within its output. */
+  readonly artifacts: Map<string, string>;
 }
 
-export function filesAt(node: InputNode, side: string, kind: string): NamedFile[] {
-  return itemsOf(at(node, side, kind)).map((each) => {
-    const path = textAt(each, 'path') ?? textAt(each, 'valueFrom', 'path') ?? '';
-    const own = path.replace(/^\/+/, '').replace(/\/+$/, '');
-    return { name: textAt(each, 'name') ?? '', path, relativePath: own, node: each };
-  });
+/** Converts the name of a parameter or artifact into one that Skein allows. */
+export function keyOf(name: string): string {
+  return /^[A-Za-z][\w-]*$/.test(name) && !(name in {}) && !['result', 'prototype'].includes(name)
+    ? name
+    : `_${name.replaceAll(/[^\w-]/g, '_')}`;
 }
 
-/**
- * Rewrites the paths of `files` in a command so that they are relative to the working directory.
- */
-export function withRelativePaths(command: string, files: readonly NamedFile[]): string {
-  // Replace longer paths first, because a shorter path may be a prefix of a longer one.
-  return files
-    .filter(({ path }) => path !== '')
-    .toSorted((a, b) => b.path.length - a.path.length)
-    .reduce(
-      (text, { path, relativePath: own }) =>
-        text.replaceAll(
-          new RegExp(`(?<![\\w./-])${escaped(path.replace(/\/+$/, ''))}(?![\\w-])`, 'g'),
-          own,
-        ),
-      command,
+/** Returns the command that sets an output value to the shell variable `value`. */
+export function setOutput(key: string): string {
+  return `printf '${key}<<END_OF_VALUE\\n%s\\nEND_OF_VALUE\\n' "$value" >> "$SKEIN_OUTPUT"`;
+}
+
+/** @param directory The container's `workingDir`, or ''. */
+export function filesOf(template: InputNode, directory: string, scope: Scope): Files {
+  const { fields } = scope.workflow;
+  const files: Files = {
+    paths: new Map(),
+    before: [],
+    after: [],
+    inputs: {},
+    outputs: {},
+    parameters: new Map(),
+    artifacts: new Map(),
+  };
+  const pathOf = (node: InputNode, tag: string): string => {
+    fields.required(node, 'path');
+    const path = fixedIn(node, 'path', scope) ?? '';
+    files.paths.set(`${tag}.path`, [path]);
+    return (path.startsWith('/') ? path : posix.join(directory, path)).replace(/(?<=.)\/$/, '');
+  };
+  for (const [name, node] of fields.named(fields.map(template, 'inputs'), 'artifacts'))
+    placeInput(files, name, node, pathOf(node, `inputs.artifacts.${name}`), scope);
+  const outputs = fields.map(template, 'outputs');
+  for (const [name, node] of fields.named(outputs, 'parameters')) {
+    const from = fields.map(node, 'valueFrom');
+    const fallback = textIn(from, 'default', scope);
+    const value = from === undefined ? textIn(node, 'value', scope) : undefined;
+    const read = value
+      ? shellWord(value)
+      : `$(cat ${word(pathOf(from ?? node, `outputs.parameters.${name}`))})`;
+    files.parameters.set(name, fallback);
+    files.after.push(
+      `value=${read}${fallback ? ` || value=${shellWord(fallback)}` : ''}`,
+      setOutput(keyOf(name)),
     );
-}
-
-/** Replaces tags such as `{{inputs.artifacts.NAME.path}}` with the artifact's path. */
-export function withNamedPaths(text: string, kind: string, files: readonly NamedFile[]): string {
-  return files.reduce(
-    (result, { name, path }) => result.replaceAll(`{{${kind}.${name}.path}}`, path),
-    text,
-  );
-}
-
-function escaped(text: string): string {
-  return text.replaceAll(/[^\w/-]/g, String.raw`\$&`);
-}
-
-export interface PlacedInputs {
-  readonly inputs: Readonly<Record<string, string>>;
-  /** Shell lines that put the input artifacts at the paths that the template expects. */
-  readonly lines: readonly string[];
-  readonly comments: readonly string[];
-}
-
-/**
- * Translates the input artifacts of a template into module inputs and shell lines.
- * @param files The artifacts passed to the template, by name.
- * @param textOf Converts Argo tags to expressions.
- */
-export function placeInputs(
-  wanted: readonly NamedFile[],
-  files: ReadonlyMap<string, TaskArtifact>,
-  notes: Notes,
-  textOf: (written: string) => string,
-): PlacedInputs {
-  const inputs: Record<string, string> = {};
-  const lines: string[] = [];
-  const comments: string[] = [];
-  for (const { name, relativePath: own, node } of wanted) {
-    const left = files.get(name);
-    const folder = own.includes('/') ? own.replace(/\/[^/]*$/, '') : '';
-    const made = folder === '' ? [] : [`mkdir -p ${word(folder)}`];
-    const data = textAt(node, 'raw', 'data');
-    const url = textAt(node, 'http', 'url');
-    const repository = textAt(node, 'git', 'repo');
-    if (left !== undefined) {
-      const variable = name
-        .toUpperCase()
-        .replaceAll(/\W+/g, '_')
-        .replace(/^(?=\d)/, '_');
-      inputs[variable] = `\${{ ${needOf(left.module)}.outputs.${left.output} }}`;
-      lines.push(...made, copyOf(variable, left, own));
-    } else if (data !== undefined)
-      lines.push(...made, `printf '%s\\n' ${shellWord(textOf(data.trimEnd()))} > ${word(own)}`);
-    else if (url !== undefined)
-      lines.push(...made, `curl -fsSL -o ${word(own)} ${shellWord(textOf(url))}`);
-    else if (repository !== undefined) {
-      const revision = textAt(node, 'git', 'revision');
-      lines.push(
-        ...made,
-        `git clone ${shellWord(textOf(repository))} ${word(own)}`,
-        ...(revision === undefined
-          ? []
-          : [`git -C ${word(own)} checkout ${shellWord(textOf(revision))}`]),
-      );
-    } else if (textAt(node, 'optional') !== 'true')
-      comments.push(
-        notes.add(
-          markRead(node),
-          `the artifact \`${name}\` comes from an unsupported source`,
-          'declare a parameter of type `files` and list it under `inputs`, or download the files in the command',
-        ),
-      );
   }
-  return { inputs, lines, comments };
+  for (const [name, node] of fields.named(outputs, 'artifacts')) {
+    const path = pathOf(node, `outputs.artifacts.${name}`);
+    const kept = `artifacts/${keyOf(name)}`;
+    const copy = `${kept}/${posix.basename(path).replace(/^\.*$/, 'files')}`;
+    const optional = fields.flag(node, 'optional') === true;
+    const command = `cp -RH ${word(path)} ${word(copy)}`;
+    files.after.push(
+      `mkdir -p ${kept}`,
+      optional ? `test ! -e ${word(path)} || ${command}` : command,
+    );
+    files.outputs[keyOf(name)] = optional ? { path: kept, optional } : kept;
+    files.artifacts.set(name, copy);
+  }
+  return files;
 }
 
-/**
- * Returns a shell line that copies an input to `to`. The input is either a single file or a
- * directory that holds the files under their original paths.
- */
-function copyOf(variable: string, { path, isMany }: TaskArtifact, to: string): string {
-  const from = `"$${variable}"`;
-  if (isMany) return `mkdir -p ${word(to)} && cp -r ${from}/. ${word(to)}`;
-  return `if [ -d ${from} ]; then mkdir -p ${word(to)} && cp -r ${from}/${word(path)}/. ${word(to)}; else cp ${from} ${word(to)}; fi`;
-}
-
-/** Converts an Argo artifact or parameter name into a valid output name. */
-export function outputName(name: string): string {
-  return name.replaceAll(/[^\w-]/g, '-').replace(/^(?=[\d-])/, '_');
-}
-
-export function outputsOf(files: readonly NamedFile[]): YamlValue {
-  return Object.fromEntries(
-    files.map(({ name, relativePath: own, node }) => [
-      outputName(name),
-      textAt(node, 'optional') === 'true' ? { path: own, optional: true } : own,
-    ]),
-  );
+function placeInput(files: Files, name: string, node: InputNode, path: string, scope: Scope): void {
+  const { fields, notes } = scope.workflow;
+  const given = scope.artifacts.get(name);
+  const raw = textIn(fields.map(node, 'raw'), 'data', scope);
+  const optional = fields.flag(node, 'optional') === true;
+  const commands = [`mkdir -p ${word(posix.dirname(path))}`];
+  let source: string | undefined;
+  if (given !== undefined) {
+    let variable = `ARTIFACT_${name.toUpperCase().replaceAll(/\W/g, '_')}`;
+    while (Object.hasOwn(files.inputs, variable)) variable += '_';
+    files.inputs[variable] = `\${{ ${given.output} }}`;
+    source = `"$${variable}"/${word(given.path)}`;
+    commands.push(`cp -RT ${source} ${word(path)}`);
+  } else if (raw !== undefined) commands.push(`printf %s ${shellWord(raw)} > ${word(path)}`);
+  else if (!optional)
+    notes.attention(
+      node,
+      `no task supplies the artifact ${quote(name)}`,
+      `put it at ${path} in a first step`,
+    );
+  else return;
+  if (has(node, 'mode')) {
+    const mode = at(node, 'mode')!;
+    // Kubernetes reads YAML 1.1, in which 0755 is octal.
+    const digits = mode.kind === 'scalar' ? /^(0o?)?(\d{1,4})$/.exec(mode.source) : null;
+    const bits = digits === null ? Number.NaN : Number(`${digits[1] ? '0o' : ''}${digits[2]}`);
+    const flag = fields.flag(node, 'recurseMode') === true ? '-R ' : '';
+    if (bits <= 0o777) commands.push(`chmod ${flag}${bits.toString(8)} ${word(path)}`);
+    else fields.invalid(mode, 'mode', 'a file mode');
+  }
+  if (optional && source !== undefined)
+    files.before.push(`if test -e ${source}; then ${commands.join('; ')}; fi`);
+  else files.before.push(...commands);
 }

@@ -1,81 +1,97 @@
-/**
- * Translates Argo's `onExit` and `hooks` into modules that run after other modules have finished.
- */
+/** Translates exit handlers and lifecycle hooks into modules behind a task or the workflow. */
 import type { InputNode } from '../../text/input.ts';
-import { at, itemsOf, readEntries, markRead, textAt } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
-import { needOf } from './conditions.ts';
-import { textIn } from './text.ts';
-import type { Task, TemplateUse } from './template-use.ts';
+import { quote } from '../../text/problems.ts';
+import { entriesOf, at, has, markRead } from '../yaml-access.ts';
+import { readExpression, readWhen } from './expressions.ts';
+import { hints } from './hints.ts';
+import { and, or, type Condition } from './logic.ts';
+import { resolve, type Result, type Scope } from './scope.ts';
 
-export interface Hook {
-  readonly template: string;
-  readonly use: TemplateUse;
+export function hasHooks(owner: InputNode): boolean {
+  return has(owner, 'onExit') || has(owner, 'hooks');
 }
 
 /**
- * Returns the hooks of a task or of the whole workflow.
- * @param task The task that the hooks run after.
- * @param use The context of that task; its name is empty for the whole workflow.
+ * Adds the hooks of a task or of the workflow, and returns their results by name.
+ * @param scope The scope in which the subject started. It must resolve the subject's status.
+ * @param status The name of that status, which is `workflow.status` or `tasks.NAME.status`.
  */
-export function hooksOf(node: InputNode, task: Task, use: TemplateUse, notes: Notes): Hook[] {
-  const exit = textAt(node, 'onExit');
-  const hooks = readEntries(at(node, 'hooks')).flatMap(({ key, value }): Hook[] => {
-    const expression = textAt(value, 'expression');
-    const condition = expression === undefined ? 'always()' : conditionOf(expression, task, use);
-    if (condition === undefined) {
-      markRead(value);
-      notes.add(
-        at(value, 'expression')!,
-        `the hook \`${key}\` (${expression}) cannot be converted`,
-        'to run something at the end, add a module with `if: always()` or `if: failure()`',
-      );
-      return [];
-    }
-    return [hookOf(key, textAt(value, 'template') ?? '', condition, value)];
+export function expandHooks(
+  owner: InputNode,
+  subject: Result,
+  status: string,
+  scope: Scope,
+): (readonly [string, Result])[] {
+  const { fields, modules, notes, expand, spec } = scope.workflow;
+  const prefix = owner === spec ? '' : `${scope.name}/`;
+  // Only the workflow's exit handler can fail the workflow.
+  const placeOf = (name: string): Scope => ({
+    ...scope,
+    name: `${prefix}${name}`,
+    after: subject.ends,
+    isCleanup: scope.isCleanup || name === 'exit',
+    mayFail: owner !== spec || name !== 'exit',
+    lacksValue: false,
   });
-  return [
-    ...(exit === undefined ? [] : [hookOf('exit', exit, 'always()', at(node, 'onExit')!)]),
-    ...hooks,
-  ];
-
-  function hookOf(key: string, template: string, condition: string, place: InputNode): Hook {
-    const own: TemplateUse = {
-      ...use,
-      name: use.name === '' ? key : `${use.name}/${key}`,
-      needs: task.ends,
-      conditions: [condition],
-      continues: false,
-      place,
-    };
-    const { foreach: _foreach, ...once } = own;
-    const inputs = itemsOf(at(place, 'arguments', 'parameters')).map((each): [string, string] => [
-      textAt(each, 'name') ?? '',
-      textIn(textAt(each, 'value') ?? '', once, notes),
-    ]);
-    return { template, use: { ...once, inputs: new Map([...use.inputs, ...inputs]) } };
-  }
+  const hooks = fields.map(owner, 'hooks');
+  const results = entriesOf(hooks).flatMap(({ key: name }) => {
+    const hook = fields.map(hooks, name);
+    if (hook === undefined) return [];
+    return modules.covering(() => {
+      const expression = fields.text(hook, 'expression');
+      const place = placeOf(name);
+      const found =
+        name === 'exit'
+          ? onExit(expression, place)
+          : onPhase(expression ?? '', status, subject, place, scope);
+      if (found === undefined)
+        notes.attention(
+          hook,
+          `the condition of the hook ${quote(name)} cannot be translated`,
+          `write an \`if\` for ${expression ?? 'it'}`,
+        );
+      const result = expand(hook, found ?? place);
+      notes.unread(hook, hints);
+      return [[name, result] as const];
+    });
+  });
+  // `onExit` is the older spelling of the hook `exit`.
+  const handler = at(owner, 'onExit');
+  if (handler !== undefined)
+    results.push(['exit', modules.covering(() => expand(markRead(handler), placeOf('exit')))]);
+  return results;
 }
 
-const standing: Readonly<Record<string, string>> = {
-  Succeeded: 'success()',
-  Failed: 'failure()',
-  Error: 'failure()',
-};
+function onExit(expression: string | undefined, place: Scope): Scope | undefined {
+  if (expression === undefined) return place;
+  const text = readExpression(expression, (name) => resolve(name, place));
+  const condition = text && readWhen(text);
+  return condition === undefined ? undefined : { ...place, guard: and(place.guard, condition) };
+}
 
 /**
- * Translates a hook expression such as `workflow.status == "Failed"` or `steps["a"].status ==
- * "Succeeded"`. Returns undefined unless the expression tests for a final status.
+ * Argo evaluates a hook's expression throughout the run. Only tests for a phase have a fixed time:
+ * the start or the end of the subject.
  */
-function conditionOf(expression: string, { ends }: Task, use: TemplateUse): string | undefined {
-  const [, whose = '', sign = '', status = ''] =
-    /^\s*(workflow|(?:tasks|steps)\S*)\.status\s*([=!]=)\s*["'](\w+)["']\s*$/.exec(expression) ??
-    [];
-  const found = Object.hasOwn(standing, status) ? standing[status] : undefined;
-  if (found === undefined) return undefined;
-  if (whose === 'workflow' && use.name === '')
-    return sign === '==' ? found : `always() && !${found}`;
-  const isGood = (status === 'Succeeded') === (sign === '==');
-  const all = ends.map((end) => `${needOf(end)}.result ${isGood ? '==' : '!='} 'success'`);
-  return `always() && ${all.length > 1 ? `(${all.join(isGood ? ' && ' : ' || ')})` : all[0]}`;
+function onPhase(
+  expression: string,
+  status: string,
+  subject: Result,
+  place: Scope,
+  start: Scope,
+): Scope | undefined {
+  const phases = expression.split('||').map((test) => {
+    const [, name = '', phase] = /^([^\s=]+)\s*==\s*["'](\w+)["']$/.exec(test.trim()) ?? [];
+    return name.replaceAll(/\[['"](.*?)['"]\]/g, '.$1').replace(/^steps\./, 'tasks.') === status
+      ? phase
+      : undefined;
+  });
+  if (phases.length === 1 && phases[0] === 'Running') return { ...place, after: start.after };
+  const ends = new Map<string | undefined, Condition>([
+    ['Succeeded', subject.succeeded],
+    ['Failed', subject.failed],
+    ['Error', false],
+  ]);
+  if (!phases.every((phase) => ends.has(phase))) return undefined;
+  return { ...place, guard: or(...phases.map((phase) => ends.get(phase)!)) };
 }

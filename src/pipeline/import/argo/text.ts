@@ -1,111 +1,99 @@
-/**
- * Replaces Argo's `{{…}}` tags with expressions, or with their values if those are known at import
- * time.
- */
-import { hasExpression, parseTemplate } from '../../expressions/syntax.ts';
-import { literal } from '../../expressions/renaming.ts';
-import { chargePipeline } from '../../work-limit.ts';
-import { STEPS_PER_CHARACTER } from '../limits.ts';
-import type { YamlValue } from '../yaml-access.ts';
-import type { Notes } from '../notes.ts';
-import { escapeInDoubleQuotes, word } from '../shell-text.ts';
-import { needOf } from './conditions.ts';
-import type { Task, TemplateUse } from './template-use.ts';
+/** Text in which Argo's `{{…}}` tags have been replaced with literals or with expressions. */
+import { asTemplate, literal } from '../../expressions/renaming.ts';
+import { and, conditionText, not, or, type Condition } from './logic.ts';
 
-export function textIn(written: string, use: TemplateUse, notes: Notes, item?: YamlValue): string {
-  return written
-    .replaceAll('${{', "${{ '${{' }}")
-    .replaceAll(/(?<!\$)\{\{([^{}]*)\}\}/g, (whole, inner: string) => {
-      const name = inner.trim().replace(/^=\s*(?=[\w.-]+$)/, '');
-      const found =
-        item !== undefined && /^item\b/.test(name) ? partOf(item, name) : nameIn(name, use);
-      chargePipeline(STEPS_PER_CHARACTER * (found?.length ?? 0), 'substituting its parameters');
-      if (found !== undefined) return found;
-      notes.add(
-        use.place,
-        `\`{{${name}}}\` in \`${use.name}\` cannot be converted`,
-        'the command fails until you replace the tag with a value or an expression',
-      );
-      return whole;
-    });
+export type Text = readonly (string | Variable)[];
+
+/** A value that is known only when the pipeline runs. */
+export interface Variable {
+  readonly expression: string;
+  /** Whether it may be a list, which only becomes JSON by itself directly in `${{ }}`. */
+  readonly isList?: boolean;
+  /** The values that the file gives it: a parameter's default, or the items of a loop. */
+  readonly samples?: readonly string[];
+  /** Gives up varying it at run time, and returns its value. */
+  readonly fix?: () => string;
+  /** All its possible values, each with the condition under which it has that value. */
+  readonly cases?: readonly (readonly [Condition, string])[];
+  /** When it has no value, because the task that sets it did not run. */
+  readonly absent?: Condition;
 }
 
-/** Resolves `item` or `item.KEY` for a loop item that is known at import time. */
-function partOf(item: YamlValue, name: string): string {
-  const value = name
-    .split('.')
-    .slice(1)
-    .reduce<YamlValue>(
-      (whole, key) =>
-        typeof whole === 'object' && whole !== null
-          ? ((whole as Record<string, YamlValue>)[key] ?? '')
-          : '',
-      item,
-    );
-  return typeof value === 'object' ? JSON.stringify(value) : String(value);
+/** Returns the text if it contains no variables. */
+export function constantOf(text: Text): string | undefined {
+  return text.every((part) => typeof part === 'string') ? text.join('') : undefined;
 }
 
-function nameIn(name: string, use: TemplateUse): string | undefined {
-  const [context = '', ...path] = name.split('.');
-  const key = path.join('.');
-  const last = path.slice(1).join('.');
-  if (context === 'item')
-    return `\${{ ${use.hasJsonItems === true && path.length > 0 ? `fromJSON(item).${key}` : name} }}`;
-  if (name.startsWith('inputs.parameters.')) return use.inputs.get(last);
-  switch (name) {
-    case 'workflow.name':
-      return '${{ run.name }}';
-    case 'workflow.uid':
-      return '${{ run.id }}';
-    case 'workflow.parameters':
-    case 'workflow.parameters.json':
-      return '${{ toJSON(params) }}';
-    case 'workflow.status':
-      return `\${{ ${use.needs.map((need) => `${needOf(need)}.result == 'success'`).join(' && ') || 'true'} && 'Succeeded' || 'Failed' }}`;
-    case 'pod.name':
-      return '${SKEIN_MODULE}';
-    case 'retries':
-      return '$((SKEIN_ATTEMPT - 1))';
+/** Returns the text for a place that allows no expressions, if the file gives all its values. */
+export function fixedOf(text: Text): string | undefined {
+  if (text.some((part) => typeof part !== 'string' && part.fix === undefined)) return undefined;
+  return text.map((part) => (typeof part === 'string' ? part : part.fix!())).join('');
+}
+
+/** Joins adjacent literals, and drops empty ones. */
+export function merged(text: Text): Text {
+  const parts: (string | Variable)[] = [];
+  for (const part of text) {
+    const last = parts.at(-1);
+    if (typeof part === 'string' && typeof last === 'string') parts[parts.length - 1] = last + part;
+    else if (part !== '') parts.push(part);
   }
-  if (name.startsWith('workflow.parameters.')) return `\${{ ${paramOf(last)} }}`;
-  return leftBy(name, use.tasks);
+  return parts;
 }
 
-const results: readonly (readonly [string, string])[] = [
-  ['success', 'Succeeded'],
-  ['failure', 'Failed'],
-  ['skipped', 'Skipped'],
-];
-
-function leftBy(name: string, tasks: ReadonlyMap<string, Task>): string | undefined {
-  const [, task = '', what = ''] = /^(?:tasks|steps)\.([\w-]+)\.(.+)$/.exec(name) ?? [];
-  const { ends = [], parameters } = tasks.get(task) ?? {};
-  const [end, ...more] = ends;
-  if (end === undefined || more.length > 0) return parameters?.get(what.replace(/^.*\./, ''));
-  if (what === 'status') {
-    const cases = results.map(([from, to]) => `${needOf(end)}.result == '${from}', '${to}'`);
-    return `\${{ case(${cases.join(', ')}, 'Error') }}`;
-  }
-  const value = /^outputs\.(?:parameters\.([\w-]+)|(result|parameters|exitCode))$/.exec(what);
-  if (value === null) return undefined;
-  return (
-    parameters?.get(value[1] ?? '') ?? `\${{ ${needOf(end)}.outputs.${value[1] ?? value[2]} }}`
-  );
-}
-
-export function paramOf(name: string): string {
-  return /^[A-Za-z_][\w-]*$/.test(name) ? `params.${name}` : `params[${literal(name)}]`;
-}
-
-/** Escapes text for use inside shell double quotes, leaving `${{ }}` expressions intact. */
-export function withinTemplate(text: string): string {
-  return parseTemplate(text)
+/** Writes the text as a string with `${{ }}` expressions. */
+export function templateOf(text: Text, escape = (part: string): string => part): string {
+  return merged(text)
     .map((part) =>
-      part.kind === 'literal' ? escapeInDoubleQuotes(part.text) : `\${{${part.text}}}`,
+      typeof part === 'string' ? asTemplate(escape(part)) : `\${{ ${part.expression} }}`,
     )
     .join('');
 }
 
-export function shellWord(text: string): string {
-  return hasExpression(text) ? `"${withinTemplate(text)}"` : word(text);
+export function expressionOf(text: Text): string {
+  const constant = constantOf(text);
+  if (constant !== undefined) return literal(constant);
+  const parts = merged(text);
+  const values: string[] = [];
+  const form = parts.map((part) =>
+    typeof part === 'string'
+      ? part.replaceAll(/[{}]/g, '$&$&')
+      : `{${values.push(part.isList === true ? `toJSON(${part.expression})` : part.expression) - 1}}`,
+  );
+  return parts.length === 1
+    ? values[0]!
+    : `format(${literal(form.join(''))}, ${values.join(', ')})`;
+}
+
+export function absenceOf(text: Text): Condition {
+  return or(...text.map((part) => typeof part !== 'string' && (part.absent ?? false)));
+}
+
+export function choose(condition: Condition, first: Text, second: Text): Text {
+  if (typeof condition === 'boolean') return condition ? first : second;
+  return [
+    {
+      expression: `case(${condition.text}, ${expressionOf(first)}, ${expressionOf(second)})`,
+      absent: or(and(condition, absenceOf(first)), and(not(condition), absenceOf(second))),
+    },
+  ];
+}
+
+/** Returns text that has the value `fallback` where `text` has none. */
+export function withFallback(text: Text, fallback: Text): Text {
+  const present = text.map((part) =>
+    typeof part === 'string' ? part : { ...part, absent: false },
+  );
+  return choose(absenceOf(text), fallback, present);
+}
+
+/** Returns a variable with the value of the one case that holds. */
+export function oneOf(all: readonly (readonly [Condition, string])[]): Text {
+  const cases = all.filter(([condition]) => condition !== false);
+  const last = cases.at(-1)?.[1] ?? '';
+  if (cases.length < 2) return [last];
+  const tests = cases
+    .slice(0, -1)
+    .map(([when, value]) => `${conditionText(when)}, ${literal(value)}`);
+  return [{ expression: `case(${tests.join(', ')}, ${literal(last)})`, cases }];
 }
