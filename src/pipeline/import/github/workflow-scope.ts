@@ -238,7 +238,7 @@ function variableAt(position: Position, written: string): Term {
   }
   if (assigned !== undefined || (definition === undefined && stepVariables !== undefined))
     throw new Untranslatable(
-      `a step sets ${quote(name)}, but the value is needed before the first step`,
+      `a step may set ${quote(name)}, but the value is needed before the first step`,
       "set the variable in the module's `env`",
     );
   return definition ?? empty(workflow.notes, `env.${written}`, 'it is not set there');

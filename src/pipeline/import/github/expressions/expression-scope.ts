@@ -199,7 +199,7 @@ export class ExpressionScope implements Scope {
   }
 
   #report(node: InputNode, text: string | undefined, { message, instead }: Untranslatable): void {
-    const subject = text === undefined ? 'the value' : quote(text.trim());
+    const subject = text === undefined ? 'the value' : quote(oneLine(text));
     this.notes.attention(node, `${subject} cannot be translated, because ${message}`, instead);
   }
 }

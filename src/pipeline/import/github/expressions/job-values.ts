@@ -88,7 +88,12 @@ export class JobValues {
     if (section === undefined) return reference(start);
     if (section.toLowerCase() === 'result' && output === undefined)
       return textReference(`${start}.result`, RESULTS);
-    if (section.toLowerCase() !== 'outputs') throw unsupported(`needs.${name}.${section}`);
+    if (section.toLowerCase() !== 'outputs')
+      return empty(
+        this.#notes,
+        `needs.${name}.${section}`,
+        'a job has only `result` and `outputs`',
+      );
     const matrix = peek(job, 'strategy', 'matrix');
     if (output === undefined && matrix !== undefined) throw unsupported(`needs.${name}.outputs`);
     if (output === undefined) return reference(`${start}.outputs`);
