@@ -11,6 +11,8 @@ export class ModuleAdditions {
   readonly outputs = new Map<string, YamlValue>();
   readonly caches: YamlValue[] = [];
   readonly services = new Map<string, YamlValue>();
+  /** The locks for the fixed ports of those services. */
+  readonly mutexes = new Set<string>();
   /** Environment variables for all steps. */
   readonly env = new Map<string, string>();
   /** The jobs whose artifacts the module takes. */

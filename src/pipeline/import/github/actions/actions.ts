@@ -14,6 +14,7 @@ import {
   translateAllGreen,
   translateCommand,
   translateInstall,
+  translateRedis,
 } from './third-party.ts';
 import { translateUpload, UPLOAD } from './upload.ts';
 
@@ -25,6 +26,7 @@ const translators: Readonly<Record<string, (call: ActionCall) => ActionTranslati
   'actions/cache/restore': translateCache,
   'actions/cache/save': translateCache,
   're-actors/alls-green': translateAllGreen,
+  'supercharge/redis-github-action': translateRedis,
   'taiki-e/install-action': translateInstall,
 };
 

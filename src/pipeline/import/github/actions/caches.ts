@@ -122,7 +122,7 @@ function keyOf(call: ActionCall, written: string): string | undefined {
   const isEarly = namesOrNone(text)?.every(
     ({ context }) => KEY_CONTEXTS.has(context) && (context !== 'env' || isEnvFixed),
   );
-  if (isEarly !== true) return undefined;
+  if (isEarly !== true || (/hashFiles/i.test(text) && !checksOut(call))) return undefined;
   const key = job.template(node, undefined, text);
   if (namesOf(key ?? '').some(({ context }) => ['paths', 'node', 'module'].includes(context)))
     return undefined;
@@ -130,6 +130,11 @@ function keyOf(call: ActionCall, written: string): string | undefined {
   return scripts === ''
     ? key
     : key?.replaceAll(/(\$\{\{ hashFiles\([^)]*\)) \}\}/g, '$1 || run.id }}');
+}
+
+/** Whether the job has source files, which `hashFiles` needs in a key. */
+export function checksOut({ steps }: ActionCall): boolean {
+  return steps.some((step) => actionNameOf(step) === CHECKOUT);
 }
 
 function namesOrNone(template: string): ReturnType<typeof namesOf> | undefined {

@@ -9,7 +9,7 @@ import { harmless, info, unless, type Hints } from '../../notes.ts';
 import { has } from '../../yaml-access.ts';
 import type { ActionCommand, ActionTranslation } from '../action-use.ts';
 import { scriptsOf, type ActionCall } from './action-call.ts';
-import { addCache } from './caches.ts';
+import { addCache, checksOut } from './caches.ts';
 import { shellWord } from './paths.ts';
 import { rangeOf, readRange, versionInFile } from './versions.ts';
 
@@ -231,7 +231,8 @@ function packageCache(call: ActionCall): ActionCommand[] {
   const name = written === 'true' && call.name.endsWith('-go') ? 'go' : written;
   const given = call.lines('cache-dependency-path');
   const { module, condition } = call.use;
-  const isPossible = condition === undefined && module.caches.length < CACHES_PER_MODULE_MAX;
+  const isPossible =
+    condition === undefined && checksOut(call) && module.caches.length < CACHES_PER_MODULE_MAX;
   if (!Object.hasOwn(packageCaches, name) || given.some(hasExpression) || !isPossible) {
     call.mention('cache', `(${written}) is left out`, 'packages are downloaded in every run');
     return [];

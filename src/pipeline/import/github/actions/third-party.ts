@@ -1,6 +1,7 @@
 /** Popular actions whose effect is known: they can be left out, or they run one command. */
 import { shellQuote } from '../../../../core/lib/shell-quote.ts';
 import { hasExpression } from '../../../expressions/syntax.ts';
+import { has } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
 import type { ActionCall } from './action-call.ts';
 import { masked } from './paths.ts';
@@ -133,4 +134,27 @@ export function translateAllGreen(call: ActionCall): ActionTranslation {
   call.finish();
   const run = 'for result in ${{ join(needs.*.result, \' \') }}; do [ "$result" = success ]; done';
   return { commands: [{ name: 'Check that all jobs succeeded', run }] };
+}
+
+/** Translates `supercharge/redis-github-action` into a service on a fixed port. */
+export function translateRedis(call: ActionCall): ActionTranslation {
+  const { module, job } = call.use;
+  const port = call.resolved('redis-port') ?? '6379';
+  const image = `${call.text('redis-image') ?? 'redis'}:${call.text('redis-version') ?? 'latest'}`;
+  call.finish('redis-remove-container');
+  if (!/^[1-9]\d{0,3}$|^[1-5]\d{4}$/.test(port) || has(job.job, 'services'))
+    call.refuse('uses', 'has a variable port, or joins other services', 'add it to `services`');
+  else {
+    call.mention('uses', 'becomes a service', 'it starts before the first step, whatever its `if`');
+    const limits = { contexts: ['params', 'matrix', 'needs', 'env'] };
+    module.mutexes.add(`port-${port}`);
+    module.services.set(`redis-${port}`, {
+      container: {
+        image: job.template(call.nodeOf('redis-version'), limits, image) ?? 'redis',
+        options: `--publish 127.0.0.1:${port}:6379`,
+      },
+      'container-port': 6379,
+    });
+  }
+  return {};
 }

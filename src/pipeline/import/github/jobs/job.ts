@@ -173,7 +173,7 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
     .set('continue-on-error', readTolerance(scope, strategy))
     // GitHub never starts a job twice, which matters for a deployment.
     .set('effectful', approvalMessage === undefined ? undefined : true)
-    .set('mutex', [...readJobConcurrency(context.project, scope), ...mutexes])
+    .set('mutex', [...readJobConcurrency(context.project, scope), ...mutexes, ...module.mutexes])
     .set('env', { ...Object.fromEntries(module.env), ...env })
     .set('inputs', Object.fromEntries(module.inputs))
     .set('cache', module.caches.length === 1 ? module.caches[0] : module.caches)
