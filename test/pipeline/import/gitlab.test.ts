@@ -1,171 +1,191 @@
-/**
- * Tests that a GitLab CI file becomes a pipeline in which stages are `needs` and artifacts reach
- * downstream jobs.
- */
+/** Tests what a GitLab CI file becomes. `test/e2e/import-gitlab.e2e.ts` runs such pipelines. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { execute, importWritten } from './written.ts';
+import { parse } from 'yaml';
+import type { Json } from '../../../src/core/cell/spec/types.ts';
+import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
+import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
+import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
+import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 
-const text = `stages: [build, test, deploy]
-variables: { MODE: fast, WHERE: "$MODE/x" }
-default: { before_script: [echo before] }
-.base:
-  retry: 1
-  variables: { A: one, B: two }
-  script: [echo base]
-compile:
-  stage: build
-  extends: .base
-  variables: { B: own }
-  script: [mkdir -p out, "echo $A $B $WHERE > out/file", cat out/file]
-  artifacts: { paths: [out/] }
-unit tests:
-  parallel: { matrix: [{ DB: [pg, my] }] }
-  script: [!reference [.base, script], "test -e out/file"]
-  after_script: [echo after]
-flaky: { needs: [], allow_failure: true, script: exit 3 }
-release:
-  stage: deploy
-  rules:
-    - { if: '$CI_COMMIT_TAG =~ /^v/', when: never }
-    - if: $CI_COMMIT_BRANCH == "main"
-    - when: manual
-  script: echo release
-tidy: { stage: .post, when: always, dependencies: [], script: echo tidy }
-report: { stage: .post, dependencies: [], script: echo report }
-`;
+type Keys = Readonly<Record<string, unknown>>;
+type Params = Readonly<Record<string, Json>>;
 
-test('stages, extends, rules, matrix and artifacts', async (t) => {
-  const { yaml, notes } = await importWritten(t, text);
-  const module = (name: string): string =>
-    new RegExp(`^  ${name}:\\n(?:    .*\\n|\\n)+`, 'm').exec(yaml)?.[0] ??
-    assert.fail(`no ${name} in ${yaml}`);
-  assert.match(module('compile'), /retry: 2\n {4}env: \{ A: one, B: own \}/);
-  assert.match(
-    module('unit-tests'),
-    /needs: \[compile\]\n {4}strategy: \{ matrix: \{ DB: \[pg, my\] \}, fail-fast: false \}/,
-  );
-  assert.match(
-    module('unit-tests'),
-    /cp -r "\$COMPILE_FILES"\/\. \.[^]*echo before\n {6}echo base\n/,
-  );
-  assert.doesNotMatch(module('flaky'), /needs|inputs/);
-  assert.match(
-    module('release'),
-    /if: "!\(startsWith\(params\.CI_COMMIT_TAG, 'v'\)\) && \(params\.CI_COMMIT_BRANCH == 'main' \|\| params\.run-release\)"/,
-  );
-  assert.match(module('tidy'), /if: always\(\)/);
-  // In GitLab, a skipped `release` job does not block later stages.
-  assert.match(module('report'), /if: "!failure\(\) && !cancelled\(\)"/);
-  assert.deepEqual(
-    notes.map((note) => note.split(':')[0]),
+function imported(
+  text: string,
+  beside: Readonly<Record<string, string>> = {},
+): Keys & { modules: Record<string, Keys> } {
+  return parse(importPipeline(text, 'ci.yml', (file) => beside[file], 'app')[0]!.yaml) as never;
+}
+
+function runs(module: Keys | undefined, params: Params): boolean {
+  const condition = (module!['if'] ?? true) as string | boolean;
+  return (compileCondition(String(condition), params).under & SUCCESS) !== 0;
+}
+
+test('conditions compare as in GitLab', () => {
+  const cases: [string, Params, boolean][] = [
+    ['$A == "main"', { A: 'Main' }, false],
+    ['$A == "0"', { A: null }, false],
+    ['$A == ""', { A: null }, false],
+    ['$A == null', { A: '' }, false],
+    ['$A == null', { A: null }, true],
+    ['$A', { A: '0' }, true],
+    ['$CI_COMMIT_TAG == null', { CI_COMMIT_TAG: '' }, true],
+    ['$CI_COMMIT_TAG != ""', { CI_COMMIT_TAG: '' }, true],
     [
-      '22 `$CI_COMMIT_TAG` is set by GitLab',
-      '23 `$CI_COMMIT_BRANCH` is set by GitLab',
-      '24 `release` is a manual job',
+      '$CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH',
+      { CI_COMMIT_BRANCH: '', CI_DEFAULT_BRANCH: '' },
+      false,
     ],
-  );
-  const { printed } = await execute(t, yaml, 'compile');
-  assert.equal(printed, 'before\none own fast/x\n');
-  assert.equal((await execute(t, yaml, 'flaky')).code, 3);
+    [String.raw`$A =~ /^r\/\d+$/i`, { A: 'R/12' }, true],
+    ['$A !~ $PATTERN', { A: 'ab' }, false],
+    ['$A || $B && $C', { A: 'x', B: null, C: null }, true],
+    ['($A || $B) && $C', { A: 'x', B: null, C: null }, false],
+    ['$OWN == "job"', {}, true],
+  ];
+  for (const [condition, params, expected] of cases) {
+    const { modules } = imported(`variables: { PATTERN: /^a/, OWN: file }
+a: { script: ls, variables: { OWN: job }, rules: [{ if: ${JSON.stringify(condition)} }] }`);
+    assert.equal(runs(modules['a'], params), expected, condition);
+  }
 });
 
-test('unsupported keys and invalid extends are reported with their lines', async (t) => {
-  const { notes } = await importWritten(
-    t,
-    `include: other.yml
-a: { extends: a, image: node, services: [redis], script: ls, artifacts: { expire_in: 1 day } }
-b: { extends: .gone, script: ls, only: { changes: [x] } }
-`,
+test('simplified rules agree with the first match, for every list of three rules [full]', () => {
+  const tests: [string, (value: string | null) => boolean][] = [
+    ['$A', (value) => Boolean(value)],
+    ['$A != "x"', (value) => value !== 'x'],
+    ['$A =~ /y/ || $A == ""', (value) => value === 'y' || value === ''],
+  ];
+  const rules = tests.flatMap(([text, holds]) =>
+    ['never', 'on_success'].map((when) => ({ written: { if: text, when }, holds })),
   );
+  const lists = rules.flatMap((a) => rules.flatMap((b) => rules.map((c) => [a, b, c])));
+  const jobs = lists.map((list, at) => [
+    `j${at}`,
+    { script: 'ls', rules: list.map((rule) => rule.written) },
+  ]);
+  const { modules } = imported(JSON.stringify(Object.fromEntries(jobs)));
+  for (const [at, list] of lists.entries())
+    for (const A of [null, '', 'x', 'y'])
+      assert.equal(
+        runs(modules[`j${at}`], { A }),
+        list.find(({ holds }) => holds(A))?.written.when === 'on_success',
+        `${JSON.stringify(list)} for ${A}`,
+      );
+});
+
+test('the first matching rule sets variables and allow_failure', () => {
+  const { modules } =
+    imported(`.rules: [{ if: $A == "1", variables: { TO: "one-$A" }, allow_failure: True }]
+a:
+  script: ls
+  variables: { TO: usual, N: 3.10, ON: on, OCTAL: 010, TEXT: "010" }
+  rules: [!reference [.rules], { if: $A == "2" }, { variables: { TO: last } }]`);
+  const { env, 'continue-on-error': mayFail } = modules['a']!;
+  const values = ['1', '2', '3'].map((A) =>
+    evaluateEnv({ ...(env as object), mayFail: mayFail as string }, { params: { A }, needs: {} }),
+  );
+  assert.partialDeepStrictEqual(values, [
+    { TO: 'one-1', mayFail: 'true', N: '3.1', ON: 'true', OCTAL: '8', TEXT: '010' },
+    { TO: 'usual', mayFail: 'false' },
+    { TO: 'last', mayFail: 'false' },
+  ]);
+});
+
+test('a manual job blocks unless it may fail', () => {
+  const { modules } = imported(`gate: { stage: build, script: ls, rules: [{ when: manual }] }
+optional: { stage: build, script: ls, when: manual }
+later: { script: ls }`);
+  assert.partialDeepStrictEqual(modules, {
+    'gate-approval': { wait: { message: 'Run gate?' } },
+    gate: { needs: ['gate-approval'] },
+    optional: { if: 'params.run-optional', 'continue-on-error': true },
+    later: { needs: ['gate', 'optional'], if: '!failure() && !cancelled()' },
+  });
+});
+
+test('a run fails if a job needs one that is omitted', () => {
+  const { modules } = imported(`a: { script: ls, rules: [{ if: $A }] }
+implied: { script: ls, needs: [a], rules: [{ if: $A == "x" }] }
+b: { script: ls, needs: [a] }`);
+  assert.deepEqual(Object.keys(modules), ['a', 'implied', 'b', 'b-needs-a']);
   assert.deepEqual(
-    notes.map((note) => note.split(': ')[0]),
-    [
-      '1 the include `other.yml` was not found',
-      '2 `extends',
-      '2 the service `redis` is reachable at 127.0.0.1, not by its host name',
-      '2 the image `node` is not used',
-      '2 `expire_in` of `artifacts` is not supported',
-      '3 `extends',
-      '3 `changes` of `only` is not supported',
-    ],
+    [null, 'x'].map((A) => runs(modules['b-needs-a'], { A })),
+    [true, false],
   );
 });
 
-test('the main file overrides included files', async (t) => {
-  const { yaml, notes } = await importWritten(
-    t,
-    `include: [/ci/base.yml, { local: ci/more.yml }]
-variables: { A: own }
-build: { extends: .base, variables: { B: own } }
-`,
+test('a matrix is split if rules or needs tell its jobs apart', () => {
+  const { modules } =
+    imported(`a: { script: ls, parallel: { matrix: [{ OS: [x, y] }] }, rules: [{ if: $OS == "x" }] }
+b: { script: ls, parallel: { matrix: [{ OS: [x, y] }] } }
+c: { script: ls, needs: [{ job: b, parallel: { matrix: [{ OS: y }] } }] }`);
+  assert.deepEqual([runs(modules['a-x'], {}), runs(modules['a-y'], {})], [true, false]);
+  assert.deepEqual(modules['c']!['needs'], ['b-y']);
+});
+
+test('includes, inputs, extends, default and inherit', () => {
+  const pipeline = imported(
+    `include: [{ local: /base.yml, inputs: { text: "a: 'b'" } }]
+variables: { A: a }
+default: { retry: 1, tags: [big] }
+a: { extends: .base }
+b: { script: ls, inherit: { default: [tags], variables: false } }`,
     {
-      'ci/base.yml':
-        'variables: { A: base }\n.base: { script: echo "$A $B $C", variables: { B: base, C: base } }\n',
-      'ci/more.yml': 'more: { script: ls, coverage: /x/ }\n',
+      'base.yml': `spec: { inputs: { text: null, more: { default: [date] } } }
+---
+.base:
+  script:
+    - echo $[[ inputs.text ]]
+    - $[[ inputs.more ]]`,
     },
   );
-  assert.equal((await execute(t, yaml, 'build')).printed, 'own own base\n');
-  assert.deepEqual(
-    notes.map((note) => note.split(' is not supported')[0]),
-    ['ci/more.yml:1 `coverage`'],
-  );
+  const { a, b } = pipeline.modules;
+  assert.partialDeepStrictEqual(a, { run: "echo a: 'b'\ndate\n", retry: 2, env: { A: 'a' } });
+  assert.deepEqual([b!['retry'], b!['requires']], [undefined, { labels: ['big'] }]);
+  assert.equal('A' in { ...(pipeline['env'] as object), ...(b!['env'] as object) }, false);
 });
 
-test('rules set variables and allow_failure; exit codes can be tolerated or retried', async (t) => {
-  const { yaml } = await importWritten(
-    t,
-    `a:
-  variables: { WHERE: nowhere }
-  rules:
-    - { if: '$TARGET == "prod"', variables: { WHERE: live } }
-    - { if: '$TARGET =~ /^(dev|test)$/', variables: { WHERE: "$TARGET/x" } }
-    - { when: always }
-  script: echo "$WHERE"
-b:
-  allow_failure: { exit_codes: [3, 4] }
-  retry: { max: 2, exit_codes: 137, when: [runner_system_failure, job_execution_timeout] }
-  after_script: [echo after]
-  script: exit $CODE
-c: { retry: { max: 2, when: runner_system_failure }, rules: [{ allow_failure: true }], script: ls }
-`,
-  );
-  for (const [TARGET, expected] of [
-    ['prod', 'live'],
-    ['test', 'test/x'],
-    ['else', 'nowhere'],
-  ] as const)
-    assert.equal(
-      (await execute(t, yaml, 'a', { params: { TARGET }, env: { TARGET } })).printed,
-      `${expected}\n`,
+test('containers, secrets, and names that are scoped to the project', () => {
+  const { modules, params } = imported(`a:
+  image: node:22
+  services: [{ name: 'mysql:8', alias: db }]
+  variables: { MYSQL_DATABASE: test }
+  resource_group: live
+  cache: { key: all, paths: [.npm] }
+  script: deploy --host db --token "$CI_JOB_TOKEN"`);
+  assert.partialDeepStrictEqual(modules['a'], {
+    container: { image: 'node:22', options: '--user root' },
+    services: {
+      db: { container: 'mysql:8', 'container-port': 3306, env: { MYSQL_DATABASE: 'test' } },
+    },
+    mutex: 'app/live',
+    cache: [{ key: 'app:all:${{ run.id }}-a', 'restore-keys': ['app:all:'] }],
+    secrets: ['CI_JOB_TOKEN'],
+  });
+  assert.equal(params, undefined);
+});
+
+test('what cannot be translated stops its module, or all modules', () => {
+  for (const keys of [
+    'rules: [{ if: $A =~ /(?=x)/, when: never }]',
+    'rules: [{ if: $A = "x" }]',
+    'rules: [{ if: $DEPLOY_TOKEN }]',
+    'rules: [{ unknown: 1 }]',
+    'rules: [!reference [.gone, rules]]',
+    'except: { kubernetes: active }',
+    'when: Manual',
+    'allow_failure: "true"',
+    'extends: a',
+  ])
+    assert.partialDeepStrictEqual(
+      imported(`a: { script: ls, ${keys} }`).modules['a'],
+      { if: 'always()', todo: [] },
+      keys,
     );
-  const ends = ['3', '5'].map(
-    async (CODE) => (await execute(t, yaml, 'b', { env: { CODE } })).code,
-  );
-  assert.deepEqual(await Promise.all(ends), [0, 5]);
-  assert.match(yaml, /retry: \{ attempts: 3, only: \[137, MODULE_TIMEOUT\] \}/);
-  assert.match(yaml, /^ {2}c:\n(?! {4}retry)(?: {4}.*\n)*? {4}continue-on-error: true/m);
-});
-
-test('a dotenv report reaches downstream jobs', async (t) => {
-  const { yaml } = await importWritten(
-    t,
-    `a: { stage: build, script: echo V=1 > a.env, artifacts: { reports: { dotenv: a.env } } }
-b: { script: echo "$V" }
-`,
-  );
-  assert.match(yaml, /outputs: \{ dotenv: \{ path: a\.env, optional: true \} \}/);
-  assert.match(yaml, /inputs: \{ A_DOTENV: "\$\{\{ needs\['a'\]\.outputs\.dotenv \}\}" \}/);
-});
-
-test('CI_JOB_NAME, CI_JOB_STAGE and CI_JOB_STATUS are set', async (t) => {
-  const { yaml, notes } = await importWritten(
-    t,
-    `"unit tests":
-  script: [echo $CI_JOB_NAME in $CI_JOB_STAGE, exit 3]
-  after_script: [echo $CI_JOB_STATUS]
-`,
-  );
-  const { code, printed } = await execute(t, yaml, 'unit-tests');
-  assert.deepEqual([code, printed, notes], [3, 'unit tests in test\nfailed\n', []]);
+  for (const keys of ['needs: [gone]', 'release: { tag_name: x }', 'variables: { A: $B, B: $A }'])
+    assert.ok('todo' in imported(`a: { script: ls, ${keys} }`).modules['a']!, keys);
+  for (const keys of ['include: { template: x.yml }', 'workflow: { rules: [{ if: x }] }'])
+    assert.ok('todo' in imported(`${keys}\na: { script: ls }`), keys);
 });

@@ -58,6 +58,12 @@ export function artifactsOf({ node: job, variables }: Job, isReceived: boolean):
       if (path !== undefined) {
         const kept = asOutput(path);
         if (kind === 'files' && mayBeNestedFile(path)) nested.set(name, path);
+        if (kept.endsWith('**') || kept.endsWith('**}'))
+          read.notes.info(
+            item,
+            `${quote(path)} leaves out files whose names start with a dot`,
+            'name the directory without a wildcard to keep them',
+          );
         // A missing artifact is only a warning in GitLab.
         outputs[name] = { path: kept, optional: true };
         return name;

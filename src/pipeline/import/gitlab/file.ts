@@ -32,6 +32,7 @@ const GLOBAL_KEYS = new Set([
 const REFERENCE_DEPTH_MAX = 10;
 const EXTENDS_DEPTH_MAX = 11;
 const INCLUDE_DEPTH_MAX = 20;
+const STEPS_PER_REFERENCE = 5000;
 const STEPS_PER_MERGED_KEY = 20;
 
 export function isJob({ key }: InputEntry): boolean {
@@ -125,6 +126,7 @@ export class GitlabFile {
     const [first, name = '', ...keys] = node.items.map((item) => textOf(item) ?? '');
     if (first !== REFERENCE)
       return { ...node, items: node.items.map((item) => this.#resolved(item, depth)) };
+    chargePipeline(STEPS_PER_REFERENCE, 'expanding its references');
     const top = this.#top.get(name)?.value;
     const found = keys.reduce(
       (map: InputNode | undefined, key) => entriesOf(map).find((entry) => entry.key === key)?.value,

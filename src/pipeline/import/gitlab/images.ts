@@ -37,7 +37,13 @@ export function containerOfJob(
     return undefined;
   }
   const entrypoint = read.texts(at(node, 'entrypoint')).join('\n');
-  if (!SHELL_ENTRYPOINT.test(entrypoint))
+  if (/^\/usr\/bin\/env\nPATH=\S+$/.test(entrypoint))
+    read.notes.info(
+      node,
+      `the entrypoint ${quote(entrypoint)} is not run`,
+      "the image's PATH applies",
+    );
+  else if (!SHELL_ENTRYPOINT.test(entrypoint))
     read.notes.attention(
       node,
       `the entrypoint ${quote(entrypoint)} is not run`,
