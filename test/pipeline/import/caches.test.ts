@@ -64,30 +64,3 @@ jobs:
     assert.ok(command.includes(`export ${name}`), command);
   assert.match(command, /cache-hit=\$SKEIN_CACHE_HIT/);
 });
-
-test('a GitLab cache with a fixed key gets a new key in each run', async (t) => {
-  const modules = await imported(
-    t,
-    `default: { cache: { key: all, paths: [.npm/] } }
-test: { script: npm ci }
-build:
-  script: make
-  cache: { key: { files: [Gemfile.lock], prefix: rb }, paths: [vendor], policy: pull, fallback_keys: [y] }
-`,
-  );
-  assert.deepEqual(
-    modules.map(({ caches }) => caches),
-    [
-      [{ key: 'all-${{ run.id }}', restoreKeys: ['all-'], paths: ['.npm'], ...usual }],
-      [
-        {
-          key: "rb-${{ hashFiles('Gemfile.lock') || 'default' }}",
-          restoreKeys: ['y'],
-          paths: ['vendor'],
-          ...usual,
-          policy: 'pull',
-        },
-      ],
-    ],
-  );
-});

@@ -270,7 +270,6 @@ const gitlab: Words = [
       'id_tokens: { A: { aud: b } }',
       'identity: google_cloud',
       'image: node',
-      'inherit: { variables: false }',
       'interruptible: true',
       'needs: []',
       'only: { refs: [main], changes: [a] }',

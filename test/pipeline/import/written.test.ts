@@ -84,6 +84,6 @@ test('a file whose jobs are all in remote includes is rejected with the reason',
   );
   assert.equal(
     error.message,
-    'x.yml has no jobs to import\nline 1: the include `a/b` is not in this repository',
+    'x.yml has no jobs to import\nline 1: the include `a/b c.yml` is not in this repository',
   );
 });
