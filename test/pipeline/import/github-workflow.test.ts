@@ -30,7 +30,7 @@ async function compiled(text: string, params: Readonly<Record<string, Json>> = {
   return compileRun(await load(yaml), params, { git });
 }
 
-test('a workflow runs only for the refs that would start it', () => {
+test('a workflow runs only for the refs that would start it [full]', () => {
   const refs = [
     'heads/main',
     'heads/Main',
@@ -90,7 +90,7 @@ test('a schedule is a trigger, unless its runs would get the values of another e
   assert.equal(deploying.pipeline['on'], undefined);
 });
 
-test('inputs keep their types, options and defaults', async () => {
+test('inputs keep their types, options and defaults [full]', async () => {
   const text = `on:
   workflow_dispatch:
     inputs:
@@ -106,7 +106,7 @@ ${job('name: A')}`;
   await assert.rejects(compiled(text, { version: '1', to: 'moon' }), /moon/);
 });
 
-test('each combination requires the system, architecture and labels of its runner', async () => {
+test('each combination requires the system, architecture and labels of its runner [full]', async () => {
   const runners = ['ubuntu-24.04', 'ubuntu-24.04-arm', 'macos-latest', 'macos-15-intel', 'big'];
   const expected = ['linux x64', 'linux arm64', 'darwin arm64', 'darwin x64', 'big'];
   const required = async (keys: string, params = {}): Promise<string[]> => {
@@ -141,7 +141,7 @@ test('only a job for a disposable runner is kept from changing its node', () => 
   assert.deepEqual(of('runs-on: ubuntu-latest, container: debian'), [undefined, false]);
 });
 
-test('a matrix may have expressions in its items', async () => {
+test('a matrix may have expressions in its items [full]', async () => {
   const text = `on: push\n${job(
     `strategy: { matrix: { v: [1, 2], exclude: [{ v: "\${{ github.ref == 'refs/heads/main' && 1 }}" }] } }`,
   )}`;
@@ -179,7 +179,7 @@ test('an environment waits for an approval, even with always()', async () => {
   );
 });
 
-test('services keep their ports, variables and health checks', async () => {
+test('services keep their ports, variables and health checks [full]', async () => {
   const { modules } = await compiled(`jobs:
   a:
     runs-on: ubuntu-latest
@@ -226,7 +226,7 @@ async function compiledWithCalled(t: TestContext, text: string) {
   return compileRun(pipeline, { github_ref: 'refs/heads/main' }, { isOnlySeen: true });
 }
 
-test('each call of a reusable workflow passes its own secrets, and the ref of the run', async (t) => {
+test('each call of a reusable workflow passes its own secrets, and the ref of the run [full]', async (t) => {
   const call = (to: string): string =>
     `${to}: { uses: ./.github/workflows/deploy.yml, with: { TO: ${to} }, secrets: { key: '\${{ secrets.${to} }}' } }`;
   const { modules } = await compiledWithCalled(
@@ -249,7 +249,7 @@ test('each call of a reusable workflow passes its own secrets, and the ref of th
   assert.match(modules[2]!.env['URL']!, /needs\['live\/go'\]\.outputs\.url/);
 });
 
-test('what cannot be translated gets a todo, in a pipeline that still loads', async () => {
+test('what cannot be translated gets a todo, in a pipeline that still loads [full]', async () => {
   const deploy = (name: string): string =>
     `${name}: { runs-on: x, environment: ${name}, steps: [{ run: 'go \${{ secrets.KEY }}' }] }`;
   const planned = (matrix: string): string =>

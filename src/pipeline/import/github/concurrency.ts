@@ -7,7 +7,7 @@ import { at, textAt, textOf, type YamlValue } from '../yaml-access.ts';
 import type { JobScope, Limits, Scope } from './scope.ts';
 import { refuse, shown } from './typed-values.ts';
 
-const LIMITS: Limits = { contexts: ['params', 'git', 'run'], isDecisive: true };
+const LIMITS: Limits = { contexts: ['params', 'git', 'run'] };
 
 function groupOf(node: InputNode, notes: Notes): InputNode | undefined {
   const group = node.kind === 'map' ? at(node, 'group') : node;

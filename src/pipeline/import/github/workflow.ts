@@ -136,14 +136,8 @@ function paramsOf(
   const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
   Object.assign(params, own);
   const event = params[EVENT_PARAM];
-  if (event !== undefined && eventName !== undefined) {
-    const allowed = event['enum'] as readonly string[] | undefined;
-    params[EVENT_PARAM] = {
-      ...event,
-      default: eventName.template,
-      ...(allowed && { enum: [...new Set([...allowed, ...eventName.values])] }),
-    };
-  }
+  if (event !== undefined && eventName !== undefined)
+    params[EVENT_PARAM] = { ...event, default: eventName };
   return params;
 }
 

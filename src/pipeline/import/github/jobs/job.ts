@@ -220,5 +220,5 @@ function readTimeout(scope: JobScope): Draft {
 function readTolerance(scope: JobScope, strategy: Strategy | undefined): YamlValue | undefined {
   const node = at(scope.job, 'continue-on-error');
   const contexts = ['params', 'git', ...(strategy?.isKnownAtSubmission ? ['matrix'] : [])];
-  return node && scope.setting(node, 'boolean', { contexts, isDecisive: true });
+  return node && scope.setting(node, 'boolean', { contexts });
 }

@@ -67,7 +67,7 @@ export function readRunsOn(
       ? [...scalarsAt(node, 'labels', notes), ...[scalarAt(node, 'group', notes) ?? []].flat()]
       : scalarsAt(job, 'runs-on', notes);
   const isKnown = strategy?.isKnownAtSubmission ?? true;
-  const limits = { contexts: isKnown ? ['params', 'matrix'] : [], isDecisive: true };
+  const limits = { contexts: isKnown ? ['params', 'matrix'] : [] };
   const templates = labels.map((label) =>
     hasExpression(textOf(label)!) ? scope.template(label, limits) : textOf(label),
   );

@@ -24,7 +24,7 @@ import { leaveOut, mapAt, refuse, shown } from '../typed-values.ts';
 const COMBINATIONS_MAX = 256;
 
 /** The limits of a key that is evaluated when the run is submitted. */
-export const AT_SUBMISSION: Limits = { contexts: ['params', 'git'], isDecisive: true };
+export const AT_SUBMISSION: Limits = { contexts: ['params', 'git'] };
 
 /** Stands in for a matrix that was not translated, so that references to it stay valid. */
 const UNKNOWN_MATRIX = "${{ fromJSON('[{}]') }}";

@@ -63,8 +63,7 @@ export function readWorkflowCall(
   const { inputs, params, hasSource, gitDepth } = workflow;
   // The defaults of these two depend on the caller's events, so the caller declares them itself.
   for (const name of ['ref', 'event_name'])
-    if (Object.hasOwn(params, `github_${name}`))
-      scope.template(node, { isDecisive: true }, `\${{ github.${name} }}`);
+    if (Object.hasOwn(params, `github_${name}`)) scope.template(node, {}, `\${{ github.${name} }}`);
   return {
     keys: new Draft().set('uses', `./${called.name}`).set('with', {
       ...Object.fromEntries(Object.keys(params).map((name) => [name, `\${{ params.${name} }}`])),

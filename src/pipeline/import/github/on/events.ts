@@ -17,12 +17,6 @@ const REVIEWS = ['pull_request', 'pull_request_target', 'merge_group'];
 /** The activities of a review event that check new code. */
 const CHECKING_TYPES = ['opened', 'synchronize', 'checks_requested'];
 
-interface EventName {
-  /** An expression over `git`. */
-  readonly template: string;
-  readonly values: readonly string[];
-}
-
 export interface Events {
   readonly schedule: InputNode | undefined;
   /** Comments that show how to start the pipeline for each push. */
@@ -31,7 +25,7 @@ export interface Events {
   /** The condition that GitHub would start the workflow, or undefined if any branch will do. */
   readonly gate: string | undefined;
   /** The default of `github.event_name`, if it depends on the branch or tag. */
-  readonly eventName: EventName | undefined;
+  readonly eventName: string | undefined;
 }
 
 /** Translates the events of a workflow that another one calls. Only `workflow_call` applies. */
@@ -102,8 +96,7 @@ function gateOf(
   scope: Scope,
 ): string | undefined {
   const valueOf = (name: string): string =>
-    scope.template(on, { isDecisive: true }, `\${{ github.${name} }}`)?.slice(3, -2).trim() ??
-    'null';
+    scope.template(on, {}, `\${{ github.${name} }}`)?.slice(3, -2).trim() ?? 'null';
   if (filters === undefined && !events.has('release') && !events.has('schedule')) {
     scope.notes.attention(
       on,
@@ -128,7 +121,7 @@ function eventNameOf(
   events: ReadonlyMap<string, unknown>,
   filters: RefFilters | undefined,
   fallback: string | undefined,
-): EventName | undefined {
+): string | undefined {
   const pushed = [
     selection('git.branch', '', filters?.branches ?? []),
     selection('git.tag', '', filters?.tags ?? []),
@@ -139,10 +132,8 @@ function eventNameOf(
   ];
   const last = fallback ?? (events.has('schedule') ? 'schedule' : cases.pop()?.[1]);
   if (last === undefined || cases.length === 0) return undefined;
-  return {
-    template: `\${{ case(${cases.map(([test, name]) => `${test}, '${name}'`).join(', ')}, '${last}') }}`,
-    values: [...cases.map(([, name]) => name!), last],
-  };
+  const choices = cases.map(([test, name]) => `${test}, '${name}'`);
+  return `\${{ case(${choices.join(', ')}, '${last}') }}`;
 }
 
 /** Reports the settings of events that a pipeline cannot check. */
