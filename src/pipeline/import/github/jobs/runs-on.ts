@@ -103,7 +103,7 @@ function ofListed(
     const labels = [...templates.filter((each) => !hasExpression(each)), ...values.flat()];
     if (labels.length === 0 || !labels.every(isLabel)) return undefined;
     hasLists ||= values.some(Array.isArray);
-    runners.set(values.flat().join(' '), runnerOf(labels));
+    runners.set(values.flat().filter(isLabel).join(' '), runnerOf(labels));
     for (const label of labels) names.add(label);
   }
   const joined = varying.map((expression) => `join(${expression}, ' ')`);
