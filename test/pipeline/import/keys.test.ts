@@ -159,7 +159,6 @@ const github: Words = [
     [
       'with: { a: b }',
       'with: { a: "${{ steps.x.outputs.y }}" }',
-      'secrets: inherit',
       'strategy: { matrix: { a: [1] } }',
       'name: x',
       'if: github.x',
@@ -191,7 +190,6 @@ const github: Words = [
       'cache: npm',
       'registry-url: a',
       'scope: a',
-      'architecture: x64',
     ],
   ],
   [

@@ -16,8 +16,6 @@ export interface Limits {
    * evaluated at submission. By default, these are all contexts of the scope.
    */
   readonly contexts?: readonly string[];
-  /** Whether the value decides what runs, like a condition, so that it must not be guessed. */
-  readonly isDecisive?: boolean;
 }
 
 export interface Scope {
@@ -57,6 +55,4 @@ export interface JobScope extends Scope {
    * `['job', 'services', 'db', 'ports', '5432']`. Call it before the reference is translated.
    */
   define(path: readonly string[], expression: string): void;
-  /** Returns the names for the module's `secrets` key. Call it after the job is translated. */
-  secrets(): string[];
 }

@@ -129,10 +129,6 @@ export class ScopeOfJob extends ExpressionScope implements JobScope {
     this.#position.job.defined.set(path.join('.').toLowerCase(), expression);
   }
 
-  secrets(): string[] {
-    return [];
-  }
-
   /** Returns the scopes for the next step, and for the module keys that its action adds. */
   nextStep(): { readonly step: ScopeOfJob; readonly module: ScopeOfJob } {
     const position = { ...this.#position, stepVariables: new Map() };

@@ -236,7 +236,7 @@ export class GithubValues {
           ? [`required parameter ${name}`, `pass -p ${name}=VALUE, or give it a default`]
           : [
               `parameter ${name}`,
-              `it is ${fallback.startsWith('$') ? 'read from the checkout' : fallback} unless you pass -p ${name}=VALUE`,
+              `it is ${fallback.startsWith('$') ? 'read from the checkout' : 'the event of a plain run'} unless you pass -p ${name}=VALUE`,
             ];
       this.#notes.info(node, `${quote(written)} became the ${kind}`, advice);
     });
