@@ -28,6 +28,8 @@ import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
 import { workflowScope } from './workflow-scope.ts';
 
 const EVENT_PARAM = 'github_event_name';
+/** The name of a module in a reusable pipeline begins with that of its caller. */
+const CALLED_JOB = "${{ extract(module.name, '([^/]*)$') }}";
 
 export function isGithubWorkflow(root: InputNode): boolean {
   const jobs = entriesOf(entriesOf(root).find(({ key }) => key === 'jobs')?.value);
@@ -61,7 +63,7 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   if (isCalled) reportCallConcurrency(root, notes);
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
-  const variables = scope.variables();
+  const variables = { ...scope.variables(), ...(isCalled && { GITHUB_JOB: CALLED_JOB }) };
   const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
   const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
   const draft = new Draft()
@@ -75,6 +77,8 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
     .set('defaults', takeDefaults(modules))
     .set('outputs', outputs)
     .set('modules', modules);
+  if ([...jobs.values()].every((job) => has(job, 'uses')))
+    leaveOut(root, 'defaults', 'it does not apply to called workflows', notes);
   leaveOut(root, 'permissions', PERMISSIONS_NOTE, notes);
   leaveOut(root, 'run-name', "runs are named after the pipeline's `name`", notes);
   leaveOut(root, 'description', 'a pipeline has no description', notes);

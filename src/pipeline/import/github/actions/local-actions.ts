@@ -3,7 +3,12 @@
  * it, before the job is translated.
  */
 import { asExpression, literal, withCalls, type Rename } from '../../../expressions/renaming.ts';
-import { ExpressionProblem, hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
+import {
+  ExpressionProblem,
+  hasExpression,
+  onlyExpression,
+  parseTemplate,
+} from '../../../expressions/syntax.ts';
 import type { InputNode } from '../../../text/input.ts';
 import type { Span } from '../../../text/problems.ts';
 import { chargePipeline } from '../../../work-limit.ts';
@@ -176,7 +181,7 @@ function checkCaller(caller: InputNode, action: InputNode): void {
   const text = subtreeText(action);
   const given = ['with', 'env'].map((key) => subtreeText(at(caller, key) ?? textNode('', caller)));
   for (const [, name] of given.join('\n').matchAll(/\benv\.(\w+)/g))
-    if (text.includes('GITHUB_ENV') && text.includes(`${name}=`))
+    if (text.includes('GITHUB_ENV') && new RegExp(`\\b${name}(?:=|<<)`).test(text))
       throw new NotInlined(`changes ${name}, which its inputs read`);
 }
 
@@ -316,5 +321,7 @@ function conditionOf(step: InputNode): string | undefined {
   if (!has(step, 'if')) return undefined;
   const text = textAt(step, 'if')?.trim();
   if (text === undefined) throw new NotInlined('has an invalid condition');
-  return hasExpression(text) ? asExpression(text) : text;
+  const expression = hasExpression(text) ? onlyExpression(text) : text;
+  if (expression === undefined) throw new NotInlined('has text around a condition');
+  return expression;
 }

@@ -1,4 +1,6 @@
 /** Translates a GitHub Actions job into a module, and its environment into an approval before it. */
+import { SUCCESS } from '../../../../core/cell/state/conditions.ts';
+import { compileCondition } from '../../../expressions/condition.ts';
 import { withCalls } from '../../../expressions/renaming.ts';
 import { hasExpression } from '../../../expressions/syntax.ts';
 import { TIMEOUT_MS_MAX } from '../../../limits.ts';
@@ -70,7 +72,8 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
     notes.unread(job, hints);
     return result;
   });
-  const condition = gated(head.condition, needs.length > 0, context.gate);
+  const own = needs.length === 0 && needsFailure(head.condition) ? 'false' : head.condition;
+  const condition = gated(own, needs.length > 0, context.gate);
   const module = new Draft()
     .set('todo', reasons)
     .set('description', oneLine(textOf(at(job, 'name')) ?? '') || undefined);
@@ -120,6 +123,18 @@ function readCondition(scope: JobScope): { condition?: string; comments: string[
 
 function callsStatus(condition: string | undefined): boolean {
   return condition !== undefined && withCalls(condition, () => '') !== condition;
+}
+
+/** Whether a condition is false unless a dependency fails. A module with none may not have it. */
+function needsFailure(condition: string | undefined): boolean {
+  try {
+    return (
+      callsStatus(condition) && (compileCondition(condition!, undefined).under & SUCCESS) === 0
+    );
+  } catch {
+    // The validation of the pipeline reports a condition that cannot be evaluated.
+    return false;
+  }
 }
 
 /** Adds the workflow's gate, unless skipping the job's dependencies already skips the job. */

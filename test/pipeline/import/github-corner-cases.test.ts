@@ -1,0 +1,75 @@
+/** Cases in which the differential tests found that an imported GitHub workflow differed from act. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { folderWith } from '../helpers.ts';
+
+const JOB = { 'runs-on': 'self-hosted', steps: [{ run: 'make' }] };
+const CALLED = '.github/workflows/called.yml';
+
+/** Imports a workflow, whose expressions are written as `@{{ … }}`, and checks that the result loads. */
+async function imported(
+  t: TestContext,
+  workflow: object,
+  beside: Readonly<Record<string, object>> = {},
+): Promise<{ readonly yaml: string; readonly attention: readonly string[] }> {
+  const textOf = (value: object): string => JSON.stringify(value).replaceAll('@{{', '${{');
+  const files = importPipeline(
+    textOf({ on: 'push', ...workflow }),
+    'ci.yml',
+    (file) => beside[file] && textOf(beside[file]),
+  );
+  const folder = await folderWith(
+    t,
+    Object.fromEntries(files.map(({ name, yaml }) => [name || 'ci.yaml', yaml])),
+  );
+  await loadPipeline(path.join(folder, 'ci.yaml'));
+  return {
+    yaml: files.map(({ yaml }) => yaml).join(''),
+    attention: files.flatMap(({ notes }) =>
+      notes.flatMap(({ level, what }) => (level === 'attention' ? what : [])),
+    ),
+  };
+}
+
+/** Imports a job that uses a composite action with one step. */
+function withAction(t: TestContext, caller: object, step: object): ReturnType<typeof imported> {
+  const runs = { using: 'composite', steps: [{ shell: 'sh', run: 'make', ...step }] };
+  const job = { ...JOB, env: { V: 'old' }, steps: [{ uses: './act', ...caller }] };
+  return imported(t, { jobs: { a: job } }, { 'act/action.yml': { inputs: { word: {} }, runs } });
+}
+
+test('a job that waits for a failure and needs nothing is skipped', async (t) => {
+  for (const condition of ['failure()', 'cancelled()', '!success()'])
+    assert.match(
+      (await imported(t, { jobs: { a: { ...JOB, if: condition } } })).yaml,
+      /if: "?false/,
+    );
+});
+
+test('a workflow that only calls others may have defaults', async (t) => {
+  const { attention, yaml } = await imported(
+    t,
+    { defaults: { run: { shell: 'sh' } }, jobs: { outer: { uses: `./${CALLED}` } } },
+    { [CALLED]: { on: 'workflow_call', jobs: { inner: JOB } } },
+  );
+  assert.deepEqual(attention, []);
+  assert.match(yaml, /GITHUB_JOB: \$\{\{ extract\(module\.name/);
+});
+
+test('the conditions around a composite action may embed status functions', async (t) => {
+  const { attention } = await withAction(
+    t,
+    { if: '@{{ always() }}' },
+    { if: '@{{ !cancelled() }}' },
+  );
+  assert.deepEqual(attention, []);
+});
+
+test('a composite action that overwrites what its input reads needs attention', async (t) => {
+  const run = `printf 'V<<END\\nnew\\nEND\\n' >> "$GITHUB_ENV"`;
+  const { attention } = await withAction(t, { with: { word: '@{{ env.V }}' } }, { run });
+  assert.match(attention.join('\n'), /changes V/);
+});
