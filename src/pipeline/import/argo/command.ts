@@ -161,7 +161,8 @@ function fixedCode(
   let before = '';
   return script.map((part) => {
     let result = part;
-    if (typeof part !== 'string' && isCode(part, charged([before]).join(''))) {
+    charged([before]);
+    if (typeof part !== 'string' && isCode(part, before)) {
       result = part.fix?.() ?? part;
       if (result === part)
         workflow.notes.attention(

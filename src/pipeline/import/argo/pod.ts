@@ -77,7 +77,10 @@ export function podOf(template: InputNode, outer: Scope): Pod {
     const steps = stepsOf(main, files, wanted, scope.lacksValue);
     if (steps.length === 1 && steps[0] === main && main?.get('env') === undefined)
       draft.append(main!);
-    else draft.set('steps', steps);
+    else {
+      main?.prepend('name', 'Run the command');
+      draft.set('steps', steps);
+    }
     return draft.set('outputs', files.outputs);
   };
   return { files, wanted, body };

@@ -34,7 +34,7 @@ export function secondsIn(
 
 export function durationOf(seconds: number): string {
   const unit = ['h', 'm', 's'].find(
-    (each) => seconds >= SECONDS[each]! && seconds % SECONDS[each]! === 0,
+    (each) => seconds >= SECONDS[each]! && Number.isInteger(seconds / SECONDS[each]!),
   );
   if (unit === undefined) return seconds === 0 ? '0s' : `${Math.ceil(seconds * 1000)}ms`;
   return `${seconds / SECONDS[unit]!}${unit}`;
