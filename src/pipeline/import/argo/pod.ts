@@ -92,7 +92,7 @@ function knownValues(text: Text): readonly string[] {
 
 function imageOf(container: InputNode, scope: Scope): string {
   scope.workflow.fields.required(container, 'image');
-  return templateOf(textIn(container, 'image', scope) ?? []) || 'IMAGE';
+  return templateOf(textIn(container, 'image', scope) ?? []) || 'missing';
 }
 
 function variablesOf(env: ReadonlyMap<string, Text>): YamlMap {
