@@ -21,7 +21,9 @@ export async function buildSimulator(root, folder) {
     minify: true,
     format: 'iife',
     target: 'es2022',
-    define: { SKEIN_BUILT: 'true' },
+    // No simulated pipeline calls `matches`, so its library and the code that finds it are left out.
+    external: ['re2js'],
+    define: { SKEIN_BUILT: 'true', 'import.meta.url': '""' },
     legalComments: 'eof',
     charset: 'utf8',
     logLevel: 'warning',

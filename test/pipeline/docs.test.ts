@@ -83,6 +83,7 @@ test('each pipeline loads and compiles, or is invalid on purpose', async (t) => 
         .then(
           (pipeline) =>
             compileRun(pipeline, givenTo(pipeline), {
+              git: { branch: 'main', tag: '', commit: 'a', dirty: false, defaultBranch: 'main' },
               place: new DryRunUploads(),
               directory: folder,
             }),

@@ -1,7 +1,7 @@
 /** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
 import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
-import { newerNamesOf } from '../../core/cell/spec/expression-names.ts';
+import { newerNamesOf } from '../../records/expression-names.ts';
 import {
   CONTEXTS_TOOL,
   ENGINE_TOOL,

@@ -1,4 +1,4 @@
-import { newerNamesOf } from '../../core/cell/spec/expression-names.ts';
+import { newerNamesOf } from '../../records/expression-names.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { quote } from '../text/problems.ts';

@@ -25,7 +25,7 @@ import {
 import { foundSource, putSource } from '../files/submit-source.ts';
 import { GitReader } from '../git/reader.ts';
 import type { Checkout } from '../git/remote-checkout.ts';
-import { withGitDefaults } from '../params/git-defaults.ts';
+import { withGitDefaults } from './git-defaults.ts';
 import { refuseCachedNodeName } from './cached-node-name.ts';
 import { resolveGit, type GitContextOptions } from './git-context.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';

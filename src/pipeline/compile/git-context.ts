@@ -12,7 +12,7 @@ import { rewrittenModule } from '../reusable/rewrite-module.ts';
 import { quote } from '../text/problems.ts';
 import { NO_CHECKOUT } from '../git/facts.ts';
 import type { GitReader } from '../git/reader.ts';
-import { gitLiterals, gitNames, whyUnknown } from '../git/values.ts';
+import { gitLiterals, gitNames, whyUnknown } from '../expressions/git-values.ts';
 import { GitFailure } from '../git/run-git.ts';
 
 export interface GitContextOptions {

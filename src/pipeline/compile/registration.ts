@@ -9,7 +9,7 @@ import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
-import { withGitDefaults } from '../params/git-defaults.ts';
+import { withGitDefaults } from './git-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
 

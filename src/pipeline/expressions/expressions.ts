@@ -33,7 +33,7 @@ import {
 } from './values.ts';
 import { triggerValues } from './trigger-values.ts';
 import type { TriggerFacts } from '../../ports/conditions.ts';
-import { executionContexts } from '../../core/cell/spec/expression-names.ts';
+import { executionContexts } from '../../records/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
 
 /**

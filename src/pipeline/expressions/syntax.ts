@@ -22,7 +22,7 @@ import {
 } from '@actions/expressions/ast';
 import type { FunctionInfo } from '@actions/expressions/funcs/info';
 import { TokenType, type Token } from '@actions/expressions/lexer';
-import { executionContexts, ownFunctions } from '../../core/cell/spec/expression-names.ts';
+import { executionContexts, ownFunctions } from '../../records/expression-names.ts';
 import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';

@@ -1,6 +1,6 @@
 /** Checks that the expressions of a pipeline refer only to names that exist in their scope. */
 import type { Expr } from '@actions/expressions';
-import { executionContexts } from '../../core/cell/spec/expression-names.ts';
+import { executionContexts } from '../../records/expression-names.ts';
 import { Meter } from '../expressions/meter.ts';
 import { compilePattern } from '../expressions/patterns.ts';
 import {
@@ -21,7 +21,7 @@ import {
   type Reference,
   type TemplatePart,
 } from '../expressions/syntax.ts';
-import { gitNames } from '../git/values.ts';
+import { gitNames } from '../expressions/git-values.ts';
 import { PipelineTooLarge } from '../work-limit.ts';
 import { isFileType } from '../params/given-files.ts';
 import type { ParamType } from '../params/spec.ts';

@@ -1,6 +1,6 @@
 /** Reads the facts about a checkout that few pipelines need. */
 import { recordsOf, runGit } from './run-git.ts';
-import type { GitDetail } from './values.ts';
+import type { GitDetail } from '../expressions/git-values.ts';
 
 /**
  * Returns a detail, or '' if the checkout does not have it.

@@ -3,7 +3,7 @@ import { GIT_MESSAGE_LENGTH_MAX } from '../../records/limits.ts';
 import type { GitFacts } from '../../records/run.ts';
 import { localDetails, type ReadDetail } from './details.ts';
 import { readGitFacts } from './facts.ts';
-import { gitDetails, type GitDetail } from './values.ts';
+import { gitDetails, type GitDetail } from '../expressions/git-values.ts';
 
 export interface GitReaderInit {
   /** The directory of the pipeline file, or null if it has none. */

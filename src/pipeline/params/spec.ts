@@ -20,7 +20,7 @@ export interface ParamSpec {
   readonly default: ParamValue | null;
   /**
    * The `default` as written, if it has expressions over `git`. Such a parameter counts as required
-   * until the compiler has found its value (`git-defaults.ts`).
+   * until the compiler has found its value (`compile/git-defaults.ts`).
    */
   readonly fromGit?: string;
   /** Why `fromGit` has no value, for the error message. */

@@ -91,7 +91,9 @@ class Bed {
 test('every field of a module and a run is either hashed or listed as irrelevant', () => {
   // A new field is hashed by default. Add it here after deciding that it can affect a result.
   const hashed =
-    'action env files checkpoint caches secrets container serviceContainers sandbox'.split(' ');
+    'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome variableSecrets'.split(
+      ' ',
+    );
   assert.deepEqual(
     Object.keys(moduleTemplate.fields).toSorted(),
     [...hashed, ...unhashedModuleFields].toSorted(),

@@ -9,7 +9,7 @@ import type { RunJson } from '../../../io/http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
-import { gitDefault } from '../../../pipeline/params/git-defaults.ts';
+import { gitDefault } from '../../../pipeline/compile/git-defaults.ts';
 import { isFileType } from '../../../pipeline/params/given-files.ts';
 import type { Client } from '../../client/client.ts';
 import { treeOf } from '../../download/download.ts';

@@ -7,7 +7,7 @@ import { bundleHashOf } from '../../../records/actions.ts';
 import { atLevel } from '../../../records/level.ts';
 import { moduleTemplate, type ModuleTemplate } from '../../../records/module.ts';
 import { restOf, runRest, type RunRest } from '../../../records/run.ts';
-import { hasContext, newerNamesOf } from '../spec/expression-names.ts';
+import { hasContext, newerNamesOf } from '../../../records/expression-names.ts';
 import { filesOfParam } from '../spec/files.ts';
 import { usesItemPaths } from '../spec/item-files.ts';
 import { DIGEST_BYTES } from '../spec/limits.ts';

@@ -22,6 +22,7 @@ import {
   judge,
   statusOfEnded,
   SUCCESS,
+  unplaceableLacks,
 } from '../state/conditions.ts';
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
@@ -46,7 +47,6 @@ import {
 import { summarise, valuesBytes } from './summary.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
-import { unplaceableLacks } from '../state/unplaceable.ts';
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';

@@ -29,7 +29,7 @@ export const PYTHON_TOOL = 'skein:python';
 
 /**
  * The tool that a node advertises if it supports `home` and the newer names in expressions
- * (`expression-names.ts`).
+ * (`records/expression-names.ts`).
  */
 export const CONTEXTS_TOOL = 'skein:contexts';
 

@@ -6,7 +6,7 @@
 import { SkeinError } from '../../../errors.ts';
 import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { newerNamesIn, newerNamesOf } from './expression-names.ts';
+import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
 import { bareParams } from './files.ts';
 import { requiresOf, requiresOfItems } from './foreach-spec.ts';
 import { withoutOrigin } from './source.ts';

@@ -19,7 +19,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from './state.ts';
-import type { Condition, ModuleSpec } from '../spec/types.ts';
+import type { Condition, ModuleSpec, RunSpec } from '../spec/types.ts';
 
 /**
  * The statuses of a module or of its dependencies. A status covers indirect dependencies too, so a
@@ -198,4 +198,17 @@ export function isDone(run: RunRecord): boolean {
 /** Whether a run has a failure that `continue-on-error` does not cover. */
 export function hasFault(run: RunRecord): boolean {
   return countOf(run, 'failed') > 0 && (run.flow === null || run.modules.some(isFault));
+}
+
+const unplaceableByName = new WeakMap<object, ReadonlyMap<string, string>>();
+
+/** Returns the unmet requirements for which `--skip-unplaceable` has skipped a module, if it has. */
+export function unplaceableLacks({ unplaceable }: RunSpec, module: string): string | undefined {
+  if (unplaceable === undefined) return undefined;
+  if (!unplaceableByName.has(unplaceable))
+    unplaceableByName.set(
+      unplaceable,
+      new Map(unplaceable.map(({ name, lacks }) => [name, lacks])),
+    );
+  return unplaceableByName.get(unplaceable)!.get(module);
 }

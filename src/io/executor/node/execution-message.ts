@@ -2,7 +2,7 @@
  * Extracts the data that drivers and the supervisor need from an execution. File lists are built in
  * file-sender.ts.
  */
-import { hasContext, newerNamesOf } from '../../../core/cell/spec/expression-names.ts';
+import { hasContext, newerNamesOf } from '../../../records/expression-names.ts';
 import { kindOf } from '../../../records/actions.ts';
 import { filesOf } from '../../../core/cell/spec/files.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';

@@ -4,7 +4,7 @@
 import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
-import { newerNamesIn, ownFunctions } from '../../../core/cell/spec/expression-names.ts';
+import { newerNamesIn, ownFunctions } from '../../../records/expression-names.ts';
 import { evaluateEnv } from '../../../pipeline/expressions/expressions.ts';
 import { withoutSecretVariables } from '../../../pipeline/expressions/secret-references.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';

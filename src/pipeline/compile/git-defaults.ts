@@ -6,9 +6,9 @@ import { namesOf, renamedTemplate } from '../expressions/renaming.ts';
 import { NO_CHECKOUT } from '../git/facts.ts';
 import type { GitReader } from '../git/reader.ts';
 import { GitFailure } from '../git/run-git.ts';
-import { gitLiterals, gitNames, whyUnknown } from '../git/values.ts';
+import { gitLiterals, gitNames, whyUnknown } from '../expressions/git-values.ts';
 import { quote } from '../text/problems.ts';
-import type { Params, ParamSpecs } from './spec.ts';
+import type { Params, ParamSpecs } from '../params/spec.ts';
 
 /**
  * Adds the defaults that the checkout can tell to the given parameters. The others stay required,

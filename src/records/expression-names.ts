@@ -2,7 +2,7 @@
  * Finds the contexts and functions that level 5 added to expressions. The reducer never parses an
  * expression, so this file only scans the text, in linear time.
  */
-import type { ModuleSpec, RunSpec } from './types.ts';
+import type { ModuleSpec } from './module.ts';
 
 /** The contexts that describe one execution. Only the node that runs it knows their values. */
 export const executionContexts = ['paths', 'module', 'node'] as const;
@@ -13,14 +13,14 @@ export const ownFunctions: readonly string[] = ['equals', 'extract', 'matches', 
 const NAME = /(\.\s*)?([\w-]+)(?:\s*\.\s*([\w-]+))?/g;
 const QUOTE_OR_END = /'|\}\}/g;
 
-const namesByEnv = new WeakMap<RunSpec['env'], readonly string[]>();
+const namesByEnv = new WeakMap<ModuleSpec['env'], readonly string[]>();
 
 /**
  * Returns the newer names that the node evaluates for a module. A context is followed by its
  * property if that is written with a dot, as in `node.os`.
  * @param env The variables of the pipeline.
  */
-export function newerNamesOf(module: ModuleSpec, env: RunSpec['env']): readonly string[] {
+export function newerNamesOf(module: ModuleSpec, env: ModuleSpec['env']): readonly string[] {
   if (module.wait !== undefined) return [];
   const { action, container, serviceContainers, caches, files } = module;
   let shared = namesByEnv.get(env);

@@ -1,6 +1,6 @@
 /** The properties of the context `git`, and how expressions receive their values. */
 import type { GitFacts } from '../../records/run.ts';
-import { literal, type Rename } from '../expressions/renaming.ts';
+import { literal, type Rename } from './renaming.ts';
 
 /** The facts that are read only on demand, by their names in expressions. */
 export const gitDetails = {
