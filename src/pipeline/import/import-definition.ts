@@ -163,7 +163,7 @@ function importOne(
     );
   for (const other of roots)
     // A GitLab `spec` header only declares inputs, whose defaults have already been substituted.
-    if (other !== root && !has(other, 'spec'))
+    if (other !== root && (!has(other, 'spec') || has(other, 'kind')))
       notes.info(
         other,
         'this YAML document was not imported',

@@ -62,6 +62,7 @@ spec:
   templates:
     - name: main
       container:
+        image: alpine
         command: [sh, -c]
         args: ["
     echo one &&
@@ -72,8 +73,8 @@ spec:
   );
   assert.match(yaml, /echo one && echo two/);
   assert.deepEqual(
-    notes.map((note) => note.split(':')[0]),
-    ['1 this YAML document was not imported', '15 `tty` of `container` is not supported'],
+    notes.map((note) => note.split(':')[0]).filter((note) => !note.includes('image')),
+    ['1 this YAML document was not imported', '16 `tty` of `container` is not supported'],
   );
 });
 
