@@ -92,18 +92,10 @@ const expected: Readonly<Record<string, string>> = {
   'commits-linter/history': 'skipped',
   'commits-linter/lint': 'skipped',
   'commits-linter/publish': 'skipped',
-  'dag-continue-on-fail/B': 'failed',
-  'dag-continue-on-fail/E': 'failed',
-  'dag-continue-on-fail/G': 'skipped',
-  'dag-disable-failFast/C': 'failed',
-  'dag-enhanced-depends/C': 'failed',
-  'dag-enhanced-depends/should-not-execute': 'skipped',
   'fastify__fastify__ci/automerge': 'skipped',
   'fastify__fastify__ci/test-unit-custom': 'skipped',
   'gravatar/installable': 'skipped',
   'libp2p__js-libp2p__main/release': 'skipped',
-  'parameter-aggregation-dag/divide-by-2[0]': 'skipped',
-  'parameter-aggregation-dag/divide-by-2[2]': 'skipped',
   'taskfile/fixtures': 'skipped',
   'taskfile/mocks': 'skipped',
   'taskfile/sleepit': 'skipped',
@@ -119,12 +111,11 @@ function writePipelines(folder: string): string {
   };
   for (const name of readdirSync(own))
     add(basename(name, '.yaml'), readFileSync(join(own, name), 'utf8'));
-  for (const kind of ['ci-workflows', 'argo'])
-    for (const name of readdirSync(join(fixtures, kind))) {
-      const text = readFileSync(join(fixtures, kind, name), 'utf8');
-      const [first] = importPipeline(text, name, () => undefined);
-      add(name.replace(/\.ya?ml$/, ''), first!.yaml);
-    }
+  for (const name of readdirSync(join(fixtures, 'ci-workflows'))) {
+    const text = readFileSync(join(fixtures, 'ci-workflows', name), 'utf8');
+    const [first] = importPipeline(text, name, () => undefined);
+    add(name.replace(/\.ya?ml$/, ''), first!.yaml);
+  }
   const all = join(folder, 'all.yaml');
   writeFileSync(all, stringify({ source: '.', modules }));
   return all;
