@@ -23,6 +23,8 @@ test('`equals` and `matches` are exact, and their work is limited', () => {
     ['equals(null, null)', true],
     [String.raw`matches('xv12', 'v\d+$')`, true],
     ["matches('V1', '^v')", false],
+    ["equals(extract('a-12-3', '-([0-9]+)'), '12')", true],
+    ["equals(extract('a-12', '[0-9]+'), '12') && equals(extract('a', '(b)?'), '')", true],
     ["matches('V1', '(?i)^v')", true],
     [`matches('${'a'.repeat(60)}!', '^(a+)+$')`, false],
   ] as const)
