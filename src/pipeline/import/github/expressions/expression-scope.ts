@@ -135,10 +135,10 @@ export class ExpressionScope implements Scope {
     return oneLine(text);
   }
 
-  /** Translates the script of a step. What cannot be translated is marked with `TODO` in it. */
+  /** Translates the script of a step. An expression that fails is marked in it. */
   script(node: InputNode, text: string, shell: string): Script {
     const marked = (expression: string): string =>
-      `TODO(${expression.replaceAll(/\$\{\{|\0/g, '')})`;
+      `UNTRANSLATED(${expression.replaceAll(/\$\{\{|\0/g, '')})`;
     const script = this.#reporting(
       node,
       () => {
@@ -162,7 +162,7 @@ export class ExpressionScope implements Scope {
         `${quote(value)} is passed as data`,
         'its value is split at spaces, but quotes and operators in it have no effect',
       );
-    return script ?? { shell, run: text.replaceAll('\0', '').replaceAll('${{', 'TODO{{') };
+    return script ?? { shell, run: text.replaceAll('\0', '').replaceAll('${{', 'UNTRANSLATED{{') };
   }
 
   #parts(node: InputNode, limits: Limits = {}, text = scalarText(node)): Parts {
