@@ -11,7 +11,7 @@ import { FileTests } from './file-tests.ts';
 import { GitlabFile, isJob } from './file.ts';
 import { bodyOf, jobHints, type Body } from './job.ts';
 import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
-import { all, conditionText, isPossible, within, type Condition } from './logic.ts';
+import { all, conditionText, isPossible, not, within, type Condition } from './logic.ts';
 import { dependenciesOf } from './needs.ts';
 import { Parameters } from './predefined.ts';
 import { Reader } from './reader.ts';
@@ -73,6 +73,7 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
     modules.set(module.job.module, draftOf(module, shared));
   }
   addNeedsChecks(modules, schedule, globals);
+  reportLoneEdgeStages(jobs, globals);
   const usesGit = translated.some(({ body }) => body.usesGit);
   const draft = new Draft()
     .set('todo', todo)
@@ -228,4 +229,18 @@ function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Glo
     const run = `echo "${text}, which its rules have left out" >&2; exit 1`;
     modules.set(names.take(text), schedule.draft(start).set('run', run));
   }
+}
+
+/** GitLab starts no pipeline that has jobs only in `.pre` and `.post`. */
+function reportLoneEdgeStages(jobs: readonly Job[], { base, stages, runs }: Globals): void {
+  const isEdge = ({ stage }: Job): boolean => stage === 0 || stage === stages.length - 1;
+  const edge = jobs.find(isEdge);
+  if (edge === undefined) return;
+  const omitted = jobs.filter((job) => !isEdge(job)).map(({ isIncluded }) => not(isIncluded));
+  if (isPossible(all(runs, ...omitted)))
+    base.read.notes.info(
+      edge.node,
+      'the jobs of `.pre` and `.post` run even if rules leave out all other jobs',
+      'GitLab would start no pipeline; give them the same conditions if that matters',
+    );
 }
