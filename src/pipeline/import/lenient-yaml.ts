@@ -58,14 +58,3 @@ function quoteAfter(line: string, before: string): string {
   }
   return quote;
 }
-
-/**
- * Blanks out GitLab's `!reference` tag, the only YAML tag in the supported formats. The remaining
- * `[JOB, KEY]` list is enough to recognise the reference.
- */
-export function withoutReferences(text: string): string {
-  return text.replaceAll(
-    /(?<=^[^#'"\n]*(?:- |: |\[|, ) *|^\s*)!reference(?=[ \t]*\[)/gm,
-    '          ',
-  );
-}

@@ -8,7 +8,7 @@ import { PIPELINE_FILE_BYTES_MAX } from '../limits.ts';
 import { Problems, quote, type Span } from '../text/problems.ts';
 import { chargePipeline } from '../work-limit.ts';
 import { STEPS_PER_INCLUDE } from './limits.ts';
-import { documentsOf, withIndentedQuotes, withoutReferences } from './lenient-yaml.ts';
+import { documentsOf, withIndentedQuotes } from './lenient-yaml.ts';
 
 /**
  * Returns the text of a file, given its path in the repository, or undefined if it does not exist.
@@ -79,7 +79,7 @@ export class Sources {
   }
 
   #read(name: string, file: string, written: string): InputNode[] {
-    const { text, roots } = readAll(file, withoutReferences(written));
+    const { text, roots } = readAll(file, written);
     const from = this.#end;
     this.#texts.push({ from, file: name, problems: new Problems(file, text) });
     this.#end += text.length + 1;
