@@ -73,7 +73,7 @@ spec:
   );
   assert.match(yaml, /echo one && echo two/);
   assert.deepEqual(
-    notes.map((note) => note.split(':')[0]).filter((note) => !note.includes('image')),
+    notes.map((note) => note.split(':')[0]).filter((note) => note?.includes('image') !== true),
     ['1 this YAML document was not imported', '16 `tty` of `container` is not supported'],
   );
 });
