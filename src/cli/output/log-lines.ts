@@ -196,7 +196,8 @@ export class LogLines {
     this.#write();
     if (this.#isMidLine) line(this.#init.io.stderr, '');
     this.#isMidLine = false;
-    this.#note(text);
+    // Without the bar, a boundary cannot be mistaken for a line that the module printed.
+    line(this.#init.io.stderr, `${this.#label.replace(/ \| $/, '   ')}--- ${text}`);
   }
 
   /** Prints a note from Skein on stderr, so that it does not mix with the module's output. */
