@@ -3,9 +3,11 @@ import { FILES_PER_MODULE_MAX } from '../../../core/cell/spec/limits.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
-import { at, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
-import type { Job } from './jobs.ts';
+import { at, has, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
+import { useAfterFailure, type Kept } from './after-failure.ts';
+import type { Job, ModuleNames } from './jobs.ts';
 import { flattened } from './reader.ts';
+import { discardStep, excludeStep } from './removals.ts';
 import { needOf } from './schedule.ts';
 import type { Variables } from './variables.ts';
 
@@ -13,16 +15,16 @@ const EXPRESSION = /\$\{\{.*?\}\}/g;
 const FILE_EXTENSION =
   /\.(?:apk|bin|csv|deb|env|exe|gz|html|jar|json|log|pdf|png|rpm|tgz|txt|war|whl|xml|xz|zip)$/;
 
-export interface Artifacts {
+export interface Artifacts extends Kept {
+  /** The module that runs the script. It is not the job's own if it must succeed after a failure. */
+  readonly module: string;
+  /** The last steps of that module, which remove what is not an artifact. */
+  readonly removals: readonly Draft[];
   readonly outputs: YamlMap;
   /** The outputs that later jobs find in their working directory. */
   readonly files: readonly string[];
   /** The paths of those that may be one file in a subdirectory. Such a file arrives without it. */
   readonly nested: ReadonlyMap<string, string>;
-  /** The outputs whose lines become environment variables of later jobs. */
-  readonly dotenv: readonly string[];
-  readonly paths: readonly string[];
-  readonly when: 'on_success' | 'on_failure' | 'always';
   readonly isKeptOnFailure: boolean;
 }
 
@@ -44,8 +46,10 @@ export function relativePath(
   return path === '' ? '.' : path;
 }
 
-/** @param isReceived Whether a later job receives the artifacts. */
-export function artifactsOf({ node: job, variables }: Job, isReceived: boolean): Artifacts {
+/** @param receivers The later jobs that receive the artifacts. */
+export function artifactsOf(owner: Job, receivers: readonly Job[], names: ModuleNames): Artifacts {
+  const { node: job, variables } = owner;
+  const isReceived = receivers.length > 0;
   const { read } = variables;
   const node = read.map(at(job, 'artifacts'));
   const outputs: Record<string, YamlMap> = {};
@@ -78,13 +82,6 @@ export function artifactsOf({ node: job, variables }: Job, isReceived: boolean):
     read.text(at(value, 'coverage_format'));
     return [key, add(key, itemsOf(at(value, 'path') ?? value).flatMap(flattened))] as const;
   });
-  const exclude = markRead(at(node, 'exclude'));
-  if (exclude !== undefined)
-    read.notes[isReceived ? 'attention' : 'info'](
-      exclude,
-      `the artifacts also contain ${quote(subtreeText(exclude))}`,
-      'delete these files in a last step',
-    );
   if (read.flag(at(node, 'untracked')) === true)
     read.notes[isReceived ? 'attention' : 'info'](
       node!,
@@ -92,21 +89,79 @@ export function artifactsOf({ node: job, variables }: Job, isReceived: boolean):
       'list them under `outputs`',
     );
   const when = read.oneOf(at(node, 'when'), ['on_success', 'on_failure', 'always']) ?? 'on_success';
-  if (when === 'on_failure')
+  const kept = {
+    when,
+    paths: paths.map(subtreeText),
+    dotenv: new Map(reports).get('dotenv') ?? [],
+  };
+  // A module that always succeeds would never be retried.
+  const isWanted =
+    !has(job, 'retry') && receivers.some((each) => useAfterFailure(each, owner, kept) === 'reads');
+  const discard = isReceived ? discardOf(owner, paths, when, isWanted) : [];
+  const isSplit = isWanted && discard !== undefined;
+  if (when === 'on_failure' && !isSplit)
     read.notes.info(
       node!,
       'the artifacts are also kept after a success',
       'no module receives them',
     );
   return {
+    ...kept,
+    module: isSplit ? names.take(`${owner.module}-script`) : owner.module,
+    removals: [...exclusionOf(owner, at(node, 'exclude'), isReceived), ...(discard ?? [])],
     outputs,
     files,
     nested,
-    dotenv: new Map(reports).get('dotenv') ?? [],
-    paths: paths.map(subtreeText),
-    when,
     isKeptOnFailure: Object.keys(outputs).length > (when === 'on_success' ? files.length : 0),
   };
+}
+
+function exclusionOf(job: Job, exclude: InputNode | undefined, isReceived: boolean): Draft[] {
+  if (exclude === undefined) return [];
+  const { read } = job.variables;
+  const step = isReceived ? excludeStep(job, pathsOf(job, flattened(exclude))) : undefined;
+  markRead(exclude);
+  if (step?.get('run')) return [step];
+  read.notes[isReceived ? 'attention' : 'info'](
+    exclude,
+    `the artifacts also contain ${quote(subtreeText(exclude))}`,
+    'delete these files in a last step',
+  );
+  return [];
+}
+
+/**
+ * Returns the steps that apply `artifacts:when` in a module that succeeds after its script has failed,
+ * or undefined if the files cannot be removed.
+ */
+function discardOf(
+  job: Job,
+  paths: readonly InputNode[],
+  when: Artifacts['when'],
+  isSplit: boolean,
+): Draft[] | undefined {
+  const hasCodes = job.rules.some(({ allowFailure }) => typeof allowFailure !== 'boolean');
+  const failed = [
+    ...(isSplit ? ["steps.script.outcome == 'failure'"] : []),
+    ...(hasCodes ? ['steps.script.outputs.allowed-failure'] : []),
+  ].join(' || ');
+  if (
+    failed === '' ||
+    paths.length === 0 ||
+    when === 'always' ||
+    (when === 'on_failure' && !isSplit)
+  )
+    return [];
+  const step = discardStep(
+    job,
+    pathsOf(job, paths),
+    when === 'on_success' ? failed : `!(${failed})`,
+  );
+  return step && [step];
+}
+
+function pathsOf({ variables }: Job, items: readonly InputNode[]): (string | undefined)[] {
+  return items.map((item) => relativePath(variables.read.text(item) ?? '/', item, variables));
 }
 
 function isPattern(path: string): boolean {
@@ -135,6 +190,7 @@ export interface Received {
 
 interface Input {
   readonly source: Job;
+  readonly module: string;
   readonly reference: string;
   /** See `Artifacts.nested`. */
   readonly path: string | undefined;
@@ -142,15 +198,20 @@ interface Input {
 
 /** Returns what a job receives from the jobs before it. Of the reports, that is only `dotenv`. */
 export function receivedBy(job: Job, sources: readonly (readonly [Job, Artifacts])[]): Received {
-  const inputsOf = (outputs: (artifacts: Artifacts) => readonly string[]): Input[] =>
+  const inputsOf = (
+    outputs: (artifacts: Artifacts, isSplit: boolean) => readonly string[],
+  ): Input[] =>
     sources.flatMap(([source, artifacts]) =>
-      outputs(artifacts).map((name) => ({
+      outputs(artifacts, artifacts.module !== source.module).map((name) => ({
         source,
-        reference: `\${{ ${needOf(source.module)}.outputs.${name} }}`,
+        module: artifacts.module,
+        reference: `\${{ ${needOf(artifacts.module)}.outputs.${name} }}`,
         path: artifacts.nested.get(name),
       })),
     );
-  const files = inputsOf((artifacts) => (artifacts.when === 'on_failure' ? [] : artifacts.files));
+  const files = inputsOf(({ when, files: all }, isSplit) =>
+    when === 'on_failure' && !isSplit ? [] : all,
+  );
   const dotenv = inputsOf((artifacts) => artifacts.dotenv);
   for (const [source, artifacts] of sources) reportLostOnFailure(job, source, artifacts);
   if (files.length + dotenv.length > FILES_PER_MODULE_MAX) {
@@ -180,7 +241,7 @@ export function receivedBy(job: Job, sources: readonly (readonly [Job, Artifacts
     const run = `${find} | while read -r file; do tr -d '\\r' < "$file"; echo; done >> "$SKEIN_ENV"`;
     steps.push(new Draft().set('name', 'Load dotenv reports').set('run', run));
   }
-  return { modules: [...files, ...dotenv].map(({ source }) => source.module), inputs, steps };
+  return { modules: [...files, ...dotenv].map(({ module }) => module), inputs, steps };
 }
 
 /** Copies inputs into the working directory. The variable is empty if their job has not run. */
@@ -202,16 +263,10 @@ function copyCommand(variable: string, group: readonly Input[]): string {
   return `for from in "\${${variable}:-/dev/null}"/*; do ${whole} [ -d "$from" ]; then ${copy('$from/.')}; fi; done`;
 }
 
-/** GitLab passes on the artifacts of a failed job, but Skein only keeps them for download. */
-function reportLostOnFailure(job: Job, source: Job, { when, paths, dotenv }: Artifacts): void {
-  const mayFollowFailure =
-    source.rules.some(({ allowFailure }) => allowFailure === true) ||
-    job.rules.some((rule) => rule.when === 'always' || rule.when === 'on_failure');
-  if (!mayFollowFailure || (dotenv.length === 0 && (when === 'on_success' || paths.length === 0)))
-    return;
-  const text = subtreeText(job.node);
-  const isUsed = paths.some((path) => text.includes(/[\w-][\w.-]*/.exec(path)?.[0] ?? '\0'));
-  job.variables.read.notes[isUsed && when !== 'on_success' ? 'attention' : 'info'](
+function reportLostOnFailure(job: Job, source: Job, artifacts: Artifacts): void {
+  const use = useAfterFailure(job, source, artifacts);
+  if (use === undefined || artifacts.module !== source.module) return;
+  job.variables.read.notes[use === 'reads' ? 'attention' : 'info'](
     job.node,
     `${quote(job.key)} does not receive the artifacts of ${quote(source.key)} if that job fails`,
     'to pass them on, set `continue-on-error` on the step that may fail',

@@ -6,6 +6,7 @@ import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { oneLine } from '../notes.ts';
 import { at, entriesOf, has, subtreeText } from '../yaml-access.ts';
+import { resultModule } from './after-failure.ts';
 import { artifactsOf, type Artifacts } from './artifacts.ts';
 import { FileTests } from './file-tests.ts';
 import { GitlabFile, isJob } from './file.ts';
@@ -13,7 +14,7 @@ import { bodyOf, jobHints, type Body } from './job.ts';
 import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
 import { all, conditionText, isPossible, not, within, type Condition } from './logic.ts';
 import { dependenciesOf } from './needs.ts';
-import { Parameters } from './predefined.ts';
+import { isPredefined, Parameters } from './predefined.ts';
 import { Reader } from './reader.ts';
 import { CANCEL_HINT, whenRule, workflowRules } from './rules.ts';
 import { Schedule, type Start } from './schedule.ts';
@@ -47,6 +48,8 @@ interface Globals extends JobsContext {
 
 interface Module {
   readonly job: Job;
+  /** The module that does the job's work. */
+  readonly name: string;
   readonly start: Start;
   readonly body: Body;
 }
@@ -69,8 +72,10 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
     );
   }
   for (const module of translated) {
-    for (const [name, wait] of module.start.waits) modules.set(name, wait);
-    modules.set(module.job.module, draftOf(module, shared));
+    for (const [key, wait] of module.start.waits) modules.set(key, wait);
+    const { job, name, body } = module;
+    modules.set(name, draftOf(module, shared));
+    if (name !== job.module) modules.set(job.module, resultModule(name, body.head));
   }
   addNeedsChecks(modules, schedule, globals);
   reportLoneEdgeStages(jobs, globals);
@@ -100,6 +105,8 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
   } else if (/merge_requests?\b|CI_MERGE_REQUEST_|CI_PIPELINE_SOURCE *[=!]/.test(file.text))
     parameters.variable('CI_PIPELINE_SOURCE', root, true);
   const variables = definitionsOf(at(file.globals, 'variables'), read, true);
+  for (const [name, definition] of variables)
+    if ('parameter' in definition && !isPredefined(name)) parameters.globals.add(name);
   // GitLab asks for the variables that have a description when a pipeline is started by hand.
   for (const [name, definition] of variables)
     if ('text' in definition && Object.keys(definition.parameter ?? {}).length > 1)
@@ -152,12 +159,15 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
 function modulesOf(
   jobs: readonly Job[],
   schedule: Schedule,
-  { base }: Globals,
+  { base, names }: Globals,
   context: ImportContext,
   parent: Parent | undefined,
 ): Module[] {
   const dependencies = dependenciesOf(jobs, base.read);
-  const received = new Set([...dependencies.values()].flatMap(({ sources }) => sources));
+  const deliveries = Array.from(dependencies, ([job, { sources }]) =>
+    sources.map((source) => ({ source, job })),
+  );
+  const received = Map.groupBy(deliveries.flat(), ({ source }) => source);
   const artifacts = new Map<Job, Artifacts>();
   return Array.from(dependencies, ([job, own]) => {
     const [module, reasons] = context.notes.during((): Module => {
@@ -165,15 +175,17 @@ function modulesOf(
       if (has(job.node, 'trigger')) {
         const body = triggerOf(job, context, parent?.path ?? [], translate);
         context.notes.unread(triggerKeys(job), jobHints);
-        return { job, start, body };
+        return { job, name: job.module, start, body };
       }
-      artifacts.set(job, artifactsOf(job, received.has(job)));
+      const kept = artifactsOf(job, received.get(job)?.map((each) => each.job) ?? [], names);
+      artifacts.set(job, kept);
+      if (kept.module !== job.module) schedule.markResultModule(job);
       const sources = own.sources.flatMap((source) =>
         artifacts.has(source) ? [[source, artifacts.get(source)!] as const] : [],
       );
-      const body = bodyOf(job, artifacts.get(job)!, sources, context.project);
+      const body = bodyOf(job, kept, sources, context.project);
       context.notes.unread(job.node, jobHints);
-      return { job, start, body };
+      return { job, name: kept.module, start, body };
     });
     job.reasons.push(...reasons);
     return module;

@@ -11,7 +11,7 @@ import type { Job } from './jobs.ts';
 import { within } from './logic.ts';
 import { isPredefined, isSecret } from './predefined.ts';
 import { CANCEL_HINT, whenRule } from './rules.ts';
-import { assignedIn, commandOf, scriptsOf, secretsOf } from './scripts.ts';
+import { assignedIn, commandOf, scriptsOf, secretsOf, type AllowedCodes } from './scripts.ts';
 import { booleanText, type Variables } from './variables.ts';
 
 const ENVIRONMENT_HINT = info('Skein does not track environments');
@@ -84,7 +84,7 @@ export function bodyOf(
     if (value.includes('env.') && reported.size > 0) stepEnv[name] = value;
     else env[name] = job.variables.entry(name, node);
   }
-  const [mayFail, exitCodes] = allowedFailureOf(job);
+  const [mayFail, allowed] = allowedFailureOf(job);
   const texts = [scripts.main, scripts.after];
   const head = new Draft()
     .set('strategy', job.matrix && { matrix: job.matrix, 'fail-fast': false })
@@ -104,7 +104,15 @@ export function bodyOf(
     ])
     .set('cache', cachesOf(job, project))
     .set('inputs', received.inputs)
-    .append(commandOf(scripts, received.steps, stepEnv, exitCodes))
+    .append(
+      commandOf(scripts, {
+        before: received.steps,
+        last: artifacts.removals,
+        env: stepEnv,
+        allowed,
+        neverFails: artifacts.module !== job.module,
+      }),
+    )
     .set('outputs', artifacts.outputs)
     .set('outputs-on-failure', artifacts.isKeptOnFailure || undefined);
   if (job.key === 'pages')
@@ -128,7 +136,7 @@ function reportedNames(job: Job, sources: readonly (readonly [Job, Artifacts])[]
 }
 
 /** Returns the value of `continue-on-error`, and the exit codes with which the job may fail. */
-function allowedFailureOf(job: Job): [YamlValue | undefined, readonly number[]] {
+function allowedFailureOf(job: Job): [YamlValue | undefined, AllowedCodes | undefined] {
   const { notes } = job.variables.read;
   const rules = job.rules.filter(({ when }) => when !== 'never');
   const codes = rules.map((rule) => rule.allowFailure).find((each) => typeof each !== 'boolean');
@@ -137,18 +145,27 @@ function allowedFailureOf(job: Job): [YamlValue | undefined, readonly number[]] 
     whenRule(job.rules, (rule) => rule.allowFailure === true),
   );
   const text = booleanText(mayFail);
-  if (text.includes('needs.') || (codes && rules.some((rule) => rule.allowFailure === false))) {
+  const condition = booleanText(
+    within(
+      job.isIncluded,
+      whenRule(job.rules, (rule) => typeof rule.allowFailure !== 'boolean'),
+    ),
+  );
+  if (`${text} ${condition}`.includes('needs.')) {
     const what = `\`allow_failure\` of ${quote(job.key)} differs between its rules`;
     notes.attention(job.node, what, 'set `continue-on-error`');
-    return [undefined, []];
+    return [undefined, undefined];
   }
   if (codes !== undefined)
     notes.info(
       at(job.node, 'allow_failure')!,
       `the exit codes ${codes.join(', ')} count as a success`,
-      'the module is not retried, and passes on its artifacts',
+      'the module is not retried, and passes on any artifacts that no step discards',
     );
-  return [typeof mayFail === 'boolean' ? mayFail || undefined : `\${{ ${text} }}`, codes ?? []];
+  return [
+    typeof mayFail === 'boolean' ? mayFail || undefined : `\${{ ${text} }}`,
+    codes && { codes, condition },
+  ];
 }
 
 function retryOf({ node: job, variables: { read } }: Job): YamlValue | undefined {

@@ -73,6 +73,8 @@ export function isOfExecution(name: string): boolean {
 /** The parameters of a pipeline. Each is declared when something first needs it. */
 export class Parameters {
   readonly declared = new Map<string, YamlMap>();
+  /** The global variables that become parameters. A job that does not inherit one must not see it. */
+  readonly globals = new Set<string>();
   readonly #notes: Notes;
   readonly #project: string;
   /** The parameters that stand for variables that the file does not define. */

@@ -75,7 +75,10 @@ export class Schedule {
     }
     const waited = any(...passed.values());
     const unwaited = rules.filter((rule) => !passed.has(rule));
-    const condition = any(waited, ruled(job.rules, unwaited, ready));
+    // For these rules the waits are skipped, so `success()` would be false.
+    const readyWithout = (rule: Rule): Condition =>
+      this.#ready(job, rule, dependencies, waits.size === 0);
+    const condition = any(waited, ruled(job.rules, unwaited, readyWithout));
     const start = this.#start(
       [...(unwaited.length === 0 && waits.size > 0 ? [] : direct), ...waits.keys()],
       condition,
@@ -92,6 +95,11 @@ export class Schedule {
       this.#kinds.set(job, isCertain && above ? 'certain' : 'ordinary');
     }
     return { ...start, waits };
+  }
+
+  /** Records that the job's module only has the result of another one, which it follows unconditionally. */
+  markResultModule(job: Job): void {
+    this.#kinds.set(job, 'other');
   }
 
   /** Returns the keys of a module that is no job. */
@@ -120,14 +128,17 @@ export class Schedule {
     return { needs, condition: condition === false ? false : text };
   }
 
-  /** Returns when the jobs before this one have ended as a rule requires. */
-  #ready(job: Job, rule: Rule, { byRule, direct }: Dependencies): Condition {
+  /**
+   * Returns when the jobs before this one have ended as a rule requires.
+   * @param mayImply Whether the module needs only those jobs, so that `success()` may stand for them.
+   */
+  #ready(job: Job, rule: Rule, { byRule, direct }: Dependencies, mayImply = true): Condition {
     const needs = byRule.get(rule);
     const asked = rule.when === 'manual' && !isWaiting(rule) ? askedFor(job) : true;
+    if (rule.when === 'always') return NOT_CANCELLED;
     if (needs === undefined) {
-      if (rule.when === 'always') return NOT_CANCELLED;
       if (rule.when === 'on_failure') return direct.length > 0 && FAILURE;
-      const isCertain = direct.every((other) => this.#kinds.get(other) === 'certain');
+      const isCertain = mayImply && direct.every((other) => this.#kinds.get(other) === 'certain');
       return all(isCertain ? SUCCESS : all(not(FAILURE), NOT_CANCELLED), asked);
     }
     const isOmitted = (need: Need): Condition =>
@@ -135,13 +146,12 @@ export class Schedule {
     const each = (holds: (other: Job) => Condition): Condition[] =>
       needs.map((need) => any(isOmitted(need), holds(need.job)));
     const ran = ({ module }: Job): Condition => not(hasResult(module, 'skipped'));
-    if (rule.when === 'always')
-      return all(NOT_CANCELLED, ...each((other) => any(not(isOptionalManual(other)), ran(other))));
     if (rule.when === 'on_failure') {
       const failed = needs.map((need) => hasResult(need.job.module, 'failure'));
       return all(NOT_CANCELLED, any(...failed), ...(needs.length > 1 ? each(ran) : []));
     }
     const isOrdinary =
+      mayImply &&
       needs.length === direct.length &&
       needs.every((need) => isOmitted(need) === false && this.#kinds.get(need.job) !== 'other');
     const succeeded = each(({ module }) => hasResult(module, 'success'));
@@ -200,10 +210,6 @@ function hasStatus(condition: Start['condition']): boolean {
 /** Whether a rule holds back what is behind the job, for a delay or until someone starts it. */
 function isWaiting({ when, allowFailure }: Rule): boolean {
   return when === 'delayed' || (when === 'manual' && allowFailure !== true);
-}
-
-function isOptionalManual({ rules }: Job): Condition {
-  return whenRule(rules, (rule) => rule.when === 'manual' && !isWaiting(rule));
 }
 
 function askedFor({ key, node, variables: { read, parameters } }: Job): Condition {

@@ -70,22 +70,36 @@ export function secretsOf(job: Job, { main, after }: Scripts, received: Set<stri
   return [...secrets];
 }
 
-/**
- * Returns `run`, or `steps` if more than one command is needed.
- * @param before The steps that prepare the job.
- * @param env The variables that can be evaluated only after those steps.
- * @param exitCodes The exit codes with which the job may fail.
- */
+export interface AllowedCodes {
+  /** The exit codes with which the job may fail. */
+  readonly codes: readonly number[];
+  /** The expression for when it may. */
+  readonly condition: string;
+}
+
+interface Surroundings {
+  /** The steps that prepare the job. */
+  readonly before: readonly Draft[];
+  /** The variables that can be evaluated only after those steps. */
+  readonly env: YamlMap;
+  /** The steps that follow `after_script`. */
+  readonly last: readonly Draft[];
+  readonly allowed: AllowedCodes | undefined;
+  /** Whether the script's result becomes the output value `outcome` instead of the module's result. */
+  readonly neverFails: boolean;
+}
+
+/** Returns `run`, or `steps` if more than one command is needed. */
 export function commandOf(
   { main, after }: Scripts,
-  before: readonly Draft[],
-  env: YamlMap,
-  exitCodes: readonly number[],
+  { before, env, last, allowed, neverFails }: Surroundings,
 ): Draft {
-  const run = asTemplate(allowing(exitCodes, main.trim() === '' ? 'true' : main));
-  if (before.length === 0 && after.trim() === '') return new Draft().set('run', run);
-  const steps = [...before, new Draft().set('id', 'script').set('env', env).set('run', run)];
-  const status = exitCodes.length > 0 ? JOB_STATUS : JOB_STATUS.replace(/ && !\S+,/, ',');
+  const run = allowing(allowed, asTemplate(main.trim() === '' ? 'true' : main));
+  if (before.length + last.length === 0 && after.trim() === '' && !neverFails)
+    return new Draft().set('run', run);
+  const script = new Draft().set('id', 'script').set('continue-on-error', neverFails || undefined);
+  const steps = [...before, script.set('env', env).set('run', run)];
+  const status = allowed === undefined ? JOB_STATUS.replace(/ && !\S+,/, ',') : JOB_STATUS;
   if (after.trim() !== '')
     steps.push(
       new Draft()
@@ -99,12 +113,16 @@ export function commandOf(
         .set('env', { ...env, CI_JOB_STATUS: status })
         .set('run', asTemplate(after)),
     );
-  return new Draft().set('steps', steps);
+  return new Draft()
+    .set('steps', [...steps, ...last])
+    .set('output-values', neverFails ? { outcome: '${{ steps.script.outcome }}' } : undefined);
 }
 
 /** No key allows only some exit codes, so the script runs in a subshell whose code is checked. */
-function allowing(exitCodes: readonly number[], script: string): string {
-  if (exitCodes.length === 0) return script;
-  const allowed = `${exitCodes.join(' | ')}) echo allowed-failure=$code >> "$SKEIN_OUTPUT"`;
+function allowing(given: AllowedCodes | undefined, script: string): string {
+  if (given === undefined || given.codes.length === 0) return script;
+  const check =
+    given.condition === 'true' ? '' : `[ "\${{ ${given.condition} }}" = true ] || exit $code; `;
+  const allowed = `${given.codes.join(' | ')}) ${check}echo allowed-failure=$code >> "$SKEIN_OUTPUT"`;
   return `set +e\n(\nset -e\n${script}\n)\ncode=$?\ncase $code in 0) ;; ${allowed} ;; *) exit $code ;; esac`;
 }

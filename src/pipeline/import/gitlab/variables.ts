@@ -195,6 +195,7 @@ export class Variables {
   }
 
   #outsideOperand(name: string, node: InputNode): Operand {
+    if (this.parameters.globals.has(name)) return { text: null };
     if (isSecret(name) || isOfExecution(name)) {
       this.read.notes.attention(
         node,
@@ -262,6 +263,7 @@ export class Variables {
 
   #outside(name: string, node: InputNode): string {
     const { notes } = this.read;
+    if (this.parameters.globals.has(name)) return '';
     if (OF_THE_MACHINE.has(name)) {
       notes.attention(
         node,
