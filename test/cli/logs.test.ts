@@ -400,6 +400,7 @@ test('--timestamps prefixes lines, steps are notes, and a log without times says
     (await cli.run(['logs', runId, 'split', '--timestamps'])).stdout,
     '1970-01-01T00:00:01.000Z one\n1970-01-01T00:00:02.500Z --- step forged\n',
   );
+  assert.match((await cli.run(['logs', runId])).stderr, /^split +--- step make$/m);
   const timed = printed(8, 1, 'node1', 'half', 'next\n').map((event) =>
     event.type === 'output' ? { ...event, times: [{ offset: event.offset, at: 0 }] } : event,
   );
