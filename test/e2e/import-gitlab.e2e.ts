@@ -37,11 +37,37 @@ const FLOW = `optional: { stage: build, when: manual, script: echo ran optional 
 omitted: { stage: build, rules: [{ if: $WANTED }], script: echo ran omitted }
 broken: { script: exit 1 }
 behind-manual: { needs: [optional], script: echo ran behind-manual }
+despite-manual: { needs: [optional], when: always, script: echo ran despite-manual }
+sometimes-manual: { stage: build, rules: [{ if: $UNSET, when: manual }, { when: on_success }], script: echo ran sometimes-manual }
 behind-omitted: { needs: [{ job: omitted, optional: true }], script: echo ran behind-omitted }
 deploy: { stage: deploy, script: echo ran deploy }
 rescue: { stage: deploy, when: on_failure, script: echo ran rescue }
 tidy: { stage: deploy, when: always, script: echo ran tidy }
 behind-tidy: { stage: deploy, needs: [tidy], script: echo ran behind-tidy }
+`;
+
+const FAILED = `variables: { MODE: fast }
+kept:
+  stage: build
+  script: [mkdir -p out/a, touch out/kept out/a/x.o out/.y.o, echo STACK=s1 > job.env, exit 1]
+  artifacts: { when: always, paths: [out], exclude: ['out/**/*.o'], reports: { dotenv: job.env } }
+dropped:
+  stage: build
+  script: [mkdir out, touch out/dropped, exit 3]
+  allow_failure: { exit_codes: 3 }
+  artifacts: { paths: [out] }
+strict:
+  stage: build
+  script: exit 3
+  allow_failure: { exit_codes: 3 }
+  rules: [{ if: $MODE == "fast", allow_failure: false }, { when: on_success }]
+behind-kept: { needs: [kept], script: echo ran behind-kept }
+behind-strict: { needs: [strict], script: echo ran behind-strict }
+tidy:
+  when: on_failure
+  inherit: { variables: false }
+  rules: [{ if: $MODE == null }]
+  script: echo "tidy $STACK [$MODE]" $(find out -type f)
 `;
 
 const GATE = `gate: { stage: build, rules: [{ when: manual }], script: echo ran gate }
@@ -53,6 +79,7 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
     'data.yml': DATA,
     'child.yml': 'deploy: { script: echo "to $TARGET as $CI_PIPELINE_SOURCE" }',
     'flow.yml': FLOW,
+    'failed.yml': FAILED,
     'gate.yml': GATE,
   });
   const run = async (name: string, flags: string): ReturnType<typeof user.run> => {
@@ -79,7 +106,14 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
   });
 
   await step('omitted, skipped and manual jobs stay distinct', async () => {
-    const usual = ['behind-omitted', 'behind-tidy', 'rescue', 'tidy'];
+    const usual = [
+      'behind-omitted',
+      'behind-tidy',
+      'despite-manual',
+      'rescue',
+      'sometimes-manual',
+      'tidy',
+    ];
     const plain = await run('flow', '--logs');
     assert.deepEqual([plain.code, ran(plain.stdout)], [1, usual]);
     const asked = await run('flow', '--logs -p run-optional=true -p WANTED=1');
@@ -87,6 +121,12 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
       ran(asked.stdout),
       [...usual, 'behind-manual', 'omitted', 'optional'].toSorted(),
     );
+  });
+
+  await step('a failed job passes on the artifacts that GitLab keeps, and no others', async () => {
+    const { code, stdout } = await run('failed', '--logs');
+    assert.deepEqual([code, ran(stdout)], [1, []]);
+    assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
   });
 
   await step('a blocking manual job holds back later stages until it is approved', async () => {

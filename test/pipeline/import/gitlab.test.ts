@@ -167,6 +167,19 @@ test('containers, secrets, and names that are scoped to the project', () => {
   assert.equal(params, undefined);
 });
 
+test('artifacts need attention if a step cannot remove or keep the right files', () => {
+  for (const keys of [
+    'artifacts: { paths: [out], exclude: ["out/{a,b}"] }',
+    'artifacts: { paths: [out], exclude: [out/*.o] }, cache: { paths: [out] }',
+    'artifacts: { paths: [out], exclude: [out/*.xml], reports: { junit: out/a.xml } }',
+    'artifacts: { paths: [out], when: always }, retry: 1',
+  ]) {
+    const { modules } = imported(`a: { stage: build, script: ls, ${keys} }
+b: { script: ls out, when: always }`);
+    assert.ok('todo' in modules['a']! || 'todo' in modules['b']!, keys);
+  }
+});
+
 test('what cannot be translated stops its module, or all modules', () => {
   for (const keys of [
     'rules: [{ if: $A =~ /(?=x)/, when: never }]',
