@@ -88,7 +88,8 @@ export function generateSteps(random: Prng, init: StepsInit): Steps {
       literals: RESULT_LITERALS,
     });
     if (!hasOutput) continue;
-    outputs.push(`steps.${id}.outputs.word`);
+    // act lets an output of an action's last step override the action's own output of that name.
+    outputs.push(`steps.${id}.outputs.${isAction ? 'shown' : 'word'}`);
     values.push({ path: outputs.at(-1)!, literals: LOOSE_LITERALS });
   }
   return { steps, outputs };

@@ -58,7 +58,7 @@ async function runAct(given: GithubCase, { checkout, scratch, traceFile }: Place
   );
   // A skipped job has no outputs ("Contexts"), but act yields the text of their expressions.
   const lines = readLines(traceFile).map((line) =>
-    line.replaceAll(/\$\{\{ steps\.[\w-]+\.outputs\.word \}\}/g, ''),
+    line.replaceAll(/\$\{\{ steps\.[\w-]+\.outputs\.\w+ \}\}/g, ''),
   );
   return { lines, result: hasFailed ? 'failed' : 'succeeded' };
 }

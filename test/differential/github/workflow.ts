@@ -243,7 +243,7 @@ class Generator {
           lane: { description: 'The lane', required: true },
           word: { description: 'A word', default: this.#random.pick(WORDS) },
         },
-        outputs: { word: { description: 'A word', value: embed(outputs[0] ?? 'inputs.word') } },
+        outputs: { shown: { description: 'A word', value: embed(outputs[0] ?? 'inputs.word') } },
         runs: { using: 'composite', steps },
       });
     }

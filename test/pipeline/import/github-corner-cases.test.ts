@@ -50,13 +50,12 @@ test('a job that waits for a failure and needs nothing is skipped', async (t) =>
 });
 
 test('a workflow that only calls others may have defaults', async (t) => {
-  const { attention, yaml } = await imported(
+  const { attention } = await imported(
     t,
     { defaults: { run: { shell: 'sh' } }, jobs: { outer: { uses: `./${CALLED}` } } },
     { [CALLED]: { on: 'workflow_call', jobs: { inner: JOB } } },
   );
   assert.deepEqual(attention, []);
-  assert.match(yaml, /GITHUB_JOB: \$\{\{ extract\(module\.name/);
 });
 
 test('the conditions around a composite action may embed status functions', async (t) => {
@@ -72,4 +71,42 @@ test('a composite action that overwrites what its input reads needs attention', 
   const run = `printf 'V<<END\\nnew\\nEND\\n' >> "$GITHUB_ENV"`;
   const { attention } = await withAction(t, { with: { word: '@{{ env.V }}' } }, { run });
   assert.match(attention.join('\n'), /changes V/);
+});
+
+test('an input or output of a composite action may not read a variable that is shadowed', async (t) => {
+  const caller = { with: { word: '@{{ env.V }}' } };
+  assert.match(
+    (await withAction(t, caller, { env: { V: 'new' } })).attention.join('\n'),
+    /changes V/,
+  );
+  const action = {
+    outputs: { word: { value: '@{{ env.V }}' } },
+    runs: { using: 'composite', steps: [{ shell: 'sh', run: 'make' }] },
+  };
+  const steps = [{ uses: './act' }, { run: 'echo V=new >> "$GITHUB_ENV"' }];
+  const { attention } = await imported(
+    t,
+    { jobs: { a: { ...JOB, steps } } },
+    { 'act/action.yml': action },
+  );
+  assert.match(attention.join('\n'), /an output that reads V/);
+});
+
+test('the jobs behind a called workflow that skips a job test its result', async (t) => {
+  const jobs = {
+    call: { uses: `./${CALLED}` },
+    gate: { ...JOB, needs: 'call', if: "always() && !contains(needs.*.result, 'failure')" },
+    deploy: { ...JOB, needs: 'gate' },
+  };
+  const called = {
+    on: 'workflow_call',
+    jobs: { first: JOB, second: { ...JOB, needs: 'first', if: false } },
+  };
+  const { yaml } = await imported(t, { jobs }, { [CALLED]: called });
+  assert.match(
+    yaml,
+    /!cancelled\(\) && needs\.gate\.result == 'success' && needs\.call\.result == 'success'/,
+  );
+  assert.match(yaml, /contains\(fromJSON\(.*needs\.call\.result/);
+  assert.match(yaml, /github_event_name: \$\{\{ params\.github_event_name/);
 });

@@ -17,6 +17,7 @@ import {
 import { actionTranslator } from './actions/actions.ts';
 import { inlineLocalActions } from './actions/local-actions.ts';
 import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
+import { JobsBehindCalls } from './jobs/behind-calls.ts';
 import { ambiguousSettings } from './jobs/environment.ts';
 import { addJob, PERMISSIONS_NOTE } from './jobs/job.ts';
 import { calledWorkflows, type Requests } from './jobs/workflow-call.ts';
@@ -28,8 +29,6 @@ import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
 import { workflowScope } from './workflow-scope.ts';
 
 const EVENT_PARAM = 'github_event_name';
-/** The name of a module in a reusable pipeline begins with that of its caller. */
-const CALLED_JOB = "${{ extract(module.name, '([^/]*)$') }}";
 
 export function isGithubWorkflow(root: InputNode): boolean {
   const jobs = entriesOf(entriesOf(root).find(({ key }) => key === 'jobs')?.value);
@@ -53,6 +52,7 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
     env,
     gate: events.gate,
     ambiguousSettings: ambiguousSettings(jobs.values()),
+    behindCalls: new JobsBehindCalls(jobs, reading.sources),
   };
   const modules = new Draft();
   const requests = [...jobs].map(([id, job]) => addJob(scope.job(id, job), context, modules));
@@ -63,7 +63,9 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   if (isCalled) reportCallConcurrency(root, notes);
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
-  const variables = { ...scope.variables(), ...(isCalled && { GITHUB_JOB: CALLED_JOB }) };
+  // Only the caller knows the value of GITHUB_EVENT_NAME, so it becomes a parameter.
+  if (isCalled) scope.template(root, {}, '${{ github.event_name }}');
+  const variables = scope.variables();
   const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
   const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
   const draft = new Draft()

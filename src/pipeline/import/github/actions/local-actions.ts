@@ -26,6 +26,7 @@ import {
   textAt,
   textOf,
 } from '../../yaml-access.ts';
+import { peek } from '../expressions/events.ts';
 import { actionNameOf, stepsOf } from './action-call.ts';
 import {
   entryOf,
@@ -77,6 +78,7 @@ function isLocal(step: InputNode): boolean {
 class Inliner {
   readonly #reading: ImportContext;
   readonly #jobText: string;
+  readonly #jobSteps: readonly InputNode[];
   /** The expressions that replace `steps.ID.outcome`, `steps.ID.outputs.NAME` and the like. */
   readonly #results = new Map<string, string>();
   readonly #inlined = new Set<string>();
@@ -84,6 +86,7 @@ class Inliner {
   constructor(job: InputNode, reading: ImportContext) {
     this.#reading = reading;
     this.#jobText = subtreeText(job);
+    this.#jobSteps = stepsOf(job);
   }
 
   readonly renameResults: Rename = (context, [id = '', ...rest]) => {
@@ -142,6 +145,10 @@ class Inliner {
       const text = rewrittenText(textAt(value, 'value') ?? '', scope);
       return [key, asText(rewrittenText(text, { rename: this.renameResults }))] as const;
     });
+    // An output is evaluated where it is read, so no step of the job may change what it reads.
+    const changed = changedBy(this.#jobSteps, outputs.map(([, text]) => text).join('\n'));
+    if (changed !== undefined)
+      throw new NotInlined(`has an output that reads ${changed}, which the job changes`);
     const condition = conditionOf(caller);
     // Without a first step that records the caller's condition, each step evaluates it again.
     const needsGate =
@@ -178,11 +185,39 @@ function checkCaller(caller: InputNode, action: InputNode): void {
     if ((at(caller, key)?.kind ?? kind) !== kind) throw new NotInlined(`has an invalid ${key}`);
   }
   // The caller's values are inserted as expressions, so they must mean the same in every step.
-  const text = subtreeText(action);
-  const given = ['with', 'env'].map((key) => subtreeText(at(caller, key) ?? textNode('', caller)));
-  for (const [, name] of given.join('\n').matchAll(/\benv\.(\w+)/g))
-    if (text.includes('GITHUB_ENV') && new RegExp(`\\b${name}(?:=|<<)`).test(text))
-      throw new NotInlined(`changes ${name}, which its inputs read`);
+  const steps = itemsOf(at(action, 'runs', 'steps'));
+  const [inputs, env] = ['with', 'env'].map((key) =>
+    subtreeText(at(caller, key) ?? textNode('', caller)),
+  );
+  const changed = changedBy(steps, inputs!) ?? changedBy(steps, env!, false);
+  if (changed !== undefined) throw new NotInlined(`changes ${changed}, which its inputs read`);
+}
+
+/**
+ * Returns a variable that the expressions in `text` read and that may have another value in one of
+ * the steps, or `job.status` if that may.
+ * @param seesStepEnv Whether the expressions are evaluated with the `env` of the step.
+ */
+function changedBy(
+  steps: readonly InputNode[],
+  text: string,
+  seesStepEnv = true,
+): string | undefined {
+  const runsAfterFailure = (step: InputNode): boolean =>
+    STATUS.test(textOf(peek(step, 'if')) ?? '');
+  if (/\bjob(?:\.|\[')status/i.test(text) && steps.slice(1).some(runsAfterFailure))
+    return 'job.status';
+  const read = new Set(Array.from(text.matchAll(/\benv(?:\.|\[')(\w+)/g), ([, name]) => name!));
+  if (read.size === 0) return undefined;
+  return steps
+    .flatMap((step) => {
+      const script = subtreeText(step);
+      chargePipeline(STEPS_PER_CHARACTER * script.length, 'expanding its actions');
+      const exported = script.includes('GITHUB_ENV') ? script.match(/\b\w+(?==|<<)/g) : null;
+      const own = seesStepEnv ? entriesOf(peek(step, 'env')) : [];
+      return [...(exported ?? []), ...own.map(({ key }) => key)];
+    })
+    .find((name) => read.has(name));
 }
 
 /** Returns how the expressions of the action read in the job. */

@@ -132,7 +132,9 @@ export function translateAllGreen(call: ActionCall): ActionTranslation {
   if (!/^\$\{\{\s*toJSON\(\s*needs\s*\)\s*\}\}$/i.test(call.text('jobs') ?? ''))
     call.refuse('jobs', 'is not `toJSON(needs)`', 'test the results in a step');
   call.finish();
-  const run = 'for result in ${{ join(needs.*.result, \' \') }}; do [ "$result" = success ]; done';
+  const { scope, step } = call.use;
+  const results = scope.template(step, {}, "${{ join(needs.*.result, ' ') }}") ?? 'unknown';
+  const run = `for result in ${results}; do [ "$result" = success ]; done`;
   return { commands: [{ name: 'Check that all jobs succeeded', run }] };
 }
 

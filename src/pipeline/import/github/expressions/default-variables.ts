@@ -78,7 +78,8 @@ export class DefaultVariables {
       ...(this.#named.has('GITHUB_RUN_NUMBER')
         ? {}
         : following('github_run_number', { GITHUB_RUN_NUMBER: '${{ run.id }}' })),
-      GITHUB_JOB: '${{ module.name }}',
+      // A module's name may also have its caller and its combination, as in `ci/test[0]`.
+      GITHUB_JOB: "${{ extract(module.name, '([^/[]*)[^/]*$') }}",
       GITHUB_STEP_SUMMARY: '${{ paths.temp }}/step-summary.md',
       RUNNER_OS: `\${{ ${RUNNER_OS} }}`,
       RUNNER_ARCH: `\${{ ${RUNNER_ARCH} }}`,

@@ -14,6 +14,8 @@ import {
 import { peek } from './events.ts';
 import { empty, unsupported } from './github-values.ts';
 import {
+  call,
+  concatenated,
   constant,
   either,
   entryNamed,
@@ -77,8 +79,29 @@ export class JobValues {
     throw unsupported(`strategy.${name}`);
   }
 
+  /**
+   * A module's `needs` has the modules of a called workflow in place of the call, and may have more
+   * jobs behind one. In a workflow with calls, the context is therefore rebuilt from its members.
+   */
+  #allNeeds(): Term {
+    const jobs = namedEntries(peek(this.#root, 'jobs'));
+    const isCall = (job: InputNode | undefined): boolean => peek(job, 'uses') !== undefined;
+    const ids = textsOf(peek(this.#job, 'needs'));
+    if (ids.length === 0 || !jobs.some(([, job]) => isCall(job))) return reference('needs');
+    const parts = ids.flatMap((id, at) => {
+      const [key = id, job] = entryNamed(jobs, id) ?? [];
+      if (isCall(job) && /\bneeds(?:\.\*\.outputs|\[[^'])/i.test(subtreeText(this.#job)))
+        throw unsupported(`needs.${id}.outputs`);
+      const start = `needs${property(key)}`;
+      const outputs = isCall(job) ? '{}' : call('toJSON', reference(`${start}.outputs`));
+      const head = `${at === 0 ? '{' : ','}${JSON.stringify(key)}:{"result":"`;
+      return [head, reference(`${start}.result`), '","outputs":', outputs, '}'];
+    });
+    return call('fromJSON', concatenated([...parts, '}']));
+  }
+
   needs([name, section, output, ...rest]: readonly string[]): Term {
-    if (name === undefined) return reference('needs');
+    if (name === undefined) return this.#allNeeds();
     const id = textsOf(peek(this.#job, 'needs')).find(
       (each) => each.toLowerCase() === name.toLowerCase(),
     );

@@ -15,6 +15,7 @@ import { readJobConcurrency, reportCallConcurrency } from '../concurrency.ts';
 import { readJobSteps } from '../job-steps.ts';
 import type { JobScope } from '../scope.ts';
 import { leaveOut, mapAt, refuse, scalarAt, scalarsAt, shown } from '../typed-values.ts';
+import type { JobsBehindCalls } from './behind-calls.ts';
 import { readContainer } from './container.ts';
 import { readEnvironment } from './environment.ts';
 import { readRunsOn } from './runs-on.ts';
@@ -47,6 +48,7 @@ export interface WorkflowContext extends ImportContext {
   /** The condition that GitHub would start the workflow at all. */
   readonly gate: string | undefined;
   readonly ambiguousSettings: ReadonlySet<string>;
+  readonly behindCalls: JobsBehindCalls;
 }
 
 interface Body extends Requests {
@@ -61,9 +63,9 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
   const { id, job, notes } = scope;
   let approval = `approve-${id}`;
   while (context.ids.has(approval.toLowerCase())) approval += '_';
-  const [{ head, needs, body }, reasons] = notes.during(() => {
+  const [{ head, named, body }, reasons] = notes.during(() => {
     const result = {
-      needs: readNeeds(scope, context),
+      named: readNeeds(scope, context),
       head: readCondition(scope),
       body: has(job, 'uses') ? readCall(scope, context) : readCommands(scope, context, approval),
     };
@@ -72,8 +74,10 @@ export function addJob(scope: JobScope, context: WorkflowContext, modules: Draft
     notes.unread(job, hints);
     return result;
   });
-  const own = needs.length === 0 && needsFailure(head.condition) ? 'false' : head.condition;
-  const condition = gated(own, needs.length > 0, context.gate);
+  const own = named.length === 0 && needsFailure(head.condition) ? 'false' : head.condition;
+  const start = context.behindCalls.startOf(id, { needs: named, condition: own });
+  const needs = [...start.needs];
+  const condition = gated(start.condition, needs.length > 0, context.gate);
   const module = new Draft()
     .set('todo', reasons)
     .set('description', oneLine(textOf(at(job, 'name')) ?? '') || undefined);
