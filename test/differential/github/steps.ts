@@ -67,7 +67,7 @@ export function generateSteps(random: Prng, init: StepsInit): Steps {
     const isAction = !isCommand && init.action !== undefined && random.chance(0.5);
     const hasOutput = isAction || (!isCommand && random.chance(0.5));
     const tolerance = random.chance(0.7) ? true : embed(comparison(random, random.pick(values)));
-    // act lets a composite action's exports override the `env` of the step that uses it.
+    // A composite action exports C.
     const names = isAction ? ['A', 'B'] : VARIABLES;
     const hasId = hasOutput || random.chance(0.6);
     steps.push({
@@ -88,7 +88,6 @@ export function generateSteps(random: Prng, init: StepsInit): Steps {
       literals: RESULT_LITERALS,
     });
     if (!hasOutput) continue;
-    // act lets an output of an action's last step override the action's own output of that name.
     outputs.push(`steps.${id}.outputs.${isAction ? 'shown' : 'word'}`);
     values.push({ path: outputs.at(-1)!, literals: LOOSE_LITERALS });
   }

@@ -12,6 +12,8 @@
  *   no failing pipe.
  * - act abandons the run when a reusable workflow fails, so one can fail only in the last stage.
  * - act leaves the outputs of a skipped job unevaluated, so they are opaque values.
+ * - act lets a composite action's steps override its outputs and the `env` of the step that uses it,
+ *   so these have different names.
  * - act passes a number input as a string, so it is only compared with numbers.
  */
 import { stringify } from 'yaml';
