@@ -1,4 +1,9 @@
-/** GitLab CI, with gitlab-ci-local's shell executor as the reference. */
+/**
+ * GitLab CI, with gitlab-ci-local's shell executor as the reference. `scheduling.ts` names the cases in
+ * which the tool's runs are corrected, and the generator notes each case that it avoids. Scripts do not
+ * tell an unset variable from an empty one. Includes, triggers, retries, caches, images, `changes`,
+ * `exists` and `rules:needs` are not generated.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';

@@ -99,6 +99,12 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
     !has(job, 'retry') && receivers.some((each) => useAfterFailure(each, owner, kept) === 'reads');
   const discard = isReceived ? discardOf(owner, paths, when, isWanted) : [];
   const isSplit = isWanted && discard !== undefined;
+  if (isSplit)
+    read.notes.info(
+      node!,
+      `${quote(owner.key)} became two modules, so that later jobs get its artifacts after a failure`,
+      'the first runs the script and succeeds, and the second has its result',
+    );
   if (when === 'on_failure' && !isSplit)
     read.notes.info(
       node!,
