@@ -15,6 +15,7 @@ interface Module {
 
 const repository: Readonly<Record<string, string>> = {
   '.nvmrc': 'v18.19\n',
+  'gem/.ruby-version': '3.3\n',
   'go.mod': 'module example.org/app\n\ngo 1.22\n',
   'js/action.yml': 'runs: { using: node20, main: index.js }',
   'loop/action.yml': 'runs: { using: composite, steps: [{ uses: ./loop }] }',
@@ -40,6 +41,13 @@ test('a setup action requires its tool in the requested version', () => {
     [use('actions/setup-go', 'go-version-file: go.mod'), { go: '1.22' }],
     [use('actions/setup-java', 'java-version: 8, distribution: temurin'), { java: '1.8' }],
     ['{ uses: dtolnay/rust-toolchain@1.70.0 }', { cargo: '1.70.0' }],
+    ['{ uses: dtolnay/install@cargo-outdated }', ['cargo-outdated']],
+    [use('graalvm/setup-graalvm', 'java-version: 21'), { java: '21', 'native-image': '*' }],
+    [
+      `${use('julia-actions/setup-julia', "version: '1.10'")}, ${use('julia-actions/julia-runtest')}`,
+      { julia: '1.10' },
+    ],
+    [use('ruby/setup-ruby', 'working-directory: gem'), { ruby: '3.3' }],
     [
       `${use('actions/setup-python', "python-version: '3.10'")}, { run: python x.py }`,
       { python3: '3.10', python: '3.10' },
@@ -104,6 +112,9 @@ test('what cannot be translated exactly stops the module [full]', () => {
     [`${use('actions/checkout')}, { run: git diff origin/main }`, /no remote/],
     [use('actions/setup-python', 'python-version: pypy3.10'), /pypy3.10/],
     [use('actions/setup-node', 'node-version-file: .none'), /no version range/],
+    ['{ uses: dtolnay/rust-toolchain@master }', /names no toolchain/],
+    ['{ uses: dtolnay/install@master }', /does not name a program/],
+    [use('shivammathur/setup-php', `ini-values: 'a="b,c"'`), /plain settings/],
     [node('[18]'), /is not text/],
     [`${node('18')}, ${node('20')}`, /second version/],
     [use('actions/download-artifact', 'name: x'), /matches no upload/],
@@ -150,4 +161,18 @@ test('a cache whose key hashes files is left out of a job without a checkout', (
     { key: "app-npm-${{ hashFiles('**/package-lock.json') }}" },
     { paths: ['x'] },
   ]);
+});
+
+test('a setup action keeps what it does besides installing its tool', () => {
+  const first = (step: string): unknown => imported(step).module.steps?.[0];
+  const run = (step: string): string => imported(step).module.steps![0]!.run;
+  assert.match(run('{ uses: dtolnay/rust-toolchain@miri }'), /install nightly .*--component miri/);
+  assert.match(
+    run(use('shivammathur/setup-php', 'ini-values: "a.b=1, c=On"')),
+    /'?a\.b=1'? '?c=On'? >>[^]*PHP_INI_SCAN_DIR/,
+  );
+  assert.partialDeepStrictEqual(
+    first(use('ruby/setup-ruby', 'bundler-cache: true, working-directory: gem')),
+    { 'working-directory': 'gem' },
+  );
 });

@@ -202,3 +202,13 @@ test('what cannot be translated stops its module, or all modules', () => {
   for (const keys of ['include: { template: x.yml }', 'workflow: { rules: [{ if: x }] }'])
     assert.ok('todo' in imported(`${keys}\na: { script: ls }`), keys);
 });
+
+test('a PowerShell script is not run in bash', () => {
+  const stops = (script: string): boolean =>
+    'todo' in imported(`a: { script: ${JSON.stringify(script)} }`).modules['a']!;
+  assert.ok(stops('cmake -DNAME="$Env:NAME" .'));
+  assert.ok(stops('cmake .\nCopy-Item a b'));
+  assert.ok(!stops(`pwsh -c 'echo $Env:NAME'`));
+  assert.deepEqual(imported('a: { script: Get-Date }').modules['a']!['requires'], { os: 'win32' });
+  assert.ok(!stops('docker push app-$ENV:latest'));
+});

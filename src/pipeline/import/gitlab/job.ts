@@ -88,7 +88,7 @@ export function bodyOf(
   const texts = [scripts.main, scripts.after];
   const head = new Draft()
     .set('strategy', job.matrix && { matrix: job.matrix, 'fail-fast': false })
-    .set('requires', requirementsOf(job))
+    .set('requires', requirementsOf(job, scripts.isPowerShell))
     .set('container', containerOfJob(job, variables, texts, Object.values(env)))
     .set('services', servicesOf(job, variables))
     .set('timeout', read.duration(at(node, 'timeout')) ?? '1h')
@@ -188,9 +188,9 @@ function retryOf({ node: job, variables: { read } }: Job): YamlValue | undefined
   return only.length === 0 ? undefined : { attempts, only };
 }
 
-function requirementsOf({ node, variables }: Job): YamlValue {
+function requirementsOf({ node, variables }: Job, isWindows: boolean): YamlValue {
   const { read } = variables;
-  const requires: Record<string, YamlValue> = {};
+  const requires: Record<string, YamlValue> = isWindows ? { os: 'win32' } : {};
   const labels = (read.flatList(at(node, 'tags')) ?? []).flatMap((item) => {
     const tag = variables.expand(read.text(item) ?? '', item);
     const arch = /^saas-linux-\w+-(amd64|arm64)$/.exec(tag)?.[1];

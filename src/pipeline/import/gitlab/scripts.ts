@@ -12,11 +12,15 @@ export interface Scripts {
   /** `before_script` and `script`, which share one shell. */
   readonly main: string;
   readonly after: string;
+  readonly isPowerShell: boolean;
 }
 
 const AFTER_SCRIPT_TIMEOUT_MINUTES = 5;
 const JOB_STATUS =
   "${{ case(steps.script.outcome == 'cancelled', 'canceled', steps.script.outcome == 'success' && !steps.script.outputs.allowed-failure, 'success', 'failed') }}";
+/** The runner's settings choose the shell, so only a script's syntax shows that it is PowerShell. */
+const POWERSHELL =
+  /^(?!.*\b(?:pwsh|powershell)\b).*\$[Ee]nv:[A-Za-z_]|^ *(?:Add|Copy|Expand|Get|Import|Install|Invoke|Move|New|Remove|Set|Start|Test|Write)-[A-Z][a-z]/m;
 const SHELL_VARIABLES =
   /^(?:BASH\w*|E?UID|HOME|HOSTNAME|IFS|LANG|LD_LIBRARY_PATH|LINENO|OLDPWD|OSTYPE|PATH|PIPESTATUS|PPID|PWD|RANDOM|SECONDS|SHELL|TMPDIR|USER|NF)$/;
 
@@ -29,10 +33,16 @@ export function scriptsOf(job: InputNode, read: Reader): Scripts {
   const script = lines('script');
   if (script.length === 0 && !has(job, 'run'))
     read.notes.attention(job, 'the job has no `script`', 'write its commands under `run`');
-  return {
-    main: [...lines('before_script'), ...script].join('\n'),
-    after: lines('after_script').join('\n'),
-  };
+  const main = [...lines('before_script'), ...script].join('\n');
+  const after = lines('after_script').join('\n');
+  const isPowerShell = POWERSHELL.test(`${main}\n${after}`);
+  if (isPowerShell)
+    read.notes.attention(
+      at(job, 'script') ?? job,
+      'the script appears to be PowerShell, so the module requires Windows, but it runs in bash',
+      'set `shell: pwsh`, check `$LASTEXITCODE` after each program, and replace `$Env:NAME` in paths',
+    );
+  return { main, after, isPowerShell };
 }
 
 /** Returns the names to which shell text assigns a value. */

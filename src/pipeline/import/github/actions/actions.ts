@@ -25,6 +25,7 @@ const translators: Readonly<Record<string, (call: ActionCall) => ActionTranslati
   'actions/cache': translateCache,
   'actions/cache/restore': translateCache,
   'actions/cache/save': translateCache,
+  'dtolnay/install': translateInstall,
   're-actors/alls-green': translateAllGreen,
   'supercharge/redis-github-action': translateRedis,
   'taiki-e/install-action': translateInstall,

@@ -76,6 +76,16 @@ export const setups: Readonly<Record<string, Setup>> = {
   'extractions/setup-just': { tool: 'just', version: 'just-version' },
   'gradle/actions/setup-gradle': gradle,
   'gradle/gradle-build-action': gradle,
+  'graalvm/setup-graalvm': {
+    tool: 'java',
+    version: 'java-version',
+    ignored: 'native-image-job-reports native-image-pr-reports',
+    extras: 'distribution components',
+    commands: (call) => {
+      requireTool(call, 'native-image');
+      return packageCache(call);
+    },
+  },
   'hashicorp/setup-terraform': {
     tool: 'terraform',
     version: 'terraform_version',
@@ -83,6 +93,7 @@ export const setups: Readonly<Record<string, Setup>> = {
   },
   'hendrikmuhs/ccache-action': { tool: 'ccache', ignored: 'key restore-keys max-size save' },
   'hynek/setup-cached-uv': { tool: 'uv', ignored: 'cache-suffix cache-dependency-path' },
+  'julia-actions/setup-julia': { tool: 'julia', version: 'version', ignored: 'show-versioninfo' },
   'mozilla-actions/sccache-action': { tool: 'sccache', version: 'version' },
   'oven-sh/setup-bun': { tool: 'bun', version: 'bun-version', ignored: 'no-cache' },
   'pnpm/action-setup': {
@@ -96,16 +107,14 @@ export const setups: Readonly<Record<string, Setup>> = {
     file: '.ruby-version',
     ignored: 'cache-version',
     extras: 'bundler rubygems',
-    commands: (call) =>
-      call.flag('bundler-cache')
-        ? [{ run: 'bundle config set --local path vendor/bundle\nbundle install' }]
-        : [],
+    commands: bundleInstall,
   },
   'seanmiddleditch/gha-setup-ninja': { tool: 'ninja', version: 'version' },
   'shivammathur/setup-php': {
     tool: 'php',
     version: 'php-version',
     extras: 'extensions tools coverage',
+    commands: phpSettings,
   },
   'subosito/flutter-action': { tool: 'flutter', version: 'flutter-version', ignored: 'cache' },
 };
@@ -124,6 +133,7 @@ export function translateSetup(call: ActionCall, setup: Setup): ActionTranslatio
   const hints: Hints = {
     ...Object.fromEntries(extras.split(' ').map((key) => [key, info('install it on the nodes')])),
     architecture: unless(/^x64$/, 'set `requires.arch`'),
+    arch: unless(/^x64$/, 'set `requires.arch`'),
     channel: unless(/^stable$/, 'install that channel on the nodes'),
     'cache-dependency-path': harmless,
   };
@@ -146,7 +156,9 @@ function rangeFor(call: ActionCall, { tool, version: key, file: usual }: Setup):
   const written = call.text(key);
   const file = call.resolved(`${key}-file`) ?? (written?.startsWith('.') ? written : undefined);
   if (written !== undefined && written !== file) return readRange(call, tool, key, written);
-  const path = file ?? usual;
+  const directory = tool === 'ruby' ? call.resolved('working-directory') : undefined;
+  const name = file ?? usual;
+  const path = name === undefined || directory === undefined ? name : `${directory}/${name}`;
   const version = path === undefined ? undefined : versionInFile(call, tool, path);
   if (version === undefined && file === undefined) return '*';
   const range = version === undefined ? undefined : rangeOf(tool, version);
@@ -156,11 +168,22 @@ function rangeFor(call: ActionCall, { tool, version: key, file: usual }: Setup):
   return range ?? '*';
 }
 
+/** The branches of `dtolnay/rust-toolchain` that install a nightly with these components. */
+const nightlyBranches: Readonly<Record<string, string>> = {
+  clippy: 'clippy',
+  miri: 'miri,rust-src',
+};
+
 /** Channels such as `nightly` have no version range, so rustup selects them. */
 function rustToolchain(call: ActionCall): { range: string; commands: ActionCommand[] } {
-  const isNamedByRef =
-    call.name.startsWith('dtolnay/') && /^(?:beta|nightly|stable|1\.[\d.]+)$/.test(call.ref);
-  const written = call.text('toolchain') ?? (isNamedByRef ? call.ref : 'stable');
+  const branch = call.name.startsWith('dtolnay/') ? call.ref : 'stable';
+  const nightlyComponents = Object.hasOwn(nightlyBranches, branch) && nightlyBranches[branch];
+  const isToolchain = /^(?:beta|nightly|stable|1\.[\d.]+)$/.test(branch);
+  const named =
+    call.text('toolchain') ?? (isToolchain ? branch : nightlyComponents ? 'nightly' : undefined);
+  if (named === undefined)
+    call.refuse('uses', `names no toolchain in @${branch}`, 'set it under `requires.tools`');
+  const written = named ?? 'stable';
   const values = call.values('toolchain', written);
   if (values?.every((value) => rangeOf('cargo', value) !== undefined) === true) {
     call.mention(
@@ -178,6 +201,7 @@ function rustToolchain(call: ActionCall): { range: string; commands: ActionComma
       ? []
       : [` --${key.replace(/s$/, '')} ${shellWord(call.template(key, list))}`];
   });
+  if (nightlyComponents) options.push(` --component ${nightlyComponents}`);
   const run = [
     `rustup toolchain install ${toolchain} --no-self-update${options.join('')}`,
     `echo RUSTUP_TOOLCHAIN=${toolchain} >> "$GITHUB_ENV"`,
@@ -189,6 +213,30 @@ function setVariable(call: ActionCall, variable: string, key: string): ActionCom
   const text = call.text(key);
   if (text === undefined) return [];
   return [{ run: `echo ${variable}=${shellWord(call.template(key, text))} >> "$GITHUB_ENV"` }];
+}
+
+function bundleInstall(call: ActionCall): ActionCommand[] {
+  const directory = call.text('working-directory');
+  if (!call.flag('bundler-cache')) return [];
+  const place = directory && { workingDirectory: call.template('working-directory', directory) };
+  return [{ run: 'bundle config set --local path vendor/bundle\nbundle install', ...place }];
+}
+
+/** Puts `ini-values` in a file that PHP reads after the node's own settings. */
+function phpSettings(call: ActionCall): ActionCommand[] {
+  const settings = call.resolved('ini-values')?.split(/\s*[,\n]\s*/);
+  if (settings === undefined) return [];
+  if (!settings.every((setting) => /^[\w.]+ ?= ?[\w./:+-]*$/.test(setting))) {
+    call.refuse('ini-values', 'is not a list of plain settings', 'write them to a file in a step');
+    return [];
+  }
+  const run = [
+    'mkdir -p "$RUNNER_TEMP/php.d"',
+    `printf '%s\\n' ${settings.map((each) => shellWord(each)).join(' ')} >> "$RUNNER_TEMP/php.d/ci.ini"`,
+    `separator=$([ "$RUNNER_OS" = Windows ] && echo ';' || echo :)`,
+    'echo "PHP_INI_SCAN_DIR=$PHP_INI_SCAN_DIR$separator$RUNNER_TEMP/php.d" >> "$GITHUB_ENV"',
+  ];
+  return [{ name: 'Configure PHP', run: run.join('\n') }];
 }
 
 function npmRegistry(call: ActionCall): ActionCommand[] {

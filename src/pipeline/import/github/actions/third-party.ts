@@ -33,6 +33,11 @@ export const omittedActions: Readonly<Record<string, readonly [effect: string, i
     'nothing is deleted from the node',
     'tool-cache android dotnet haskell large-packages docker-images swap-storage',
   ],
+  'julia-actions/cache': [
+    'packages are downloaded in every run',
+    'cache-name cache-artifacts cache-packages cache-registries cache-compiled token',
+  ],
+  'julia-actions/julia-processcoverage': ['lcov.info is not written', 'directories'],
   'mikepenz/action-junit-report': [
     RESULTS,
     'report_paths check_name token github_token detailed_summary include_passed annotate_only',
@@ -71,6 +76,12 @@ export const commandActions: Readonly<Record<string, Command>> = {
     version: 'version',
     directory: 'working-directory',
     ignored: 'github-token skip-cache skip-save-cache skip-pkg-cache skip-build-cache install-mode',
+  },
+  'julia-actions/julia-buildpkg': {
+    run: "julia --project=@. -e 'import Pkg; Pkg.build(verbose=true)'",
+  },
+  'julia-actions/julia-runtest': {
+    run: `julia --depwarn=yes --project=@. -e 'import Pkg; Pkg.test(coverage=true, julia_args=["--check-bounds=yes"])'`,
   },
   'pre-commit/action': { run: 'pre-commit run --show-diff-on-failure {extra_args=--all-files}' },
   'psf/black': { run: 'black {options=--check --diff} {src=.}', version: 'version' },
@@ -114,9 +125,10 @@ function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : shellQuote(word);
 }
 
-/** Translates `taiki-e/install-action`, which installs the programs that `tool` or its tag names. */
+/** Translates an action that installs the programs that its input `tool` or its tag names. */
 export function translateInstall(call: ActionCall): ActionTranslation {
-  const list = call.resolved('tool') ?? (call.major === undefined ? call.ref : '');
+  const isNamedByRef = call.major === undefined && !/^(?:main|master|[\da-f]{40})$/.test(call.ref);
+  const list = call.resolved('tool') ?? (isNamedByRef ? call.ref : '');
   for (const entry of list.split(/[\s,]+/)) {
     const [name = '', version = ''] = entry.replace(/^nextest\b/, 'cargo-$&').split('@');
     if (!/^[a-z][\w-]{0,38}$/.test(name))

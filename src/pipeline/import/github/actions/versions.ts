@@ -47,11 +47,12 @@ export function readRange(call: ActionCall, tool: string, key: string, written: 
       return [value, rangeOf(tool, tool === 'dotnet' ? lines.at(-1)! : lines.join('\0'))];
     }),
   );
-  for (const [value, range] of ranges) {
-    if (range === undefined) call.refuse(key, `asks for ${value}, which is not a range`, BY_HAND);
-    else if (FLOATING.test(value.trim()))
+  const unknown = [...ranges.keys()].filter((value) => ranges.get(value) === undefined);
+  if (unknown.length > 0)
+    call.refuse(key, `asks for ${unknown.join(', ')}, which no version range expresses`, BY_HAND);
+  for (const value of ranges.keys())
+    if (FLOATING.test(value.trim()))
       call.mention(key, `asks for ${value}`, `any version is accepted; ${BY_HAND}`);
-  }
   const distinct = new Set(Array.from(ranges.values(), (range) => range ?? '*'));
   if (distinct.size <= 1) return [...distinct][0] ?? '*';
   const template = has(call.use.job.job, 'strategy')
