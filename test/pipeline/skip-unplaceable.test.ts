@@ -2,7 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import { skipUnplaceable, type ListedNode } from '../../src/pipeline/compile/skip-unplaceable.ts';
+import {
+  assertSomethingRuns,
+  skipUnplaceable,
+  type ListedNode,
+} from '../../src/pipeline/compile/skip-unplaceable.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 
 function node(os: string, version = '1', slots = 2): ListedNode {
@@ -28,4 +32,23 @@ test('tools, offline nodes and a cluster without workers cause no skip', async (
   assert.deepEqual(skipped(node('linux'), node('win32')), ['labelled: label signing']);
   assert.equal(skipped(node('linux'), node('win32', '')), undefined);
   assert.equal(skipped(node('linux', '1', 0)), undefined);
+});
+
+test('a version is skipped if every node has reported another one', async () => {
+  const text = `modules:
+  test:
+    run: a
+    strategy: { matrix: { node: [20, 22] } }
+    requires: { tools: { node: "\${{ matrix.node }}" } }`;
+  const spec = await compileRun(await loadPipeline({ text, directory: null }));
+  const bare = node('linux');
+  const recent = { ...bare, capabilities: { ...bare.capabilities, tools: { node: '22.1.0' } } };
+  assert.deepEqual(
+    skipUnplaceable(spec, [recent]).unplaceable?.map(({ name }) => name),
+    ['test (20)'],
+  );
+  assertSomethingRuns(skipUnplaceable(spec, [recent]));
+  const old = { ...bare, capabilities: { ...bare.capabilities, tools: { node: '18.0.0' } } };
+  assert.throws(() => assertSomethingRuns(skipUnplaceable(spec, [old])), /every module/);
+  assert.equal(skipUnplaceable(spec, [recent, bare]).unplaceable, undefined);
 });

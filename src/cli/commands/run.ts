@@ -223,8 +223,12 @@ async function submit(
 }
 
 async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
-  const { skipUnplaceable } = await import('../../pipeline/compile/skip-unplaceable.ts');
-  return skipUnplaceable(spec, (await client.get<NodeListJson>('/api/v1/nodes')).nodes);
+  const { assertSomethingRuns, skipUnplaceable } =
+    await import('../../pipeline/compile/skip-unplaceable.ts');
+  const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+  const placeable = skipUnplaceable(spec, nodes);
+  assertSomethingRuns(placeable);
+  return placeable;
 }
 
 /**

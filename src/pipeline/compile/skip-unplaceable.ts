@@ -45,17 +45,31 @@ export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): Ru
 }
 
 /**
+ * Refuses a run that would succeed only because all its modules were skipped.
+ * @throws SkeinError OPTION_INVALID
+ */
+export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
+  const [first] = unplaceable ?? [];
+  if (first === undefined || modules.some(({ condition }) => condition?.under !== 0)) return;
+  throw new SkeinError(
+    'OPTION_INVALID',
+    `--skip-unplaceable would skip every module; for example, ${first.name} needs ${first.lacks}`,
+    { hint: 'Add a node that meets the requirements, or change `requires`.' },
+  );
+}
+
+/**
  * Returns a function that says what the closest worker lacks. It returns '' if a worker may fit, or
- * if there is none to judge by. Tools do not count, because a node looks for a tool only while a
- * run requires it.
+ * if there is none to judge by. A tool counts only if the worker has reported its version, because a
+ * node looks for most tools only while a run requires them.
  */
 function unmetRequirements(
   workers: readonly ListedNode[],
 ): (action: ModuleSpec['action'], requires: Requires) => string {
   const known = new Map<string, string>();
   return (action, requires) => {
-    const requirement = requirementOf({ action, requires: { ...requires, tools: {} } });
-    const earlier = known.get(requirement.key);
+    const { key } = requirementOf({ action, requires });
+    const earlier = known.get(key);
     if (earlier !== undefined) return earlier;
     const { cpu, os, arch } = requires;
     const remembered = {
@@ -63,12 +77,17 @@ function unmetRequirements(
       function: '',
     };
     const [closest = []] = workers
-      .map(({ version, capabilities }) =>
-        lacking(version === '' ? remembered : requirement, capabilities),
-      )
+      .map(({ version, capabilities }) => {
+        if (version === '') return lacking(remembered, capabilities);
+        const reported = Object.entries(requires.tools).filter(
+          ([tool]) => Object.hasOwn(capabilities.tools, tool) && capabilities.tools[tool] !== '',
+        );
+        const tools = Object.fromEntries(reported);
+        return lacking(requirementOf({ action, requires: { ...requires, tools } }), capabilities);
+      })
       .sort((a, b) => a.length - b.length);
     const lacks = clipped(closest.map((text) => text.replace(/ \(has .*\)$/, '')).join(', '));
-    known.set(requirement.key, lacks);
+    known.set(key, lacks);
     return lacks;
   };
 }

@@ -6,7 +6,7 @@
 import { lstatSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { historyOf, subdirectoryAsRoot, type Git, type History } from './history.ts';
-import { GitFailure, recordsOf, runGit } from './run-git.ts';
+import { GitFailure, recordsOf, runGit, runGitToFile } from './run-git.ts';
 import { SUBMODULE_MODE } from './visible-files.ts';
 
 /** The settings that decide whether a file counts as modified. No others are copied. */
@@ -55,7 +55,7 @@ export async function writeRepository(target: string, request: RepositoryRequest
   write('refs/.keep', []);
   if (history.shallow.length > 0) write('shallow', history.shallow);
   const index = recordsOf(await git(['ls-files', '-z', '--stage', '-t']), '\0').map(indexEntryOf);
-  await writePacks(git, target, head, history, index);
+  await writePacks(git, root, target, head, history, index);
   await writeIndex(target, index, request);
 }
 
@@ -100,6 +100,7 @@ function indexEntryOf(record: string): IndexEntry {
 /** Packs the history and the staged files separately, so that `git add` changes only a small pack. */
 async function writePacks(
   git: Git,
+  root: string,
   target: string,
   head: string,
   { shallow, tags }: History,
@@ -108,19 +109,24 @@ async function writePacks(
   const folder = path.join(target, 'objects', 'pack');
   mkdirSync(folder, { recursive: true });
   // Several threads would choose different deltas each time.
-  const pack = (lines: readonly string[], ...more: string[]): Promise<string> =>
-    git(
-      ['pack-objects', '-q', '--threads=1', '--delta-base-offset', ...more, `${folder}/pack`],
-      linesOf(lines),
-    );
-  await pack([...shallow.map((commit) => `--shallow ${commit}`), head, ...tags.values()], '--revs');
+  const options = ['-q', '--threads=1', '--delta-base-offset', '--no-use-bitmap-index'];
+  const pack = async (name: string, lines: readonly string[], ...more: string[]): Promise<void> => {
+    // Given a file name, git writes the pack in the checkout and renames it, which fails if the
+    // checkout is read-only or on another file system.
+    const file = path.join(folder, `pack-${name}.pack`);
+    const args = ['--no-replace-objects', 'pack-objects', '--stdout', ...options, ...more];
+    await runGitToFile(root, args, linesOf(lines), file);
+    await git(['index-pack', file]);
+  };
+  const revisions = [...shallow.map((commit) => `--shallow ${commit}`), head, ...tags.values()];
+  await pack('history', revisions, '--revs');
   const committed = new Set(
     recordsOf(await git(['ls-tree', '-rz', head]), '\0').map((entry) => entry.split(/[ \t]/)[2]),
   );
   const staged = index
     .filter(({ mode, object }) => mode !== SUBMODULE_MODE && !committed.has(object))
     .map(({ object }) => object);
-  if (staged.length > 0) await pack(staged);
+  if (staged.length > 0) await pack('staged', staged);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Finds git checkouts and runs the user's git in them, without changing them. */
-import { execFile } from 'node:child_process';
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { execFile, spawn } from 'node:child_process';
+import { closeSync, existsSync, openSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
 
@@ -41,11 +41,8 @@ export function runGit(
   args: readonly string[],
   { input = '', env = {}, encoding = 'utf8', signal }: GitOptions = {},
 ): Promise<string> {
-  const inherited = Object.entries(process.env).filter(
-    ([name]) => !repositoryVariables.has(name) && !/^GIT_\w+_PATHSPECS$/.test(name),
-  );
   const options = {
-    env: { ...Object.fromEntries(inherited), GIT_OPTIONAL_LOCKS: '0', ...env },
+    env: { ...gitEnvironment(), ...env },
     encoding,
     signal,
     maxBuffer: OUTPUT_BYTES_MAX,
@@ -56,12 +53,54 @@ export function runGit(
     const child = execFile('git', ['-C', directory, ...args], options, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       if (error.code === 'ENOENT') return reject(new GitFailure('git is not installed', true));
-      const said = (stderr.trim() || error.message).replaceAll(/\s+/g, ' ');
-      reject(new GitFailure(`git failed in ${directory}: ${said.slice(0, MESSAGE_LENGTH_MAX)}`));
+      reject(failureIn(directory, stderr.trim() || error.message));
     });
     // git may exit without reading its input. The exit code reports any failure.
     child.stdin?.on('error', () => undefined).end(input, encoding);
   });
+}
+
+/**
+ * Runs git in a directory and writes its output, which may have any size, to a file.
+ * @throws GitFailure
+ */
+export function runGitToFile(
+  directory: string,
+  args: readonly string[],
+  input: string,
+  file: string,
+): Promise<void> {
+  const output = openSync(file, 'w');
+  return new Promise<void>((resolve, reject) => {
+    const child = spawn('git', ['-C', directory, ...args], {
+      env: gitEnvironment(),
+      stdio: ['pipe', output, 'pipe'],
+      timeout: GIT_MS_MAX,
+      windowsHide: true,
+    });
+    let stderr = '';
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+      if (stderr.length < MESSAGE_LENGTH_MAX) stderr += text;
+    });
+    child.on('error', (error) => reject(failureIn(directory, error.message)));
+    child.on('close', (code, signal) => {
+      if (code === 0) resolve();
+      else reject(failureIn(directory, stderr.trim() || `it ended with ${signal ?? code}`));
+    });
+    child.stdin?.on('error', () => undefined).end(input);
+  }).finally(() => closeSync(output));
+}
+
+function gitEnvironment(): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !repositoryVariables.has(name) && !/^GIT_\w+_PATHSPECS$/.test(name),
+  );
+  return { ...Object.fromEntries(inherited), GIT_OPTIONAL_LOCKS: '0' };
+}
+
+function failureIn(directory: string, message: string): GitFailure {
+  const said = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_LENGTH_MAX);
+  return new GitFailure(`git failed in ${directory}: ${said}`);
 }
 
 /** Splits git's output into its records, each of which ends with `end`. */

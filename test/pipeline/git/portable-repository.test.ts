@@ -1,6 +1,6 @@
 /** Goal: real git works in the `.git` that a run sends, which holds nothing private. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { DryRunUploads } from '../../../src/io/blobs/uploads.ts';
@@ -100,3 +100,15 @@ test('the same checkout gives the same source tree', { skip }, async (t) => {
   ] as const)
     assert.match((await failure(params(source, directory), 'PIPELINE_INVALID')).message, expected);
 });
+
+test(
+  'nothing is written to the checkout, which may be on another disk [full]',
+  { skip },
+  async (t) => {
+    const top = project(await home(t));
+    const packs = path.join(top, '.git/objects/pack');
+    utimesSync(packs, 1, 1);
+    await received(top);
+    assert.equal(statSync(packs).mtimeMs, 1000);
+  },
+);
