@@ -375,6 +375,23 @@ test('lines that are written over are seen while they move, and their ends once'
   assert.deepEqual(print('done\n'), ['get | done\n']);
 });
 
+test('in a combined log, a step boundary lacks the bar of output lines', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  const step = {
+    type: 'step',
+    fence: 8,
+    attempt: 1,
+    name: 'make',
+    number: 0,
+    offset: 0,
+    at: 0,
+  } as const;
+  api.printed.set('split', printed(8, 1, 'node1', 'one\n').toSpliced(1, 0, step));
+  api.module(runId, 'split', 'succeeded', { tail: 'one\n' });
+  api.finish(runId, 'succeeded');
+  assert.match((await cli.run(['logs', runId])).stderr, /^split +--- step make$/m);
+});
+
 test('--timestamps prefixes lines, steps are notes, and a log without times says so', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const [begin, output] = printed(8, 1, 'node1', 'one\n--- step forged\n');
@@ -400,7 +417,6 @@ test('--timestamps prefixes lines, steps are notes, and a log without times says
     (await cli.run(['logs', runId, 'split', '--timestamps'])).stdout,
     '1970-01-01T00:00:01.000Z one\n1970-01-01T00:00:02.500Z --- step forged\n',
   );
-  assert.match((await cli.run(['logs', runId])).stderr, /^split +--- step make$/m);
   const timed = printed(8, 1, 'node1', 'half', 'next\n').map((event) =>
     event.type === 'output' ? { ...event, times: [{ offset: event.offset, at: 0 }] } : event,
   );

@@ -1,5 +1,6 @@
 /** Workflows that people wrote for other systems, imported and run to their end. Small scripts stand in for their tools. */
 import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -71,16 +72,33 @@ function write(path: string, text: string): void {
   chmodSync(path, 0o755);
 }
 
-/** Any machine will do, since there is only this one, and what is left out is done by somebody. */
+const values: Readonly<Record<string, string>> = {
+  github_event_name: 'push',
+  github_repository: 'owner/project',
+  'nodejs-version': '24',
+};
+
+/** Makes the edits that a user would make for one machine without containers or secrets. */
 function forHere(yaml: string): string {
-  const whole = yaml.replaceAll(/(?<=left out: .* >&2); (?:false|exit 1)/g, '');
-  const pipeline = parse(whole) as {
+  const pipeline = parse(yaml.replaceAll(/\bsecrets\.\w+/g, "''")) as {
     concurrency?: unknown;
+    params?: Record<string, { default?: unknown }>;
+    source?: unknown;
+    todo?: unknown;
     modules: Record<string, Record<string, unknown>>;
   };
   // It is for whole runs, and here all are parts of one.
   delete pipeline.concurrency;
-  for (const module of Object.values(pipeline.modules)) delete module['requires'];
+  delete pipeline.todo;
+  for (const [name, param] of Object.entries(pipeline.params ?? {}))
+    if (name in values) param.default = values[name];
+  // git is a stand-in here, so no module needs the repository.
+  if (pipeline.source !== undefined) pipeline.source = '.';
+  for (const module of Object.values(pipeline.modules)) {
+    if (/"container"/.test(JSON.stringify(module['services'] ?? {}))) delete module['services'];
+    for (const key of ['requires', 'todo', 'container']) delete module[key];
+    if (!['run', 'steps', 'uses', 'wait'].some((key) => key in module)) module['run'] = 'true';
+  }
   return stringify(pipeline);
 }
 
@@ -95,7 +113,6 @@ const expected: Readonly<Record<string, string>> = {
   'fastify__fastify__ci/automerge': 'skipped',
   'fastify__fastify__ci/test-unit-custom': 'skipped',
   'gravatar/installable': 'skipped',
-  'libp2p__js-libp2p__main/release': 'skipped',
   'taskfile/fixtures': 'skipped',
   'taskfile/mocks': 'skipped',
   'taskfile/sleepit': 'skipped',
@@ -114,7 +131,8 @@ function writePipelines(folder: string): string {
   for (const name of readdirSync(join(fixtures, 'ci-workflows'))) {
     const text = readFileSync(join(fixtures, 'ci-workflows', name), 'utf8');
     const [first] = importPipeline(text, name, () => undefined);
-    add(name.replace(/\.ya?ml$/, ''), first!.yaml);
+    // The checkout is on main, but one project's workflow runs only on master.
+    add(name.replace(/\.ya?ml$/, ''), first!.yaml.replaceAll(/\bmaster\b/g, 'main'));
   }
   const all = join(folder, 'all.yaml');
   writeFileSync(all, stringify({ source: '.', modules }));
@@ -129,6 +147,9 @@ scenario('workflows of other systems', { skip, slots: 8 }, async (cluster) => {
   for (const name of ownTools) write(join(folder, name), tool);
   for (const [name, text] of Object.entries(project)) write(join(folder, name), text);
   const all = writePipelines(folder);
+  const git =
+    'git init -qb main && git add . && git -c user.name=t -c user.email=t@example.org commit -qm first';
+  execSync(git, { cwd: folder });
   await cluster.launch('n0', { env: { PATH: `${bin}:${process.env['PATH']}` } });
   await cluster.ready();
   const cli = await runCli(cluster, ['run', all, '-d', '--data-dir', cluster.dataDir('n0')]);

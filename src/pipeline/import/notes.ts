@@ -29,7 +29,6 @@ export type Hints = Readonly<Record<string, NonNullable<Hint> | ((value: InputNo
 
 /** The hint for a key that cannot change what runs, and is dropped without a note. */
 export const harmless = (): undefined => undefined;
-export const noNote = (): undefined => undefined;
 
 /** The hint for a key that cannot change what runs, but whose absence the user should know of. */
 export function info(instead: string): { readonly info: string } {
@@ -58,10 +57,6 @@ export class Notes {
   /** Reports something that could change what runs. Returns a short text for a comment. */
   attention(node: Located, what: string, instead: string): string {
     return this.#add('attention', node, what, instead);
-  }
-
-  add(node: Located, what: string, instead: string): string {
-    return this.#add('info', node, what, instead);
   }
 
   /** Reports a difference that cannot change what runs. Returns a short text for a comment. */

@@ -53,7 +53,10 @@ function withValue(workflow: unknown, path: Path, value: unknown): unknown {
 function reportedPaths(workflow: unknown): string[] {
   const text = stringify(workflow, { lineWidth: 0 });
   const [{ notes } = assert.fail()] = importPipeline(text, 'ci.yml', () => undefined);
-  assert.deepEqual(notes.filter(({ level }) => level === 'attention'), []);
+  assert.deepEqual(
+    notes.filter(({ level }) => level === 'attention'),
+    [],
+  );
   const lineCounter = new LineCounter();
   const paths: string[] = [];
   visit(parseDocument(text, { lineCounter }), {
@@ -65,7 +68,9 @@ function reportedPaths(workflow: unknown): string[] {
       const keys = chain.flatMap((node, at) => {
         if (isPair(node)) return [String(node.key)];
         const items = 'items' in node ? (node.items as unknown[]) : [];
-        return isPair(chain[at + 1]) || items.length === 0 ? [] : [items.indexOf(chain[at + 1])];
+        return isPair(chain[at + 1]) || items.length === 0
+          ? []
+          : [String(items.indexOf(chain[at + 1]))];
       });
       paths.push(`${keys.join('.')}.`);
     },
@@ -75,7 +80,9 @@ function reportedPaths(workflow: unknown): string[] {
 
 for (const [file, exceptions] of Object.entries(harmless))
   test(`every value of ${file} is translated, reported or listed as harmless [full]`, () => {
-    const workflow: unknown = parse(readFileSync(new URL(`workflows/${file}`, import.meta.url), 'utf8'));
+    const workflow: unknown = parse(
+      readFileSync(new URL(`workflows/${file}`, import.meta.url), 'utf8'),
+    );
     const original = resultOf(workflow);
     const reported = reportedPaths(workflow);
     const unused = new Set(exceptions);
