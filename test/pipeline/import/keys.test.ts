@@ -184,13 +184,7 @@ const github: Words = [
   [
     'setup-node',
     action('actions/setup-node@v4'),
-    [
-      'node-version: 22',
-      'node-version-file: .nvmrc',
-      'cache: npm',
-      'registry-url: a',
-      'scope: a',
-    ],
+    ['node-version: 22', 'node-version-file: .nvmrc', 'cache: npm', 'registry-url: a', 'scope: a'],
   ],
   [
     'upload',

@@ -17,7 +17,7 @@ import {
 } from '../yaml-access.ts';
 import { ModuleAdditions, type ActionCommand, type TranslateAction } from './action-use.ts';
 import { peek } from './expressions/events.ts';
-import { pipelineTerm } from './expressions/term.ts';
+import { inlined, pipelineTerm } from './expressions/term.ts';
 import { templateOf } from './expressions/translate.ts';
 import type { JobScope } from './scope.ts';
 import { DEFAULT_SHELL, readScript, readShell } from './step-script.ts';
@@ -187,7 +187,7 @@ class StepsReader {
     const term = this.#scope.variable('CI');
     if (term === undefined || term.text === "'true'" || this.#scope.history.variables.has('CI'))
       return {};
-    return { CI: templateOf([term.isLiteral ? String(term.values[0]) : term]) };
+    return { CI: templateOf([inlined(term)]) };
   }
 
   #command(step: InputNode, run: InputNode, scope: ScopeOfJob): ActionCommand {

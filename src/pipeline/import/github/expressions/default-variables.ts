@@ -3,6 +3,7 @@ import type { InputNode } from '../../../text/input.ts';
 import type { Notes } from '../../notes.ts';
 import { RUNNER_ARCH, RUNNER_OS, type GithubValues } from './github-values.ts';
 import { templateOf } from './translate.ts';
+import { inlined } from './term.ts';
 
 /** Variables that are set only if a script names them, because their values must be supplied. */
 const ON_DEMAND =
@@ -52,7 +53,7 @@ export class DefaultVariables {
     const values = this.#values;
     const of = (name: string): string => {
       const term = values.github([propertyOf(name)]);
-      return templateOf([term.isLiteral ? String(term.values[0]) : term]);
+      return templateOf([inlined(term)]);
     };
     /** A variable follows its parameter if there is one, and the checkout otherwise. */
     const following = (param: string, fallbacks: Record<string, string>): Record<string, string> =>

@@ -280,3 +280,9 @@ export function pipelineTerm(text: string, known: Known = UNKNOWN): Term {
   const reads = new Set(names.map(({ context }) => context));
   return { ...combined(text, isReference ? PRIMARY : -1, known, []), reads };
 }
+
+/** Returns the text of a literal, so that a template does not need an expression for it. */
+export function inlined(term: Term): string | Term {
+  const [value] = term.values;
+  return term.isLiteral && typeof value !== 'object' ? String(value) : term;
+}
