@@ -9,6 +9,7 @@ compile:
   script:
     - mkdir -p out/a dir/sub pkg-1/lib && touch out/a/file dir/sub/.hidden pkg-1/lib/x top
     - printf VERSION=7 > build.env
+    - TAG=not-reported
   artifacts: { paths: [out/a/file, dir/sub, pkg-*, top, missing], reports: { dotenv: build.env } }
 parts:
   stage: build

@@ -6,7 +6,7 @@ import { whyUnavailable } from '../offline.ts';
 import { system } from './system.ts';
 
 /** The seeds above 26 have found faults in the importer. */
-const SEEDS = [3, 16, 20, 25, 27, 47, 48, 69, 74, 120];
+const SEEDS = [3, 16, 20, 25, 27, 47, 48, 69, 74, 120, 858];
 
 test('imported GitLab pipelines do what they do in gitlab-ci-local [full]', async (t) => {
   const problem = whyUnavailable('gitlab-ci-local');

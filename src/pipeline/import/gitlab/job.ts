@@ -1,4 +1,5 @@
 /** Translates what a GitLab CI job does into the keys of a module. */
+import { asExpression } from '../../expressions/renaming.ts';
 import { NAME_LENGTH_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
@@ -74,15 +75,14 @@ export function bodyOf(
   const scripts = scriptsOf(node, read);
   const received = receivedBy(job, sources);
   const reported = reportedNames(job, sources);
-  const variables = job.variables.with(
-    new Map(Array.from(reported, (name) => [name, { template: `\${{ env.${name} }}` }])),
-  );
+  const variables = withReported(job, [...reported]);
   const env: Record<string, string> = {};
   const stepEnv: Record<string, string> = {};
   for (const name of job.variables.names) {
     const value = reported.has(name) ? '' : variables.expand(`$${name}`, node);
     if (value.includes('env.') && reported.size > 0) stepEnv[name] = value;
     else env[name] = job.variables.entry(name, node);
+    if (reported.has(name)) Object.assign(stepEnv, unlessReported(job, name, reported));
   }
   const [mayFail, allowed] = allowedFailureOf(job);
   const texts = [scripts.main, scripts.after];
@@ -121,6 +121,27 @@ export function bodyOf(
     texts.join('\n'),
   );
   return { needs: received.modules, head, env, tail, usesGit };
+}
+
+function withReported({ variables }: Job, names: readonly string[]): Variables {
+  return variables.with(new Map(names.map((name) => [name, { template: `\${{ env.${name} }}` }])));
+}
+
+/**
+ * Returns the step's entry for a variable that a report may set, and that refers to another such
+ * variable. It is expanded again unless a report has changed it.
+ */
+function unlessReported(
+  job: Job,
+  name: string,
+  reported: ReadonlySet<string>,
+): Record<string, string> {
+  const others = [...reported].filter((other) => other !== name);
+  const before = job.variables.expand(`$${name}`, job.node);
+  const after = withReported(job, others).expand(`$${name}`, job.node);
+  if (before === after) return {};
+  const isUnchanged = `equals(env.${name}, ${asExpression(before)})`;
+  return { [name]: `\${{ case(${isUnchanged}, ${asExpression(after)}, env.${name}) }}` };
 }
 
 /** Returns the variables that the dotenv reports of earlier jobs may set. */
