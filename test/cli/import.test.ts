@@ -212,3 +212,24 @@ Imported 1 module from .github/workflows/part.yml (GitHub Actions) into part.yam
     /--scale and --burn apply only to recorded/,
   );
 });
+
+test('--out never replaces a workflow, and warns about a subdirectory [full]', async (t) => {
+  const bed = new TestBed(t);
+  const folder = join(bed.home, '.github/workflows');
+  mkdirSync(folder, { recursive: true });
+  const files = {
+    'ci.yml': 'jobs: { a: { uses: ./.github/workflows/part.yaml } }',
+    'part.yaml':
+      'on: workflow_call\njobs: { b: { runs-on: x, steps: [{ uses: actions/checkout@v4 }, { run: ls }] } }',
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const into = async (out: string): Promise<string> =>
+    (await bed.run(['pipeline', 'import', '.github/workflows/ci.yml', '--force', '--out', out]))
+      .stderr;
+  assert.match(await into('.github/workflows/ci.yml'), /overwrite the workflow \S+ci\.yml/);
+  assert.match(await into('.github/workflows/new.yaml'), /overwrite the workflow \S+part\.yaml/);
+  for (const [name, text] of Object.entries(files))
+    assert.equal(readFileSync(join(folder, name), 'utf8'), text);
+  assert.match(await into('.github/ci.yaml'), /only the files in \.github, .* to \.\.\n/);
+  assert.doesNotMatch(await into('ci.yaml'), /warning/);
+});

@@ -1,6 +1,7 @@
 /** Goal: `--skip-unplaceable` skips only what no node could ever run. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { unplaceableWarnings } from '../../src/cli/output/unplaceable-lines.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import {
   assertSomethingRuns,
@@ -51,4 +52,21 @@ test('a version is skipped if every node has reported another one', async () => 
   const old = { ...bare, capabilities: { ...bare.capabilities, tools: { node: '18.0.0' } } };
   assert.throws(() => assertSomethingRuns(skipUnplaceable(spec, [old])), /every module/);
   assert.equal(skipUnplaceable(spec, [recent, bare]).unplaceable, undefined);
+});
+
+test('a warning names the effectful modules that may still run [full]', async () => {
+  const text = `modules:
+  sign: { run: a, requires: { os: win32 } }
+  test:
+    run: a
+    strategy: { matrix: { os: [win32, linux] } }
+    requires: { os: "\${{ matrix.os }}" }
+  release: { run: a, effectful: true, needs: test }
+  stopped: { run: a, effectful: true, needs: sign }
+  deploy: { run: a, effectful: true, needs: stopped, if: '!failure()' }
+  unrelated: { run: a, effectful: true }`;
+  const spec = await compileRun(await loadPipeline({ text, directory: null }));
+  assert.deepEqual(unplaceableWarnings(skipUnplaceable(spec, [node('linux')])), [
+    'warning: these effectful modules may run without what was skipped: release, deploy',
+  ]);
 });

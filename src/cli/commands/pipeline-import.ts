@@ -3,7 +3,7 @@
  * workflow, into a pipeline file.
  */
 import { readFile, stat, writeFile } from 'node:fs/promises';
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -70,6 +70,7 @@ async function importFile(
   const bytes =
     file === '-' ? await readAll(io.stdin) : await readBytes(resolve(io.cwd, file), file);
   const text = textOf(bytes, shown);
+  if (out !== undefined && file !== '-') refuseOriginal(io, out, resolve(io.cwd, file));
   if (!isRecorded(text)) {
     if (scale !== undefined || burn !== undefined)
       throw new SkeinError(
@@ -124,6 +125,10 @@ async function importWritten(
   if (first === undefined) return exitCodes.ok;
   const targetOf = ({ name }: ImportedFile): string | undefined =>
     out === undefined || name === '' ? out : join(dirname(out), name);
+  if (out !== undefined && workflow !== undefined)
+    for (const each of files)
+      for (const part of parts)
+        refuseOriginal(io, targetOf(each)!, join(rootOf(workflow), part.file));
   if (out === undefined) io.stdout.writeEncoded(first.yaml);
   else await writeAll(io, new Map(files.map((each) => [each, targetOf(each)!])), force);
   for (const each of files) {
@@ -132,6 +137,14 @@ async function importWritten(
     line(io.stderr, `Imported ${count} from ${each.file} (${each.format})${into}`);
   }
   for (const each of reportOf(files)) line(io.stderr, each);
+  if (out !== undefined && workflow !== undefined && /^source:/m.test(first.yaml)) {
+    const up = relative(dirname(resolve(io.cwd, out)), rootOf(workflow)).replaceAll(sep, '/');
+    if (/^\.\.(?:\/\.\.)*$/.test(up))
+      line(
+        io.stderr,
+        `\nwarning: the modules get only the files in ${dirname(out)}, not the whole project: move ${out} to the root of the project, or set the paths of \`source\` to ${up}`,
+      );
+  }
   const problem =
     out === undefined && parts.length > 0
       ? `The pipeline uses ${parts.map(({ name }) => name).join(', ')}; pass --out FILE to write those files next to it`
@@ -141,6 +154,15 @@ async function importWritten(
     problem !== undefined ||
     files.some(({ notes }) => notes.some(({ level }) => level === 'attention'));
   return strict && needsAttention ? exitCodes.runFailed : exitCodes.ok;
+}
+
+/** Refuses a target that is one of the imported files, even with `--force` or through a link. */
+function refuseOriginal(io: CliIo, target: string, original: string): void {
+  const path = resolve(io.cwd, target);
+  if (existsSync(path) && existsSync(original) && realpathSync(path) === realpathSync(original))
+    throw new SkeinError('OPTION_INVALID', `--out would overwrite the workflow ${target}`, {
+      hint: 'Write the pipeline to a new file in the root of the project.',
+    });
 }
 
 /** Writes the pipelines, unless one would replace another, or an existing file without `force`. */

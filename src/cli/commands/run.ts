@@ -26,7 +26,7 @@ import { readAll, textOf } from '../read-text.ts';
 import { newRequestKey } from '../client/request-key.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
-import { unplaceableLines } from '../output/unplaceable-lines.ts';
+import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { action, collect, duration, wholeNumber, withNode, type AddCommand } from '../command.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
@@ -162,7 +162,8 @@ async function submitAndFollow(
 ): Promise<ExitCode> {
   const isLocal = flags.local === true;
   const { accepted, spec } = await submit(client, io, file, flags);
-  for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
+  for (const text of [...unplaceableLines(spec.unplaceable), ...unplaceableWarnings(spec)])
+    line(io.stderr, text);
   if (flags.detach === true) {
     const waits = spec.concurrency === undefined ? '' : await waitOf(client, accepted.runId);
     return printDetached(io, accepted, flags.output, waits);

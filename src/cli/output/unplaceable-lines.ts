@@ -1,4 +1,5 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { countingNeeds, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { oneLine } from './format.ts';
 
 /** The number of names on one line. `-o json` has all of them. */
@@ -8,10 +9,40 @@ const NAMES_SHOWN_MAX = 20;
 export function unplaceableLines(skipped: RunSpec['unplaceable'] = []): string[] {
   return Array.from(
     Map.groupBy(skipped, ({ lacks }) => lacks),
-    ([lacks, group]) => {
-      const names = group.slice(0, NAMES_SHOWN_MAX).map(({ name }) => name);
-      const more = group.length > names.length ? ` and ${group.length - names.length} more` : '';
-      return oneLine(`skipped, because no node offers ${lacks}: ${names.join(', ')}${more}`);
-    },
+    ([lacks, group]) =>
+      oneLine(`skipped, because no node offers ${lacks}: ${listed(group.map(({ name }) => name))}`),
   );
+}
+
+/** Warns about effectful modules that may run although something before them was skipped. */
+export function unplaceableWarnings({ modules, unplaceable }: RunSpec): string[] {
+  if (unplaceable === undefined) return [];
+  const skipped = new Set(unplaceable.map(({ name }) => name));
+  // The title of an item is the name of its module, followed by its values or its position.
+  const partly = new Set(unplaceable.map(({ name }) => name.replace(/(?: \(|\[).*/s, '')));
+  const [behindModules, behindAny] = [behind(modules, skipped), behind(modules, partly)];
+  const names = modules.flatMap(({ name, effectful, condition }, at) => {
+    const status = behindModules.has(at) ? SKIPPED : SUCCESS;
+    const mayRun = ((condition?.under ?? SUCCESS) & status) !== 0;
+    return effectful && behindAny.has(at) && mayRun ? [name] : [];
+  });
+  if (names.length === 0) return [];
+  return [`warning: these effectful modules may run without what was skipped: ${listed(names)}`];
+}
+
+/** Returns the positions of the modules that depend on one of those named, even indirectly. */
+function behind(modules: RunSpec['modules'], names: ReadonlySet<string>): Set<number> {
+  const dependents = modules.map((): number[] => []);
+  for (const [at, module] of modules.entries())
+    for (const need of countingNeeds(module)) dependents[need]!.push(at);
+  const found = new Set(
+    modules.flatMap(({ name }, at) => (names.has(name) ? dependents[at]! : [])),
+  );
+  for (const at of found) for (const next of dependents[at]!) found.add(next);
+  return found;
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN_MAX;
+  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -56,6 +56,20 @@ test('after a failure comes what is for it, and the run stays failed', () => {
   assert.equal(story.phases, 'failed failed skipped succeeded succeeded');
 });
 
+test('a module whose `if` is true names the dependency that stopped it', () => {
+  const story = new Story(
+    module('build', [], once),
+    module('release', [0], when(SUCCESS)),
+    module('never', [0], when(0)),
+  );
+  story.cell.apply({ type: 'level', level: 5 });
+  story.ends(0, failed());
+  assert.deepEqual(
+    [1, 2].map((index) => story.cell.module(story.run, index).note),
+    ['needs build, which failed', 'its `if` is false: some'],
+  );
+});
+
 test('who cleans up after a cancel gets the values of the items that had succeeded', () => {
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const story = new Story(

@@ -5,6 +5,7 @@ import test, { type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import type { Json } from '../../../src/records/json.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { gitDefault } from '../../../src/pipeline/compile/git-defaults.ts';
 import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
 import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -78,6 +79,24 @@ test('a run is a push only on a branch whose pushes start the workflow', async (
 ${job("if: github.event_name == 'push'")}`;
   assert.equal((await compiled(text, {}, 'main')).params['github_event_name'], 'push');
   assert.equal((await compiled(text, {}, 'topic')).params['github_event_name'], 'pull_request');
+});
+
+test('GITHUB_EVENT_NAME follows the branch even if no condition reads the event', () => {
+  const text = `on: { push: { branches: [main] }, pull_request: null }\n${job('name: A')}`;
+  const template = (imported(text).pipeline['env'] as Keys)['GITHUB_EVENT_NAME'] as string;
+  const eventOn = (branch: string): unknown =>
+    gitDefault('event', template, { branch, tag: '', commit: 'a'.repeat(40), dirty: false });
+  assert.deepEqual(['main', 'topic'].map(eventOn), [{ value: 'push' }, { value: 'pull_request' }]);
+});
+
+test('the shell on Windows is reported only if a step has none', () => {
+  const isReported = (step: string): boolean =>
+    imported(`jobs:
+  a:
+    strategy: { matrix: { os: [ubuntu-latest, windows-latest] } }
+    runs-on: \${{ matrix.os }}
+    steps: [${step}]`).files[0]!.notes.some(({ what }) => what.includes('on Windows too'));
+  assert.deepEqual(['{ run: ls }', '{ run: ls, shell: bash }'].map(isReported), [true, false]);
 });
 
 test('a schedule is a trigger, unless its runs would get the values of another event', async () => {

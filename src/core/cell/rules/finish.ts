@@ -203,14 +203,17 @@ function isOvertaken(module: ModuleRecord): boolean {
 }
 
 function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
-  const [phase, note] = skippedAs(module);
+  const [phase, note] = skippedAs(state, module);
   stopClaims(state, module, events);
   endItems(state, module, phase, note, events);
   closeModule(state, module, phase, note, events);
 }
 
+/** From this level on, the note of a module with an `if` names the dependency that stopped it. */
+const DEPENDENCY_NOTES_LEVEL = 5;
+
 /** Returns the final phase and the note for a module that will not run. */
-function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
+function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', string] {
   const { run } = module;
   const { ending, statuses: standings } = run.flow!;
   if (ending !== null) return ['cancelled', endingNote(ending)];
@@ -226,7 +229,10 @@ function skippedAs(module: ModuleRecord): ['skipped' | 'cancelled', string] {
     condition?.written !== undefined &&
     lacking !== undefined &&
     (condition.written === '' || needs.every((at) => run.modules[at]!.phase === 'skipped'));
-  if (condition !== undefined && !isLeftOut)
+  // The condition may well be true, and only the `success()` that it implies false.
+  const isStopped =
+    state.level >= DEPENDENCY_NOTES_LEVEL && condition?.under === SUCCESS && lacking !== undefined;
+  if (condition !== undefined && !isLeftOut && !isStopped)
     return [
       'skipped',
       sentence('conditionFalseWithText', { condition: condition.written ?? condition.text }),
@@ -265,7 +271,7 @@ export function begin(
 ): boolean {
   const verdict = mutant(state.hooks, 'condition-ignored') ? 'run' : judge(module);
   if (verdict === 'skip') {
-    closeModule(state, module, ...skippedAs(module), events);
+    closeModule(state, module, ...skippedAs(state, module), events);
     return true;
   }
   if (verdict === 'ask') {
@@ -393,7 +399,7 @@ function skipItems(
   for (const item of itemsOf(run, expansion)) {
     run.flow!.answers.set(item.index, itemsUnder[item.item] ?? 0);
     if (judge(item) === 'run') continue;
-    closeModule(state, item, ...skippedAs(item), events);
+    closeModule(state, item, ...skippedAs(state, item), events);
     expansion.open--;
   }
 }
@@ -721,7 +727,7 @@ function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellE
   for (const module of run.modules) {
     if (module.item !== -1 || module.phase !== 'waiting' || module.waitingOn > 0) continue;
     if (judge(module) !== 'skip') continue;
-    closeModule(state, module, ...skippedAs(module), events);
+    closeModule(state, module, ...skippedAs(state, module), events);
     releaseChildren(state, module, events);
   }
   releaseWaves(state, run, events);

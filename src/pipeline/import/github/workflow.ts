@@ -65,8 +65,12 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   const outputs = readCallOutputs(root, context.ids, scope);
   // Only the caller knows the value of GITHUB_EVENT_NAME, so it becomes a parameter.
   if (isCalled) scope.template(root, {}, '${{ github.event_name }}');
-  const variables = scope.variables();
+  const variables = { ...scope.variables() };
   const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
+  // Scripts must see the same event as conditions would, even if no condition reads it.
+  if (events.eventName !== undefined && !Object.hasOwn(scope.params(), EVENT_PARAM))
+    variables['GITHUB_EVENT_NAME'] =
+      EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventName;
   const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
   const draft = new Draft()
     .set('name', nameOf(root, notes))

@@ -17,6 +17,9 @@ import { booleanText, type Variables } from './variables.ts';
 
 const ENVIRONMENT_HINT = info('Skein does not track environments');
 
+const SERVICE_COMMAND =
+  "set the service's `run`, and its `container-port`, without which it has no host name";
+
 export const jobHints: Hints = {
   'artifacts.access': info('everyone who can see the run can download its artifacts'),
   'artifacts.public': info('everyone who can see the run can download its artifacts'),
@@ -36,8 +39,8 @@ export const jobHints: Hints = {
   publish: 'publish the files in a last step',
   release: 'create the release in a last step',
   run: 'write its commands under `steps`',
-  'services.command': "set the service's `run`",
-  'services.entrypoint': "set the service's `run`",
+  'services.command': SERVICE_COMMAND,
+  'services.entrypoint': SERVICE_COMMAND,
   'services.pull_policy': info('the node decides when to pull an image'),
 };
 

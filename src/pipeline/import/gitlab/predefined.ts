@@ -21,6 +21,11 @@ const SETTABLE: Readonly<Record<string, string>> = {
   CI_PIPELINE_SOURCE: "'push'",
 };
 
+const DESCRIPTIONS: Readonly<Record<string, string>> = {
+  CI_COMMIT_BRANCH: 'Must be empty in a pipeline for a tag or a merge request',
+  CI_COMMIT_TAG: 'Setting it does not clear CI_COMMIT_BRANCH',
+};
+
 const DERIVED: Readonly<Record<string, Derive>> = {
   CI_COMMIT_REF_NAME: (value) => `(${value('CI_COMMIT_TAG')} || ${value('CI_COMMIT_BRANCH')})`,
   CI_COMMIT_REF_SLUG: (value) => `slug(${bare(value('CI_COMMIT_REF_NAME'))})`,
@@ -129,9 +134,9 @@ export class Parameters {
         OF_EXECUTION[name] ??
         DERIVED[name]!((other) => this.#usual(other, isCondition), this.#project)
       );
-    return isCondition || this.declared.has(name)
-      ? this.declare(name, { default: templateOf(preset) })
-      : preset;
+    if (!isCondition && !this.declared.has(name)) return preset;
+    const description = DESCRIPTIONS[name];
+    return this.declare(name, { default: templateOf(preset), ...(description && { description }) });
   }
 }
 

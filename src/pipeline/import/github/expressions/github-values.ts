@@ -238,7 +238,11 @@ export class GithubValues {
               `parameter ${name}`,
               `it is ${fallback.startsWith('$') ? 'read from the checkout' : 'the event of a plain run'} unless you pass -p ${name}=VALUE`,
             ];
-      this.#notes.info(node, `${quote(written)} became the ${kind}`, advice);
+      const tags =
+        written === 'github.ref' && !this.checkoutRef.startsWith(TAG_REF)
+          ? '. On a branch it is never the tag of the commit: for that, check out the tag'
+          : '';
+      this.#notes.info(node, `${quote(written)} became the ${kind}`, advice + tags);
     });
   }
 

@@ -6,7 +6,8 @@ import { asExpression, literal, namesIn, renamed } from '../../../expressions/re
 import { ExpressionProblem, hasExpression, onlyExpression } from '../../../expressions/syntax.ts';
 import { matrixAsItem } from '../../../fields/module/items/foreach.ts';
 import type { InputNode } from '../../../text/input.ts';
-import { at, textOf, type YamlMap } from '../../yaml-access.ts';
+import { at, has, textOf, type YamlMap } from '../../yaml-access.ts';
+import { peek } from '../expressions/events.ts';
 import type { JobScope } from '../scope.ts';
 import { scalarAt, scalarsAt, shown } from '../typed-values.ts';
 import type { Strategy } from './strategy.ts';
@@ -91,7 +92,7 @@ function ofListed(
   templates: readonly string[],
   combinations: readonly Json[],
   node: InputNode,
-  { notes }: JobScope,
+  { job, notes }: JobScope,
 ): Placement | undefined {
   const varying = templates.filter(hasExpression).map((template) => asExpression(template));
   const [first = "''"] = varying;
@@ -125,7 +126,7 @@ function ofListed(
       : 'start the nodes that may run it with `--label`, as its `requires` says',
   );
   const windows = all.filter(({ os }) => os === 'win32').length;
-  if (windows > 0 && windows < all.length)
+  if (windows > 0 && windows < all.length && hasStepWithoutShell(job))
     notes.info(
       node,
       'steps without `shell` run in bash on Windows too, not in PowerShell',
@@ -231,4 +232,13 @@ function ofUnlisted(
     isWindows: false,
     needsList: strategy === undefined,
   };
+}
+
+function hasStepWithoutShell(job: InputNode): boolean {
+  const steps = peek(job, 'steps');
+  return (
+    steps?.kind === 'list' &&
+    peek(job, 'defaults', 'run', 'shell') === undefined &&
+    steps.items.some((step) => has(step, 'run') && !has(step, 'shell'))
+  );
 }
