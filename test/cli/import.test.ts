@@ -187,14 +187,21 @@ test('a workflow that somebody wrote: the file, its parts beside it, and a list 
   const { code, stdout, stderr } = await bed.run([...argv, '--out', 'ci.yaml']);
   const note = 'the action `a/b` is not supported: replace it with equivalent commands';
   assert.deepEqual([code, stdout], [0, '']);
+  const [summary, attention, information] = stderr.split('\n\n');
   assert.equal(
-    stderr,
+    summary,
     `Imported 2 modules from .github/workflows/ci.yml (GitHub Actions) into ci.yaml
-.github/workflows/ci.yml:2 ${note}
-Imported 1 module from .github/workflows/part.yml (GitHub Actions) into part.yaml
-.github/workflows/part.yml:3 ${note}
-`,
+Imported 1 module from .github/workflows/part.yml (GitHub Actions) into part.yaml`,
   );
+  assert.match(attention!, /^Needs your attention\./);
+  assert.deepEqual(attention!.split('\n').slice(1), [
+    `.github/workflows/ci.yml:2 ${note}`,
+    `.github/workflows/part.yml:3 ${note}`,
+  ]);
+  assert.match(information!, /^For information:\n\S+ci.yml:2 the job runs on a node/);
+  assert.equal((await bed.run([...argv, '--out', 'ci.yaml', '--force', '--strict'])).code, 1);
+  writeFileSync(join(bed.home, 'plain.yml'), 'check: { script: make }\n');
+  assert.equal((await bed.run(['pipeline', 'import', 'plain.yml', '--strict'])).code, 0);
   assert.equal(
     (await bed.run(['pipeline', 'validate', 'ci.yaml'])).stdout,
     'ci.yaml is valid: ci, 2 modules\n',
