@@ -99,6 +99,8 @@ test('expressions in env are resolved by the function given; what it throws is t
     params: { p: 1 },
     needs: { m: { ...succeededNeed, outputs: { k: 'v' } } },
     run: { id: 'r1-c0ffee', name: 'demo' },
+    module: { name: 'build' },
+    node: { name: 'node-a', os: process.platform, arch: process.arch },
   });
   const bad = await run(command('true', { env: { X: '${{ bad }}' } }));
   assert.deepEqual(bad.error, { code: 'PARAM_INVALID', message: 'no such thing' });
