@@ -90,8 +90,13 @@ function propertiesOf(visit: (rename: Rename) => unknown): ReadonlySet<string> {
 function refuseUnknownDefaultBranch({ modules }: Pipeline, git: GitFacts): void {
   const why = whyUnknown('default-branch', git);
   if (why === undefined) return;
-  for (const { name, condition } of modules)
-    if (propertiesOf((rename) => renamed(condition ?? '', rename)).has('default-branch'))
+  const readsIt = (condition: string | null | undefined): boolean =>
+    propertiesOf((rename) => renamed(condition ?? '', rename)).has('default-branch');
+  for (const { name, condition, action } of modules)
+    if (
+      readsIt(condition) ||
+      (action.type === 'steps' && action.steps.some((step) => readsIt(step.condition)))
+    )
       throw new SkeinError(
         'PIPELINE_INVALID',
         `module ${quote(name)}: \`if\` reads \`git.default-branch\`, but ${why}`,

@@ -23,7 +23,14 @@ export interface Registration {
 }
 
 /** A remote `source` is fetched for each run, so the registered run only has stand-ins for it. */
-const UNFETCHED = { branch: 'unknown', tag: '', commit: '0'.repeat(40), dirty: false };
+const UNFETCHED = {
+  branch: 'unknown',
+  tag: '',
+  commit: '0'.repeat(40),
+  dirty: false,
+  defaultBranch: 'unknown',
+  repository: 'unknown',
+};
 
 /** @throws SkeinError as `compileRun` does */
 export async function compileRegistration(

@@ -44,6 +44,10 @@ test('defaults come from the checkout, or are required [full]', { skip }, async 
     compiled('modules: { a: { run: a, if: git.branch == git.default-branch } }'),
     /origin\/HEAD is not set/,
   );
+  await assert.rejects(
+    compiled('modules: { a: { steps: [{ run: a, if: git.branch == git.default-branch }] } }'),
+    /origin\/HEAD is not set/,
+  );
   git(top, 'commit', '-q', '--allow-empty', '-m', "One\n\nIt's ${{ two }}");
   git(top, 'remote', 'add', 'origin', 'git@host.example:o/n.git');
   git(top, 'update-ref', 'refs/remotes/origin/rel/1', 'HEAD');
