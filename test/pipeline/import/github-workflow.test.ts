@@ -62,6 +62,11 @@ test('a workflow runs only for the refs that would start it [full]', () => {
   }
 });
 
+test('a workflow for a deleted release does not run for every tag', () => {
+  const { attention } = imported(`on: { release: { types: [deleted] } }\n${job('name: A')}`);
+  assert.match(attention, /`types` of `release`/);
+});
+
 test('a job with always() does not escape the filter of its workflow', () => {
   const { pipeline } = imported(`on: { push: { branches: [main] } }
 ${job('name: A')}

@@ -5,7 +5,7 @@
 import type { InputEntry, InputNode } from '../../../text/input.ts';
 import { quote } from '../../../text/problems.ts';
 import type { Notes } from '../../notes.ts';
-import { at, markRead, readEntries, textOf, type YamlMap } from '../../yaml-access.ts';
+import { at, markRead, readEntries, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
 import type { Scope } from '../scope.ts';
 import { leaveOut, mapAt, scalarsAt, shown } from '../typed-values.ts';
 import { readInputs } from './inputs.ts';
@@ -136,6 +136,8 @@ function eventNameOf(
   return `\${{ case(${choices.join(', ')}, '${last}') }}`;
 }
 
+const NEW_RELEASE: ReadonlySet<string> = new Set(['created', 'published', 'released']);
+
 /** Reports the settings of events that a pipeline cannot check. */
 function reportEvents(events: ReadonlyMap<string, InputNode | undefined>, notes: Notes): void {
   for (const key of ['paths', 'paths-ignore'])
@@ -145,12 +147,12 @@ function reportEvents(events: ReadonlyMap<string, InputNode | undefined>, notes:
   if (events.has(DISPATCH)) leaveOut(call, 'inputs', `those of \`${DISPATCH}\` are used`, notes);
   for (const [name, node] of events)
     if (node !== undefined && !['push', 'schedule', DISPATCH, CALL].includes(name))
-      for (const { key, value } of readEntries(node))
-        notes.info(
-          value,
-          `${quote(key)} of ${quote(name)} is left out (${shown(value)})`,
-          'a run has no such event to filter',
-        );
+      for (const { key, value } of readEntries(node)) {
+        const what = `${quote(key)} of ${quote(name)} is left out (${shown(value)})`;
+        if (name === 'release' && !textsOf(value).some((type) => NEW_RELEASE.has(type)))
+          notes.attention(value, what, 'a run for a tag stands for a new release; add a condition');
+        else notes.info(value, what, 'a run has no such event to filter');
+      }
 }
 
 /**
