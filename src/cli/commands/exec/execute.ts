@@ -134,7 +134,7 @@ async function upload(io: CliIo, client: Client, { plan, flags }: Job): Promise<
 }
 
 /**
- * Aborts the signal of `work` when the process is told to stop, and then returns 128 plus the
+ * Aborts the signal of `work` when the process gets a stop signal, and then returns 128 plus the
  * signal's number. A second signal ends the wait for `work`.
  */
 async function untilSignal(

@@ -30,7 +30,7 @@ import type { ContainerRequest } from './request.ts';
 import { runArguments, type ContainerSettings } from './run-arguments.ts';
 import { commandScript, quoted, WATCHER_COMMAND } from './scripts.ts';
 
-/** A container that has not ended this long after it was told to is removed by force. */
+/** A container that is still running this long after a stop request is removed by force. */
 const CLOSE_MS = 5_000;
 /** The same, for a container that first gives its files back to the node's user. */
 const RESTORE_OWNER_MS = 5 * 60_000;
