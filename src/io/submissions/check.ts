@@ -93,7 +93,7 @@ function withoutFileDefaults(pipeline: Pipeline): Pipeline {
 }
 
 function paramsOf({ params }: Pipeline): PipelineParamJson[] {
-  return Object.entries(params).map(([name, { written, fromGit: _fromGit, ...spec }]) => ({
+  return Object.entries(params).map(([name, { written, computed: _computed, ...spec }]) => ({
     name,
     ...spec,
     default: written ?? spec.default,

@@ -25,7 +25,7 @@ import {
 import { foundSource, putSource } from '../files/submit-source.ts';
 import { GitReader } from '../git/reader.ts';
 import type { Checkout } from '../git/remote-checkout.ts';
-import { withGitDefaults } from './git-defaults.ts';
+import { withComputedDefaults } from './computed-defaults.ts';
 import { refuseCachedNodeName } from './cached-node-name.ts';
 import { resolveGit, type GitContextOptions } from './git-context.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
@@ -131,7 +131,7 @@ export function gitReaderOf(
 
 /**
  * Expands the reusable pipelines and resolves the parameters, which those may add to.
- * @param reader Provides the defaults that read `git`. Without it, those parameters are required.
+ * @param reader Provides the computed defaults. Without it, those parameters are required.
  */
 async function settleParams(
   whole: Pipeline,
@@ -140,7 +140,9 @@ async function settleParams(
   reader: GitReader | undefined,
 ): Promise<{ readonly pipeline: Pipeline; readonly resolved: Params; readonly standIns: Params }> {
   const fill = async (pipeline: Pipeline, given: Params) =>
-    reader === undefined ? { pipeline, given } : withGitDefaults(pipeline, given, reader);
+    reader === undefined
+      ? { pipeline, given }
+      : withComputedDefaults(pipeline, given, reader, typed);
   const outer = await fill(whole, typed);
   const standIns = isOnlySeen ? placeholdersFor(whole, outer.given) : {};
   const values = { ...outer.given, ...standIns };
@@ -154,13 +156,19 @@ async function settleParams(
 }
 
 /** Returns the values of the parameters that the reusable pipelines of generated modules add. */
-async function addedParams(pipeline: Pipeline, known: Params, reader: GitReader): Promise<Params> {
-  const added = Object.entries(pipeline.params).filter(
-    ([name, { fromGit }]) => fromGit !== undefined && !Object.hasOwn(known, name),
-  );
-  const declared = { name: pipeline.name, params: Object.fromEntries(added) };
-  const filled = await withGitDefaults(declared, {}, reader);
-  return resolveParams(filled.pipeline, filled.given);
+async function addedParams(
+  pipeline: Pipeline,
+  known: Params,
+  reader: GitReader,
+  given: Params,
+): Promise<Params> {
+  const filled = await withComputedDefaults(pipeline, known, reader, given);
+  const isAdded = (name: string): boolean =>
+    pipeline.params[name]?.computed !== undefined && !Object.hasOwn(known, name);
+  const added = <T>(all: Readonly<Record<string, T>>): Record<string, T> =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => isAdded(name)));
+  const declared = { name: pipeline.name, params: added(filled.pipeline.params) };
+  return resolveParams(declared, added(filled.given));
 }
 
 /** @param checkout The checkout into which the remote `source` was fetched. */
@@ -191,7 +199,7 @@ async function compileWith(
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
   const generated = onlyModules(await expandPipeline(pipeline, params), only);
-  Object.assign(params, await addedParams(generated, params, reader));
+  Object.assign(params, await addedParams(generated, params, reader, given));
   const { pipeline: withGit, git } = await resolveGit(generated, {
     reader,
     recordsGit: files.recordsGit ?? (source !== undefined && !isOnlySeen),

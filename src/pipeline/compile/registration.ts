@@ -9,7 +9,7 @@ import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
-import { withGitDefaults } from './git-defaults.ts';
+import { withComputedDefaults } from './computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
 
@@ -45,9 +45,9 @@ export async function compileRegistration(
   // With a remote `source`, the defaults that read `git` come from the checkout of each run.
   const filled = isRemote
     ? { pipeline, given }
-    : await withGitDefaults(pipeline, given, gitReaderOf(pipeline, options));
+    : await withComputedDefaults(pipeline, given, gitReaderOf(pipeline, options));
   const standIns = Object.entries(placeholdersFor(pipeline, filled.given)).filter(
-    ([name]) => supplied.includes(name) || (isRemote && params[name]!.fromGit !== undefined),
+    ([name]) => supplied.includes(name) || (isRemote && params[name]!.computed !== undefined),
   );
   const isRecompiled = isRemote || (on !== undefined && recompiles(on));
   if (isRecompiled && (origin.text === '' || pipeline.settle !== undefined))

@@ -19,7 +19,7 @@ export const gitNames: readonly string[] = [
   ...Object.keys(gitDetails),
 ];
 
-function valuesOf(facts: GitFacts): Readonly<Record<string, string | boolean>> {
+export function gitValues(facts: GitFacts): Readonly<Record<string, string | boolean>> {
   const { branch, tag, commit, dirty } = facts;
   const details = Object.entries(gitDetails).map(
     ([name, key]) => [name, facts[key] ?? ''] as const,
@@ -41,7 +41,7 @@ export function whyUnknown(name: string, facts: GitFacts): string | undefined {
 
 /** Returns a renaming that replaces each reference to `git` with its value. */
 export function gitLiterals(facts: GitFacts): Rename {
-  const values = valuesOf(facts);
+  const values = gitValues(facts);
   const parsed = (value: unknown): string => `fromJSON(${literal(JSON.stringify(value))})`;
   return (context, [name]) => {
     if (context !== 'git') return undefined;

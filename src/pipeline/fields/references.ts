@@ -24,7 +24,7 @@ import {
 import { gitNames } from '../expressions/git-values.ts';
 import { PipelineTooLarge } from '../work-limit.ts';
 import { isFileType } from '../params/given-files.ts';
-import type { ParamType } from '../params/spec.ts';
+import type { ParamSpecs, ParamType } from '../params/spec.ts';
 import { didYouMean, quote, type Problems, type Span } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 import { itemFileProperties } from '../../core/lib/paths/item-file.ts';
@@ -69,6 +69,22 @@ export interface Scope {
   readonly parts: ReadonlyMap<string, ReadonlySet<string>>;
   /** Set in the `steps` and `output-values` of a module. */
   readonly steps?: StepsScope;
+}
+
+/** Returns the scope of a value that is evaluated at submission, outside any module. */
+export function submissionScope(label: string, params: ParamSpecs): Scope {
+  const none = new Set<string>();
+  return {
+    label,
+    params: new Map(Object.entries(params).map(([name, { type }]) => [name, type])),
+    needs: undefined,
+    modules: none,
+    env: none,
+    item: 'none',
+    list: '',
+    files: none,
+    parts: new Map(),
+  };
 }
 
 interface StepsScope {

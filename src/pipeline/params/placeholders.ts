@@ -4,7 +4,7 @@
 import type { Json } from '../../core/cell/spec/types.ts';
 import { parseCondition, referencesOf } from '../expressions/syntax.ts';
 import { isFileType } from './given-files.ts';
-import type { ParamSpec, ParamSpecs } from './spec.ts';
+import { isGiven, type ParamSpec, type ParamSpecs } from './spec.ts';
 
 /**
  * Returns a placeholder for each missing required parameter. A pipeline with a `modules` function
@@ -20,10 +20,6 @@ export function placeholdersFor(
       .filter(([name, { required }]) => required && !isGiven(given, name))
       .map(([name, spec]) => [name, standIn(name, spec)]),
   );
-}
-
-function isGiven(given: Readonly<Record<string, Json>>, name: string): boolean {
-  return Object.hasOwn(given, name) && given[name] !== null;
 }
 
 function standIn(name: string, { type, min, max, enum: values }: ParamSpec): Json {

@@ -40,7 +40,9 @@ export function resolveParams(
       if (converted.fault === undefined) values[name] = converted.value;
       else add(name, `parameter ${quote(name)} ${converted.fault}`, `given: ${shown(value)}`);
     } else if (spec.required) {
-      const why = spec.whyRequired === undefined ? '' : `: ${spec.whyRequired}`;
+      // The parameter that the default reads is declared earlier, and has been reported.
+      if (spec.whyRequired?.isIndirect === true && problems.length > 0) continue;
+      const why = spec.whyRequired === undefined ? '' : `: ${spec.whyRequired.unknown}`;
       add(
         name,
         `parameter ${quote(name)} is missing${why}`,
@@ -61,6 +63,13 @@ export function resolveParams(
     throw new SkeinError('PARAM_INVALID', message, { problems });
   }
   return values;
+}
+
+/** Returns the value that a run would have, or undefined if it is missing or invalid. */
+export function paramValue(spec: ParamSpec, given: Json): Json | undefined {
+  if (given === null) return spec.required ? undefined : spec.default;
+  const converted = convert(given, spec);
+  return converted.fault === undefined ? converted.value : undefined;
 }
 
 type Converted = { readonly value: Json; readonly fault?: undefined } | { readonly fault: string };

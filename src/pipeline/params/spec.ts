@@ -19,12 +19,12 @@ export interface ParamSpec {
    */
   readonly default: ParamValue | null;
   /**
-   * The `default` as written, if it has expressions over `git`. Such a parameter counts as required
-   * until the compiler has found its value (`compile/git-defaults.ts`).
+   * The `default` as written, if it has expressions over `git` or `params`. Such a parameter counts
+   * as required until the compiler has found its value (`compile/computed-defaults.ts`).
    */
-  readonly fromGit?: string;
-  /** Why `fromGit` has no value, for the error message. */
-  readonly whyRequired?: string;
+  readonly computed?: string;
+  /** Why `computed` has no value, for the error message. */
+  readonly whyRequired?: UnknownDefault;
   /** The text of a numeric default that JavaScript would print differently, such as `3.10`. */
   readonly written?: string;
   /** The inclusive bounds of an `integer` or a `number`. */
@@ -32,6 +32,20 @@ export interface ParamSpec {
   readonly max: number | null;
   /** The allowed values. An empty list allows any value. */
   readonly enum: readonly ParamValue[];
+}
+
+export interface UnknownDefault {
+  /** The reason, as a clause. */
+  readonly unknown: string;
+  /** Whether the default only lacks the value of another parameter. */
+  readonly isIndirect?: true;
+}
+
+/** In a default, `params.NAME.given` tells whether NAME was given explicitly. */
+export const GIVEN = 'given';
+
+export function isGiven(given: Params, name: string): boolean {
+  return Object.hasOwn(given, name) && given[name] !== null;
 }
 
 export interface GivenParams {

@@ -293,8 +293,8 @@ function withOwnParams(
   const left: Record<string, Json> = {};
   const open = placeholdersFor({ params: pipeline.params }, {});
   // The included pipeline is expanded before its defaults from `git` are known.
-  for (const [param, { fromGit }] of Object.entries(pipeline.params))
-    if (fromGit !== undefined && !given.has(param)) left[param] = null;
+  for (const [param, { computed }] of Object.entries(pipeline.params))
+    if (computed !== undefined && !given.has(param)) left[param] = null;
   for (const [param, { value }] of given) {
     if (isFileType(pipeline.params[param]!.type)) continue;
     const names = namesOf(value);

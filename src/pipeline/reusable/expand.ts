@@ -28,7 +28,7 @@ import { templateOrder } from '../fields/module/order.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { isFileType } from '../params/given-files.ts';
-import type { KnownParams, ParamSpec } from '../params/spec.ts';
+import { GIVEN, type KnownParams, type ParamSpec } from '../params/spec.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import { PipelineTooLarge } from '../work-limit.ts';
 import { expandedCondition } from './conditions.ts';
@@ -377,12 +377,13 @@ class Assembly {
     const { name } = part;
     const known = this.#bound.get(name);
     if (known !== undefined) return known;
-    const bound = new Map(
-      Object.entries(part.pipeline.params).map(([param, spec]) => [
-        param,
-        this.#bind(part, param, spec),
-      ]),
-    );
+    const bound = new Map<string, Bound>();
+    const computed = new Map<string, ParamSpec>();
+    for (const [param, spec] of Object.entries(part.pipeline.params))
+      if (spec.computed === undefined || part.given.has(param))
+        bound.set(param, this.#bind(part, param, spec));
+      else computed.set(param, spec);
+    this.#bindComputed(part, computed, bound);
     this.#bound.set(name, bound);
     return bound;
   }
@@ -390,8 +391,6 @@ class Assembly {
   #bind(part: ReusableCopy, param: string, spec: ParamSpec): Bound {
     const given = part.given.get(param);
     if (isFileType(spec.type)) return this.#bindFiles(part, param, spec);
-    if (given === undefined && spec.fromGit !== undefined)
-      return { type: 'param', param: this.#gitParam(part, param, spec) };
     const isText = spec.type === 'string';
     const usual = spec.written ?? spec.default;
     if (given === undefined)
@@ -402,16 +401,56 @@ class Assembly {
   }
 
   /**
-   * Returns the parameter of the including pipeline that supplies one whose default reads `git`, so
-   * that the user can set it. Parameters with the same name, type and default are one.
+   * Turns the omitted parameters with a computed default into parameters of the including pipeline,
+   * so that the user can set them. Parameters with the same name, type and default are one.
    */
-  #gitParam(part: ReusableCopy, param: string, spec: ParamSpec): string {
-    if (!Object.hasOwn(this.#params, param)) this.#params[param] = spec;
-    const { fromGit, type } = this.#params[param]!;
-    if (fromGit === spec.fromGit && type === spec.type) return param;
-    const own = this.#ownParam(part, param, spec, undefined);
-    this.#params[own] = spec;
-    return own;
+  #bindComputed(
+    part: ReusableCopy,
+    computed: ReadonlyMap<string, ParamSpec>,
+    bound: Map<string, Bound>,
+  ): void {
+    const outerNames = new Map(Array.from(computed.keys(), (param) => [param, param]));
+    const rename: Rename = (context, [param = '', property]) => {
+      if (context !== 'params') return undefined;
+      const outer = outerNames.get(param);
+      if (outer === param) return undefined;
+      if (outer !== undefined) return { text: `params[${literal(outer)}]`, parts: 1 };
+      if (property === GIVEN) return { text: String(part.given.has(param)), parts: 2 };
+      const value = bound.get(param);
+      return value?.type === 'value' ? { text: value.text, parts: 1 } : undefined;
+    };
+    const outerSpec = (spec: ParamSpec): ParamSpec => ({
+      ...spec,
+      computed: renamedTemplate(spec.computed!, rename),
+    });
+    // Renaming a parameter changes the defaults that read it, so those may conflict in turn.
+    for (let isSettled = false; !isSettled;) {
+      isSettled = true;
+      for (const [param, spec] of computed) {
+        if (outerNames.get(param) !== param || !Object.hasOwn(this.#params, param)) continue;
+        const other = this.#params[param]!;
+        if (other.type === spec.type && other.computed === outerSpec(spec).computed) continue;
+        outerNames.set(param, this.#ownParam(part, param, spec, undefined));
+        isSettled = false;
+      }
+    }
+    for (const [param, written] of computed) {
+      const outer = outerNames.get(param)!;
+      const spec = outerSpec(written);
+      const late = namesOf(spec.computed!).find(
+        ({ context }) => context !== 'git' && context !== 'params',
+      );
+      if (late !== undefined)
+        this.#problems.add(
+          part.span,
+          `module ${quote(part.name)}: the default of ${quote(param)} depends on ${quote(late.context)}, which is not known when a run is submitted`,
+          { hint: `set ${quote(param)} in \`with\`` },
+        );
+      // Defaults are evaluated in order, so a name that was only reserved moves to the end.
+      if (outer !== param) delete this.#params[outer];
+      if (!Object.hasOwn(this.#params, outer)) this.#params[outer] = spec;
+      bound.set(param, { type: 'param', param: outer });
+    }
   }
 
   #bindFiles(part: ReusableCopy, param: string, spec: ParamSpec): Bound {

@@ -5,10 +5,11 @@ import test, { type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import type { Json } from '../../../src/records/json.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { gitDefault } from '../../../src/pipeline/compile/git-defaults.ts';
 import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
 import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { computedDefault } from '../../../src/pipeline/params/computed-default.ts';
+import type { ParamSpec } from '../../../src/pipeline/params/spec.ts';
 import { folderWith, load } from '../helpers.ts';
 
 type Keys = Readonly<Record<string, Json | undefined>>;
@@ -90,7 +91,12 @@ test('GITHUB_EVENT_NAME follows the branch even if no condition reads the event'
   const text = `on: { push: { branches: [main] }, pull_request: null }\n${job('name: A')}`;
   const template = (imported(text).pipeline['env'] as Keys)['GITHUB_EVENT_NAME'] as string;
   const eventOn = (branch: string): unknown =>
-    gitDefault('event', template, { branch, tag: '', commit: 'a'.repeat(40), dirty: false });
+    computedDefault('event', {
+      specs: { event: { computed: template } as ParamSpec },
+      given: {},
+      values: {},
+      git: { branch, tag: '', commit: 'a'.repeat(40), dirty: false },
+    });
   assert.deepEqual(['main', 'topic'].map(eventOn), [{ value: 'push' }, { value: 'pull_request' }]);
 });
 

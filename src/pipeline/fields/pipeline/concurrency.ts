@@ -18,7 +18,7 @@ import { describe, Fields } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Problems, type Span } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
 import type { CompileContext } from '../module/field.ts';
-import { checkTemplate, type Scope } from '../references.ts';
+import { checkTemplate, submissionScope, type Scope } from '../references.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
 import { pipelineNameField } from './name.ts';
@@ -100,20 +100,9 @@ class Reader {
   readonly #problems: Problems;
 
   constructor(params: Readonly<Record<string, ParamSpec>>, text: string, problems: Problems) {
-    const none = new Set<string>();
     this.#text = text;
     this.#problems = problems;
-    this.#scope = {
-      label: '`concurrency`',
-      params: new Map(Object.entries(params).map(([name, { type }]) => [name, type])),
-      needs: undefined,
-      modules: none,
-      env: none,
-      item: 'none',
-      list: '',
-      files: none,
-      parts: new Map(),
-    };
+    this.#scope = submissionScope('`concurrency`', params);
   }
 
   read(node: InputNode, fields: Fields): PipelineConcurrency | null {

@@ -1,8 +1,6 @@
 /** Reads `params`, the declarations of a pipeline's typed parameters. */
 import { isAsWritten, rawNumber } from '../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../records/json.ts';
-import { namesOf } from '../../expressions/renaming.ts';
-import { ExpressionProblem } from '../../expressions/syntax.ts';
 import { KEY_LENGTH_MAX, PARAMS_MAX } from '../../limits.ts';
 import { isFileType, readGivenFiles } from '../../params/given-files.ts';
 import {
@@ -16,9 +14,9 @@ import type { InputMap, InputNode, InputScalar, Scalar } from '../../text/input.
 import { Fields, isReserved } from '../../text/map-reader.ts';
 import { didYouMean, quote, type Problems } from '../../text/problems.ts';
 import { suggest } from '../../text/suggest.ts';
-import { checkTemplate } from '../references.ts';
 import * as types from '../value-types.ts';
 import { definePipelineField } from './field.ts';
+import { checkComputedDefault, type OtherParams } from './param-default.ts';
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]*$/;
 const typeAliases: Readonly<Record<string, string>> = {
@@ -61,7 +59,7 @@ const paramType = types.map({
   default: {
     type: types.scalar,
     description:
-      'The value to use if none is given. For files, it is a path or pattern relative to the pipeline file. Other types accept expressions over `git`; if the checkout cannot tell a value that they read, the parameter is required.',
+      'The value to use if none is given. For files, it is a path or pattern relative to the pipeline file. Other types accept expressions over `git`, earlier `params` and `params.NAME.given`; if a value that they read is unknown, the parameter is required.',
   },
   min: { type: types.number(), description: 'The smallest allowed number.' },
   max: { type: types.number(), description: 'The largest allowed number.' },
@@ -87,8 +85,8 @@ export const paramsField = definePipelineField({
   }),
 });
 
-function paramToJson({ written, fromGit, whyRequired: _why, ...own }: ParamSpec): Json {
-  const spec = fromGit === undefined ? own : { ...own, default: fromGit, required: false };
+function paramToJson({ written, computed, whyRequired: _why, ...own }: ParamSpec): Json {
+  const spec = computed === undefined ? own : { ...own, default: computed, required: false };
   const noted = written === undefined ? spec : { ...spec, default: rawNumber(written) };
   const given = Object.entries(noted).filter(
     ([key, value]) => value !== null && !(key === 'enum' && spec.enum.length === 0),
@@ -103,6 +101,7 @@ function checkParams(map: InputMap | undefined, problems: Problems): Record<stri
     problems.add(map.span, `\`params\` has ${map.entries.length} parameters`, {
       allowed: `at most ${PARAMS_MAX}`,
     });
+  const names = new Set(map.entries.map(({ key }) => key));
   for (const { key, keySpan, value } of map.entries.slice(0, PARAMS_MAX)) {
     const where = `parameter ${quote(key)}`;
     if (!namePattern.test(key) || key.length > KEY_LENGTH_MAX || isReserved(key)) {
@@ -120,12 +119,17 @@ function checkParams(map: InputMap | undefined, problems: Problems): Record<stri
       problems.add(value.span, `${where} must be a map`, { allowed: paramKeys.join(', '), hint });
       continue;
     }
-    params[key] = checkParam(value, where, problems);
+    params[key] = checkParam(value, where, { names, earlier: params }, problems);
   }
   return params;
 }
 
-function checkParam(map: InputMap, where: string, problems: Problems): ParamSpec {
+function checkParam(
+  map: InputMap,
+  where: string,
+  others: OtherParams,
+  problems: Problems,
+): ParamSpec {
   const fields = new Fields(map, where, { known: paramKeys }, problems);
   const type = checkType(fields, problems);
   const numeric = type === 'integer' || type === 'number';
@@ -159,8 +163,8 @@ function checkParam(map: InputMap, where: string, problems: Problems): ParamSpec
     max,
     enum: values,
   };
-  const fromGit = isFileType(type) ? undefined : checkGitDefault(fields, problems);
-  const fallback = fromGit ?? checkDefault(fields, spec);
+  const computed = isFileType(type) ? undefined : checkComputedDefault(fields, others, problems);
+  const fallback = computed ?? checkDefault(fields, spec);
   const required = fields.flag('required') ?? fields.get('default') === undefined;
   if (required && fallback !== null)
     problems.add(
@@ -168,49 +172,10 @@ function checkParam(map: InputMap, where: string, problems: Problems): ParamSpec
       `${where}: \`required\` and \`default\` cannot be used together`,
       { hint: 'remove one of them' },
     );
-  if (fromGit !== undefined) return { ...spec, required: true, fromGit };
+  if (computed !== undefined) return { ...spec, required: true, computed };
   const node = fields.get('default');
   const isNoted = type === 'number' && node?.kind === 'scalar' && !isAsWritten(node.source);
   return { ...spec, default: fallback, ...(isNoted ? { written: node.source } : {}), required };
-}
-
-/** Matches an expression that reads `git`. Any other default is literal text, even with `${{`. */
-const READS_GIT = /(?<![\w.'-])git\s*[.[)]/;
-
-/** Returns the `default` if it has expressions over `git`. */
-function checkGitDefault(fields: Fields, problems: Problems): string | undefined {
-  const node = fields.get('default');
-  if (node?.kind !== 'scalar' || typeof node.value !== 'string') return undefined;
-  const { value, span } = node;
-  const open = value.indexOf('${{');
-  if (open === -1 || !READS_GIT.test(value.slice(open, value.lastIndexOf('}}')))) return undefined;
-  const label = fields.label('default');
-  const none = new Set<string>();
-  const scope = {
-    label,
-    params: new Map(),
-    needs: undefined,
-    modules: none,
-    env: none,
-    item: 'none',
-    list: '',
-    files: none,
-    parts: new Map(),
-  } as const;
-  const other = otherContextIn(value);
-  if (other === undefined) checkTemplate(value, span, '', scope, problems);
-  else problems.add(span, `${label} cannot read ${quote(other)}`, { allowed: '`git`' });
-  return value;
-}
-
-function otherContextIn(template: string): string | undefined {
-  try {
-    return namesOf(template).find(({ context }) => context !== 'git')?.context;
-  } catch (error) {
-    // `checkTemplate` reports syntax errors with a better message.
-    if (error instanceof ExpressionProblem) return undefined;
-    throw error;
-  }
 }
 
 function checkType(fields: Fields, problems: Problems): ParamType {

@@ -105,8 +105,12 @@ function checkPart(
   const given = new Map(
     (map?.entries ?? []).flatMap((entry) => readGiven(entry, fields, pipeline, problems)),
   );
-  for (const [name, { required, fromGit }] of Object.entries(pipeline.params)) {
-    if (!required || fromGit !== undefined || map?.entries.some(({ key }) => key === name) === true)
+  for (const [name, { required, computed }] of Object.entries(pipeline.params)) {
+    if (
+      !required ||
+      computed !== undefined ||
+      map?.entries.some(({ key }) => key === name) === true
+    )
       continue;
     problems.add(
       map === undefined ? node!.span : fields.keySpan('with'),

@@ -1,0 +1,77 @@
+/** Evaluates a parameter's default that is an expression over `git` and other parameters. */
+import { SkeinError } from '../../errors.ts';
+import type { Json } from '../../records/json.ts';
+import type { GitFacts } from '../../records/run.ts';
+import { Scope } from '../expressions/expressions.ts';
+import { gitNames, gitValues, whyUnknown } from '../expressions/git-values.ts';
+import { Meter } from '../expressions/meter.ts';
+import { renamedTemplate } from '../expressions/renaming.ts';
+import { parseExpression, parseTemplate } from '../expressions/syntax.ts';
+import { dataOf, LazyMap, textOf } from '../expressions/values.ts';
+import { quote } from '../text/problems.ts';
+import { paramValue } from './resolve.ts';
+import { GIVEN, isGiven, type Params, type ParamSpecs, type UnknownDefault } from './spec.ts';
+
+export interface DefaultSources {
+  readonly specs: ParamSpecs;
+  /** The values that were given explicitly. */
+  readonly given: Params;
+  /** The given values, and the defaults that have been computed so far. */
+  readonly values: Params;
+  /** The facts of the checkout, or why git could not read them. */
+  readonly git: GitFacts | string;
+}
+
+/**
+ * Returns the value of a parameter's default, or why it has none. An unknown value matters only if
+ * the evaluation reaches it.
+ * @throws SkeinError PARAM_INVALID
+ */
+export function computedDefault(
+  name: string,
+  { specs, given, values, git }: DefaultSources,
+): { readonly value: string } | UnknownDefault {
+  const meter = new Meter();
+  const scope = new Scope(meter, {});
+  let unknown: UnknownDefault | undefined;
+  const stop = (why: UnknownDefault): never => {
+    unknown = why;
+    throw new Error(why.unknown);
+  };
+  const provide = (context: string, names: readonly string[], read: (key: string) => Json): void =>
+    scope.set(
+      context,
+      new LazyMap(
+        meter,
+        () => names,
+        (key) => (names.includes(key) ? dataOf(meter, read(key)) : undefined),
+      ),
+    );
+  provide('git', gitNames, (key) => {
+    if (typeof git === 'string') return stop({ unknown: git });
+    const why = whyUnknown(key, git);
+    if (why !== undefined) stop({ unknown: `its default reads \`git.${key}\`, but ${why}` });
+    return gitValues(git)[key]!;
+  });
+  provide('params', Object.keys(specs), (key) => {
+    const value = paramValue(specs[key]!, isGiven(values, key) ? values[key]! : null);
+    if (value !== undefined) return value;
+    const why = `its default reads \`params.${key}\`, which has no value`;
+    return stop({ unknown: why, isIndirect: true });
+  });
+  const template = renamedTemplate(specs[name]!.computed!, (context, [key = '', property]) =>
+    context === 'params' && property === GIVEN
+      ? { text: String(isGiven(given, key)), parts: 2 }
+      : undefined,
+  );
+  try {
+    const texts = parseTemplate(template).map(({ kind, text }) =>
+      kind === 'literal' ? text : textOf(meter, scope.evaluate(parseExpression(text))),
+    );
+    return { value: meter.join(texts) };
+  } catch (error) {
+    if (unknown !== undefined) return unknown;
+    const message = `parameter ${quote(name)}: \`default\` cannot be evaluated: ${(error as Error).message}`;
+    throw new SkeinError('PARAM_INVALID', message, {}, { cause: error });
+  }
+}
