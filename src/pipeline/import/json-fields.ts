@@ -2,9 +2,8 @@
  * Reads typed values from a parsed JSON document and collects validation problems with their paths.
  */
 import { PROBLEMS_MAX } from '../limits.ts';
-import { Problems, quote, type ProblemDetail } from '../text/problems.ts';
-import { pathText, placeOf, type JsonPath } from './json-place.ts';
-import { syntaxFault } from './json-syntax.ts';
+import { NOWHERE, Problems, quote, type ProblemDetail } from '../text/problems.ts';
+import { pathText, placesIn, syntaxErrorAt, type JsonPath } from './json-place.ts';
 
 export type JsonMap = Readonly<Record<string, unknown>>;
 
@@ -37,17 +36,14 @@ export class JsonFields {
     try {
       return JSON.parse(this.#text);
     } catch (error) {
-      const fault = syntaxFault(this.#text) ?? { at: 0, allowed: 'JSON' };
+      const at = syntaxErrorAt(this.#text, error as Error);
       // An empty text has no first line to point at, so substitute a space.
       const problems = new Problems(this.#file, this.#text === '' ? ' ' : this.#text);
-      const found =
-        fault.at >= this.#text.length
-          ? 'the end of the text'
-          : quote(this.#text.slice(fault.at, fault.at + 1));
-      problems.add({ start: fault.at, end: fault.at + 1 }, 'not valid JSON', {
-        found,
-        allowed: fault.allowed,
-      });
+      if (at === undefined) problems.add(NOWHERE, `not valid JSON: ${(error as Error).message}`);
+      else
+        problems.add({ start: at, end: at + 1 }, 'not valid JSON', {
+          found: at >= this.#text.length ? 'the end of the text' : quote(this.#text[at]!),
+        });
       problems.throwIfAny();
       throw error;
     }
@@ -65,8 +61,9 @@ export class JsonFields {
   throwIfAny(): void {
     if (this.#count === 0) return;
     const problems = new Problems(this.#file, this.#text);
+    const placeOf = placesIn(this.#text);
     for (const { path, message, detail } of this.#faults)
-      problems.add(placeOf(this.#text, path), message, detail);
+      problems.add(placeOf(path), message, detail);
     for (let rest = this.#faults.length; rest < this.#count; rest++)
       problems.add({ start: 0, end: 1 }, '');
     problems.throwIfAny();

@@ -1,108 +1,58 @@
 /**
- * Locates a value in JSON text. `JSON.parse` discards positions, and a parser that keeps them is
- * twenty times slower, so a position is looked up only when there is a problem to report.
+ * Locates values and syntax errors in JSON text. `JSON.parse` discards positions, and finding them
+ * is much slower, so it is done only when there is a problem to report.
  */
+import { isMap, isNode, isScalar, isSeq, parseDocument } from 'yaml';
 import { NOWHERE, type Span } from '../text/problems.ts';
+import { LOCATED_LENGTH_MAX } from './limits.ts';
 
 /** The map keys and list indexes that lead from the root to a value. */
 export type JsonPath = readonly (string | number)[];
 
-const space = /[ \t\r\n]*/y;
-const string = /"(?:[^"\\]|\\.)*"/y;
-const plain = /[^\s,\]}]+/y;
-
-class Scanner {
-  readonly text: string;
-  at = 0;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-
-  match(pattern: RegExp): string {
-    pattern.lastIndex = this.at;
-    const found = pattern.exec(this.text)?.[0] ?? '';
-    this.at += found.length;
-    return found;
-  }
-
-  /** Skips whitespace and returns the next character without consuming it. */
-  peek(): string {
-    this.match(space);
-    return this.text[this.at] ?? '';
-  }
-
-  /** Skips one value. It does not recurse, because deeply nested input could overflow the stack. */
-  skipValue(): void {
-    let depth = 0;
-    do {
-      const sign = this.peek();
-      if (sign === '') return;
-      if (sign === '"') this.match(string);
-      else if (sign === '{' || sign === '[') {
-        depth++;
-        this.at++;
-      } else if (sign === '}' || sign === ']') {
-        depth--;
-        this.at++;
-      } else if (sign === ',' || sign === ':') this.at++;
-      else this.match(plain);
-    } while (depth > 0);
-  }
-
-  /**
-   * Moves from the start of a map to the value of `key`. If the key is repeated, the last one wins,
-   * as in `JSON.parse`.
-   */
-  enterKey(key: string): boolean {
-    let found = -1;
-    this.at++;
-    while (this.peek() === '"') {
-      const name: unknown = JSON.parse(this.match(string));
-      this.peek();
-      this.at++;
-      this.peek();
-      if (name === key) found = this.at;
-      this.skipValue();
-      if (this.peek() === ',') this.at++;
-    }
-    if (found !== -1) this.at = found;
-    return found !== -1;
-  }
-
-  enterItem(position: number): boolean {
-    this.at++;
-    for (let i = 0; i < position; i++) {
-      if (this.peek() === ']') return false;
-      this.skipValue();
-      if (this.peek() === ',') this.at++;
-    }
-    return this.peek() !== ']';
-  }
-}
-
 /**
- * Returns the span of the value at `path` or, if there is none, the start of its closest existing
- * ancestor.
+ * Returns a function that finds the span of the value at a path, or of its closest ancestor.
  * @param text Must be valid JSON.
  */
-export function placeOf(text: string, path: JsonPath): Span {
-  const scanner = new Scanner(text);
-  scanner.peek();
-  for (const step of path) {
-    const start = scanner.at;
-    const sign = scanner.peek();
-    const found =
-      typeof step === 'string'
-        ? sign === '{' && scanner.enterKey(step)
-        : sign === '[' && scanner.enterItem(step);
-    if (found) continue;
-    return { start, end: start + 1 };
+export function placesIn(text: string): (path: JsonPath) => Span {
+  if (text.length > LOCATED_LENGTH_MAX) return () => NOWHERE;
+  const { contents } = parseDocument(text, { uniqueKeys: false, prettyErrors: false });
+  return (path) => {
+    let node: unknown = contents;
+    for (const step of path) {
+      // If a key is repeated, the last one wins, as in `JSON.parse`.
+      const child = isMap(node)
+        ? node.items.findLast(({ key }) => isScalar(key) && key.value === step)?.value
+        : isSeq(node) && node.get(step, true);
+      if (!isNode(child)) break;
+      node = child;
+    }
+    return isNode(node) && node.range ? { start: node.range[0], end: node.range[1] } : NOWHERE;
+  };
+}
+
+/** Returns the offset of the syntax error that `JSON.parse` threw for the text. */
+export function syntaxErrorAt(text: string, { message }: Error): number | undefined {
+  const position = / at position (\d+)(?: \(line .*\))?$/.exec(message)?.[1];
+  if (position !== undefined) return Number(position);
+  if (!message.startsWith('Unexpected token')) return text.length;
+  if (text.length > LOCATED_LENGTH_MAX) return undefined;
+  // This message has no position. The token ends the shortest prefix that gets it too.
+  let [low, high] = [0, text.length];
+  while (high - low > 1) {
+    const middle = (low + high) >>> 1;
+    if (hasUnexpectedToken(text.slice(0, middle))) high = middle;
+    else low = middle;
   }
-  const start = scanner.at;
-  if (start >= text.length) return NOWHERE;
-  scanner.skipValue();
-  return { start, end: scanner.at };
+  return low;
+}
+
+function hasUnexpectedToken(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return false;
+  } catch (error) {
+    return (error as Error).message.startsWith('Unexpected token');
+  }
 }
 
 /** Formats a path for messages, for example `workflow.execution.tasks[3]`. */

@@ -18,6 +18,8 @@ export const STEPS_PER_CHARACTER = 2;
 
 /** The maximum size of a recorded workflow, in bytes. */
 export const WORKFLOW_FILE_BYTES_MAX = 256 * 1024 * 1024;
+/** The most characters of a recorded workflow in which problems get a line and a column. */
+export const LOCATED_LENGTH_MAX = 4 * 1024 * 1024;
 /**
  * The maximum number of tasks in a recorded workflow. It equals the limit on modules in a pipeline.
  */

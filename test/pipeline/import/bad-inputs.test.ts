@@ -7,8 +7,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { isSkeinError } from '../../../src/errors.ts';
 import { importWorkflow } from '../../../src/pipeline/import/import-recorded.ts';
-import { pathText, placeOf } from '../../../src/pipeline/import/json-place.ts';
-import { syntaxFault } from '../../../src/pipeline/import/json-syntax.ts';
+import { pathText, placesIn, syntaxErrorAt } from '../../../src/pipeline/import/json-place.ts';
 import type { Problem } from '../../../src/pipeline/text/problems.ts';
 import { brief, failure } from '../helpers.ts';
 import { document, imported } from './support.ts';
@@ -19,12 +18,8 @@ async function faults(text: string): Promise<string[]> {
 }
 
 const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[] = [
-  ['nothing', '', ['1:1 not valid JSON | found the end of the text | allowed a value']],
-  [
-    'half a document',
-    '{"workflow": {\n "x": [1,, 2] }}',
-    ['2:10 not valid JSON | found `,` | allowed a value'],
-  ],
+  ['nothing', '', ['1:1 not valid JSON | found the end of the text']],
+  ['half a document', '{"workflow": {\n "x": [1,, 2] }}', ['2:10 not valid JSON | found `,`']],
   ['a list', '[]', ['1:1 the document must be a map | found a list of 0']],
   ['something else', '{"name": "x"}', ['1:1 `workflow` must be a map | found nothing']],
   [
@@ -196,7 +191,7 @@ test('any value in any place is either imported into a pipeline that loads, or r
   );
 });
 
-test('placeOf finds the span of any value', () => {
+test('placesIn finds the span of any value', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.nat(), fc.constantFrom(0, 2), (value, pick, indent) => {
       const text = `\n${JSON.stringify(value, null, indent)} `;
@@ -204,35 +199,19 @@ test('placeOf finds the span of any value', () => {
       const path = paths[pick % paths.length] ?? [];
       let expected: unknown = JSON.parse(text);
       for (const step of path) expected = (expected as Record<string | number, unknown>)[step];
-      const { start, end } = placeOf(text, path);
+      const { start, end } = placesIn(text)(path);
       assert.deepEqual(JSON.parse(text.slice(start, end)), expected, pathText(path));
     }),
   );
 });
 
-test('syntaxFault agrees with JSON.parse', () => {
-  const broken = fc
-    .tuple(
-      fc.json(),
-      fc.nat(),
-      fc.constantFrom('', ',', '}', ']', '"', '1', '\\', '\n', '-', 'e', '{'),
-    )
-    .map(([text, at, by]) => {
-      const start = at % (text.length + 1);
-      return text.slice(0, start) + by + text.slice(start + 1);
-    });
-  fc.assert(
-    fc.property(fc.oneof(fc.json(), broken), (text) => {
-      const fault = syntaxFault(text);
-      let valid = true;
-      try {
-        JSON.parse(text);
-      } catch {
-        valid = false;
-      }
-      assert.equal(fault === undefined, valid);
-      assert.ok(fault === undefined || (fault.at >= 0 && fault.at <= text.length));
-    }),
-    { numRuns: 2000 },
-  );
+test('syntaxErrorAt finds a stray character anywhere', () => {
+  const text = JSON.stringify([base, true, null, -1.5e-30], null, 1);
+  for (let at = 0; at <= text.length; at++) {
+    const broken = `${text.slice(0, at)}\u0001${text.slice(at)}`;
+    assert.throws(
+      () => JSON.parse(broken),
+      (error: Error) => syntaxErrorAt(broken, error) === at,
+    );
+  }
 });
