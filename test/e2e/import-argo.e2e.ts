@@ -37,6 +37,14 @@ const cases: Readonly<Record<string, readonly [string, string, 'succeeded' | 'fa
     'Failed fail omitted',
     'failed',
   ],
+  branches: [
+    `dag: { failFast: true, tasks: [
+      { name: a, say: fail },
+      { name: b, say: other },
+      { name: c, say: later, depends: b }] }`,
+    'Failed fail later other',
+    'failed',
+  ],
   handled: [
     `dag: { tasks: [
       { name: a, say: fail },

@@ -7,11 +7,13 @@ import test from 'node:test';
 import { parse } from 'yaml';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { readWhen } from '../../../src/pipeline/import/argo/expressions.ts';
+import { dataPattern } from '../../../src/pipeline/import/argo/inserted-values.ts';
 import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 import { load } from '../helpers.ts';
 
 type Keys = Readonly<Record<string, unknown>>;
 
+const unknown = '{{workflow.parameters.unknown}}';
 const container = { image: 'alpine', command: ['echo', 'hello'] };
 
 /** Imports a workflow whose step `a` uses a template, and checks that the result compiles. */
@@ -114,13 +116,79 @@ test('a parameter that is shell code accepts only its default', async () => {
   ]);
 });
 
+test('a value in source code must be a literal, or stay inside its string', () => {
+  const cases = [
+    ['python', 'x = ', '[1, -2.5e3, {"a": true}]', 'exit()'],
+    ['python', "# it's\nx = ", '1', 'name'],
+    ['python', 'x = "', "it's", 'a" + b + "'],
+    ['python', "x = json.loads('", '{"a": "b\\n"}', 'a\\'],
+    ['python', 'x = f"', 'a b', '{a}'],
+    ['python', 'x = """', '["a",\n""]', 'a"""b'],
+    ['javascript', "// it's\nf('a', '", 'a "b"', "a'"],
+  ] as const;
+  for (const [language, before, data, code] of cases) {
+    const pattern = new RegExp(dataPattern(language, before)!);
+    assert.deepEqual([pattern.test(data), pattern.test(code)], [true, false], before);
+  }
+  assert.equal(dataPattern('python', 'f"{'), undefined);
+  assert.equal(dataPattern('javascript', "/'/.test("), undefined);
+});
+
+test('a script checks an inserted value before it starts', async () => {
+  const source = `print('${unknown}')`;
+  for (const template of [
+    { script: { image: 'python', command: ['python'], source } },
+    { container: { image: 'python', command: ['python3', '-uc', source] } },
+  ]) {
+    const { module } = await imported(template);
+    const [check] = module['steps'] as Keys[];
+    assert.match(String(check!['if']), /!matches\(params\.unknown, /);
+    assert.equal(module['todo'], undefined);
+  }
+  const script = `python -c 'a' <<A\nA\nsh <<B\nB\necho ${unknown}`;
+  const later = await imported({ container: { image: 'python', command: ['sh', '-c', script] } });
+  assert.equal(later.module['todo'], undefined);
+});
+
+test('a test for an error needs attention unless it also accepts a failure', async () => {
+  const cases = [
+    [{ depends: 'x.Errored' }, true],
+    [{ depends: 'x.Failed && !x.Errored' }, true],
+    [{ depends: 'x.Failed || x.Errored' }, false],
+    [{ when: '{{tasks.x.status}} == Error' }, true],
+    [{ when: '{{tasks.x.status}} == Error || {{tasks.x.status}} == Failed' }, false],
+  ] as const;
+  for (const [keys, hasTodo] of cases) {
+    const tasks = [
+      { name: 'x', inline: { container } },
+      { name: 'y', inline: { container }, depends: 'x || x.Failed', ...keys },
+    ];
+    const { pipeline } = await imported({ dag: { tasks } });
+    assert.equal(JSON.stringify(pipeline).includes('"todo"'), hasTodo, JSON.stringify(keys));
+  }
+});
+
+test("the workflow's deadline is exact only for one pod, and spares the exit handler", async () => {
+  const spec = { activeDeadlineSeconds: 60, onExit: 'work' };
+  const several = await imported({ container }, {}, spec);
+  assert.match(String(several.pipeline['todo']), /no deadline/);
+  const { pipeline } = await imported({ container }, {}, { ...spec, entrypoint: 'work' });
+  const timeouts = Object.values(pipeline['modules'] as Keys[]).map((each) => each['timeout']);
+  assert.deepEqual([pipeline['todo'], timeouts], [undefined, ['1m', 0]]);
+});
+
 test('what cannot be translated becomes a todo of its module', async () => {
   const shell = (script: string): Keys => ({
     container: { image: 'alpine', command: ['sh', '-c', script] },
   });
   const cases: readonly (readonly [RegExp, Keys, Keys?])[] = [
     [/entrypoint of `tool`/, { container: { image: 'tool', args: ['a'] } }],
-    [/is shell code/, shell('true && {{workflow.parameters.unknown}}')],
+    [/may be code/, shell(`true && ${unknown}`)],
+    [/may be code/, shell(`python3 -c "print('${unknown}')"`)],
+    [/may be code/, shell(`python3 - <<END\nprint(${unknown})\nEND`)],
+    [/may be code/, { script: { image: 'ruby', command: ['ruby'], source: `p "${unknown}"` } }],
+    [/may be code/, { container: { image: 'perl', command: ['perl', '-e', `print ${unknown}`] } }],
+    [/`continueOn.error`/, { container }, { continueOn: { error: true } }],
     [/workflow\.duration/, shell('echo {{workflow.duration}}')],
     [/the condition/, { container }, { when: '1 + 1 == 2' }],
     [/is recursive/, { steps: [] }, { template: 'main' }],

@@ -10,7 +10,7 @@ import { at, entriesOf, has, markRead, textAt, textOf, unread } from '../yaml-ac
 import { Fields, without } from './fields.ts';
 import { hints } from './hints.ts';
 import { expandHooks } from './hooks.ts';
-import { placeholder } from './leaves.ts';
+import { isPod, placeholder } from './leaves.ts';
 import { not } from './logic.ts';
 import { Modules } from './modules.ts';
 import { parametersOf } from './parameters.ts';
@@ -76,12 +76,7 @@ export function readArgo(root: InputNode, { notes, project }: ImportContext): Dr
       `a run cannot also hold ${otherLocks.join(', ')}`,
       'use one `concurrency` group',
     );
-  if (integerIn(spec, 'activeDeadlineSeconds', scope, 1) !== undefined)
-    notes.info(
-      at(spec, 'activeDeadlineSeconds')!,
-      'the deadline applies to each module, not to the run',
-      'see `timeout` on the modules',
-    );
+  reportDeadline(scope);
   const draft = new Draft()
     .set('name', name)
     .set('on', outer === spec ? undefined : scheduleOf(outer, scope))
@@ -89,6 +84,22 @@ export function readArgo(root: InputNode, { notes, project }: ImportContext): Dr
     .set('concurrency', group === undefined ? undefined : { group, queue: 'max' });
   reportRest(root, scope);
   return draft.set('params', params).set('modules', modules.toDraft());
+}
+
+/** A run has no time limit. A module's `timeout` is the same only for a single attempt of one pod. */
+function reportDeadline(scope: Scope): void {
+  const { spec, notes, templates } = scope.workflow;
+  if (integerIn(spec, 'activeDeadlineSeconds', scope, 1) === undefined) return;
+  const main = templates.get(textAt(spec, 'entrypoint') ?? '');
+  const retries = [main, spec, at(spec, 'templateDefaults')].some((owner) =>
+    has(owner, 'retryStrategy'),
+  );
+  if (!isPod(main) || retries || has(spec, 'hooks'))
+    notes.attention(
+      at(spec, 'activeDeadlineSeconds')!,
+      'a run has no deadline, so each command gets the whole time as its `timeout`',
+      'divide the time among the modules, or delete this `todo` to accept that',
+    );
 }
 
 function metadataOf(

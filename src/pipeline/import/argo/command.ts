@@ -4,6 +4,7 @@ import { quote } from '../../text/problems.ts';
 import { isBaseImage } from '../containers.ts';
 import { escapeInDoubleQuotes, withExpandableExpressions, word } from '../shell-text.ts';
 import { at } from '../yaml-access.ts';
+import { dataPattern, INTERPRETER, languageOf, type Language } from './inserted-values.ts';
 import { charged, substitute, textIn, type Scope } from './scope.ts';
 import { constantOf, merged, templateOf, type Text, type Variable } from './text.ts';
 
@@ -18,6 +19,8 @@ export interface Command {
   readonly source?: Text;
   /** The command line of that script's interpreter, with `{0}` for the file. */
   readonly interpreter?: string;
+  /** The values that are inserted into source code, each with the pattern that it must match. */
+  readonly checks?: readonly (readonly [Variable, string])[];
 }
 
 export function shellWord(text: Text): string {
@@ -119,28 +122,58 @@ export function commandOf(
   if (shell !== undefined && isShellScript)
     return { run: scriptOf(script, container, scope), shell, flags: flags.replaceAll('c', '') };
   const line = words.map(shellWord).join(' ');
-  if (source === undefined)
-    return { run: shell === undefined ? line : shellLine(words, container, scope) };
-  if (shell !== undefined)
-    return { run: line, source: fixedCode(source, container, scope, () => true) };
-  if (constantOf(source) === undefined)
-    notes.info(
-      container,
-      'values are inserted into the source of the script, as in Argo',
-      'pass untrusted values in `env`',
-    );
-  const isPlain = /^[\w ./=-]+$/.test(line);
-  return { run: line, source, ...(isPlain ? { interpreter: `${line} {0}` } : {}) };
+  if (source === undefined) return commandLine(words, container, scope);
+  const { code, checks } = checkedCode(source, languageOf(program), container, scope);
+  const isPlain = shell === undefined && /^[\w ./=-]+$/.test(line);
+  return { run: line, source: code, checks, ...(isPlain ? { interpreter: `${line} {0}` } : {}) };
 }
 
-/** Writes a shell's command line. The word after `-c` is code. */
-function shellLine(words: readonly Text[], node: InputNode, scope: Scope): string {
-  const code = words.findIndex((each) => /^-\w*c\w*$/.test(constantOf(each) ?? '')) + 1;
-  return words
-    .map((each, index) =>
-      shellWord(index === code ? fixedCode(each, node, scope, () => true) : each),
-    )
-    .join(' ');
+const IS_INTERPRETER = new RegExp(`(?:^|/)${INTERPRETER}$`);
+
+/** Writes a command line. The word after an interpreter's option such as `-c` is code. */
+function commandLine(words: readonly Text[], node: InputNode, scope: Scope): Command {
+  const known = words.map((each) => constantOf(each) ?? '');
+  const start = known.findIndex((each) => IS_INTERPRETER.test(each));
+  const program = known[start] ?? '';
+  const language = languageOf(program);
+  const option =
+    language === 'python' || /(?<!pw)sh$/.test(program)
+      ? /^-[a-zA-Z]*c[a-z]*$/
+      : /^(?:-[a-z]*[ceEpr]|--eval|--print|-Command|eval)$/;
+  // What follows a script file or a module is its own arguments.
+  const found = known.findIndex(
+    (each, index) => index > start && (option.test(each) || /^-m$|^[^-].*\.\w+$/.test(each)),
+  );
+  const source = start !== -1 && option.test(known[found] ?? '') ? words[found + 1] : undefined;
+  if (source === undefined) return { run: words.map(shellWord).join(' ') };
+  const { code, checks } = checkedCode(source, language, node, scope);
+  return {
+    run: words
+      .with(found + 1, code)
+      .map(shellWord)
+      .join(' '),
+    checks,
+  };
+}
+
+function checkedCode(
+  source: Text,
+  language: Language,
+  node: InputNode,
+  scope: Scope,
+): { code: Text; checks: NonNullable<Command['checks']> } {
+  const checks: [Variable, string][] = [];
+  const code = fixedCode(source, node, scope, (variable, before) => {
+    // A condition cannot read a secret, and whoever starts a run cannot choose its value.
+    if (/^(?:secrets|run)\./.test(variable.expression)) return false;
+    const pattern = dataPattern(language, before);
+    const isCode =
+      pattern === undefined ||
+      (variable.samples ?? []).some((sample) => !new RegExp(pattern).test(sample));
+    if (!isCode) checks.push([variable, pattern]);
+    return isCode;
+  });
+  return { code, checks };
 }
 
 function scriptOf(script: Text, node: InputNode, scope: Scope): string {
@@ -167,8 +200,8 @@ function fixedCode(
       if (result === part)
         workflow.notes.attention(
           node,
-          `${quote(part.expression)} is shell code in the original, but Skein passes it as data`,
-          'write the command in `run`, or use `eval` if you trust the value',
+          `${quote(part.expression)} may be code in the original, but Skein passes values as data`,
+          'write the code in `run`, and pass the value in `env`',
         );
     }
     before += typeof result === 'string' ? result : 'value';
@@ -180,7 +213,17 @@ function fixedCode(
 const BEFORE_CODE =
   /(?:(?:^|[;&|({`!\n]|\b(?:do|elif|else|exec|if|then|time|until|while)\s)\s*(?:\w+=\S*\s+)*|\beval\s[^\n;]*|sh\s+-\w*c\s+["']?|[$\\]|\$\{)$/;
 
+/**
+ * Matches the programs that shell text passes to interpreters, in a quoted option or a
+ * here-document. The group for a program's end is empty if the text ends inside it.
+ */
+const PROGRAM = new RegExp(
+  String.raw`(?<![\w.-])${INTERPRETER}(?:\s+-[\w-]*){0,9}\s+(?:-[a-z]*[ce]\s+(?:'[^']*('?)|"(?:\\[^]?|[^"\\])*("?))|<<-?\s*["']?(\w+)[^]*?(\n\t*\3\n|$))`,
+  'g',
+);
+
 function isShellCode({ samples = [] }: Variable, before: string): boolean {
+  if ([...before.matchAll(PROGRAM)].at(-1)?.includes('') === true) return true;
   const open = /['"]/.exec(
     before.replaceAll(/\\[^]|(?<!\S)#.*|'[^']*'|"(?:\\[^]|[^"\\])*"/g, ''),
   )?.[0];

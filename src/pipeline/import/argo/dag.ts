@@ -3,7 +3,7 @@ import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import { at, has, markRead } from '../yaml-access.ts';
 import { readDepends, type Depends } from './depends.ts';
-import { and, not, or, type Condition } from './logic.ts';
+import { and, call, conditionText, not, or, type Condition } from './logic.ts';
 import { fixedIn, type Scope, type Task } from './scope.ts';
 import { continuesOnFailure, expandTask } from './tasks.ts';
 
@@ -25,17 +25,12 @@ interface Vertex {
 }
 
 export function expandDag(dag: InputNode, scope: Scope): Body {
-  const { fields, modules, notes } = scope.workflow;
+  const { fields, modules } = scope.workflow;
   const { order, targets } = sorted(dag, scope);
   markHandled(order, targets, scope);
-  const hasBranches =
-    [...order.values()].filter(({ dependants }) => dependants.length > 0).length > 1;
-  if (fields.flag(dag, 'failFast') ?? hasBranches)
-    notes.info(
-      dag,
-      'a failure does not stop the other branches of the DAG',
-      'set `together` on modules to cancel them',
-    );
+  // Despite Argo's manual, `failFast` stops no branch: `executeDAG` starts every task that is ready,
+  // and `assessDAGPhase` reads the flag only when no task is running.
+  fields.flag(dag, 'failFast');
   const tasks = new Map<string, Task>();
   // A task that does not run inherits the failures before it (`assessDAGPhase` in Argo's dag.go).
   const healthy = new Map<string, Condition>();
@@ -163,13 +158,8 @@ function guardOf(
   let isKnown = true;
   const condition = depends.evaluate((name, result) => {
     const task = tasks.get(name)!;
-    if (result === 'Errored')
-      notes.info(
-        place,
-        `${quote(`${name}.Errored`)} is never true`,
-        'a module that loses its node is requeued, and other errors are failures',
-      );
-    const found = resultOf(task, result);
+    const isError = result === 'Errored' && singlesOutErrors(depends, name);
+    const found = isError ? undefined : resultOf(task, result);
     if (found === undefined)
       notes.attention(
         place,
@@ -182,6 +172,18 @@ function guardOf(
   // A condition that can hold without any task having run must also test that the DAG has started.
   const holdsAlone = depends.evaluate((_, result) => result === 'Omitted') !== false;
   return and(!isKnown || holdsAlone ? scope.guard : true, !isKnown || condition);
+}
+
+/** Whether `depends` treats an error of a task differently from its failure, which Skein cannot. */
+function singlesOutErrors(depends: Depends, task: string): boolean {
+  const [failed, errored] = ['Failed', 'Errored'].map((phase) =>
+    conditionText(
+      depends.evaluate((name, result) =>
+        name === task && result !== '' ? result === phase : call(`${name}.${result}`),
+      ),
+    ),
+  );
+  return failed !== errored;
 }
 
 function resultOf(task: Task, result: string): Condition | undefined {
@@ -201,7 +203,7 @@ function resultOf(task: Task, result: string): Condition | undefined {
     case 'AllFailed':
       return task.loop === undefined ? false : task.loop.allFailed();
     default:
-      // `Errored` does not occur, and a daemon has a `todo`.
+      // `Failed` includes `Errored`, and a daemon has a `todo`.
       return false;
   }
 }

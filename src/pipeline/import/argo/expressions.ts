@@ -34,9 +34,9 @@ function refuse(): never {
   throw new Untranslatable();
 }
 
-function attempt<T>(translate: () => T): T | undefined {
+function attempt<T>(action: () => T): T | undefined {
   try {
-    return translate();
+    return action();
   } catch (error) {
     if (error instanceof Untranslatable) return undefined;
     throw error;
@@ -46,7 +46,7 @@ function attempt<T>(translate: () => T): T | undefined {
 /** Returns undefined if the condition cannot be translated exactly. */
 export function readWhen(when: Text): Condition | undefined {
   if (constantOf(when) === '') return true;
-  return attempt(() => conditionOf(parse(whenTokens(when))));
+  return attempt(() => conditionOf(translate(whenTokens(when))));
 }
 
 /** Translates an Expr expression to its text. Returns undefined if that cannot be done exactly. */
@@ -54,7 +54,7 @@ export function readExpression(
   source: string,
   resolve: (name: string) => Text | undefined,
 ): Text | undefined {
-  return attempt(() => textOf(parse(exprTokens(source, resolve))));
+  return attempt(() => textOf(translate(exprTokens(source, resolve))));
 }
 
 function whenTokens(when: Text): Token[] {
@@ -112,6 +112,22 @@ function exprTokens(source: string, resolve: (name: string) => Text | undefined)
     const path = name.replaceAll(/\[['"](.*?)['"]\]/g, '.$1');
     return constant(name) ?? { type: 'string', text: resolve(path) ?? refuse() };
   });
+}
+
+/** An error is a failure in Skein, so a test for the status `Error` must treat both alike. */
+function translate(tokens: readonly Token[]): Operand {
+  const partsOf = (token: Token): Text => (typeof token === 'string' ? [] : textOf(token));
+  const isStatus = (part: Text[number]): boolean =>
+    typeof part !== 'string' && part.cases?.some(([, value]) => value === 'Failed') === true;
+  const withStatus = (status: string): string => {
+    const replaced = tokens.map((token): Token =>
+      partsOf(token).some(isStatus) ? { type: 'string', text: [status] } : token,
+    );
+    return expressionOf(textOf(parse(replaced)));
+  };
+  const namesError = tokens.some((token) => constantOf(partsOf(token))?.includes('Error') === true);
+  if (namesError && withStatus('Failed') !== withStatus('Error')) refuse();
+  return parse(tokens);
 }
 
 function parse(tokens: readonly Token[]): Operand {

@@ -93,5 +93,6 @@ function onPhase(
     ['Error', false],
   ]);
   if (!phases.every((phase) => ends.has(phase))) return undefined;
+  if (phases.includes('Error') && !phases.includes('Failed')) return undefined;
   return { ...place, guard: or(...phases.map((phase) => ends.get(phase)!)) };
 }

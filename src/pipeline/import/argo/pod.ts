@@ -1,4 +1,5 @@
 /** Translates a `container` or `script` template into the keys of a module. */
+import { literal } from '../../expressions/renaming.ts';
 import type { InputNode } from '../../text/input.ts';
 import { quote } from '../../text/problems.ts';
 import {
@@ -16,7 +17,7 @@ import { filesOf, setOutput, type Files } from './files.ts';
 import { conditionText, type Condition } from './logic.ts';
 import { fixedIn, textIn, type Scope } from './scope.ts';
 import { settingsOf } from './settings.ts';
-import { constantOf, templateOf, type Text } from './text.ts';
+import { constantOf, expressionOf, templateOf, type Text } from './text.ts';
 
 /** The file that receives standard output, if another task reads it as `outputs.result`. */
 const RESULT_FILE = '"$SKEIN_WORK_DIR/.result"';
@@ -74,7 +75,7 @@ export function podOf(template: InputNode, outer: Scope): Pod {
       .set('env', variablesOf(env))
       .set('inputs', files.inputs);
     const main = command && mainOf(command, isSh, directory, wanted.has('result'));
-    const steps = stepsOf(main, files, wanted, scope.lacksValue);
+    const steps = stepsOf(main, files, wanted, scope.lacksValue, command?.checks);
     if (steps.length === 1 && steps[0] === main && main?.get('env') === undefined)
       draft.append(main!);
     else {
@@ -134,6 +135,7 @@ function stepsOf(
   files: Files,
   wanted: Pod['wanted'],
   lacksValue: Condition,
+  checks: Command['checks'] = [],
 ): Draft[] {
   const step = (name: string, lines: readonly string[], condition?: string): Draft[] =>
     lines.length === 0
@@ -151,6 +153,15 @@ function stepsOf(
       'Check the arguments',
       lacksValue === false ? [] : [failure],
       `\${{ ${conditionText(lacksValue)} }}`,
+    ),
+    ...checks.flatMap(([value, pattern]) =>
+      step(
+        'Check a value',
+        [
+          `echo ${word(`${value.expression} would become code in the script: pass it in env`)} >&2; exit 1`,
+        ],
+        `\${{ !matches(${expressionOf([value])}, ${literal(pattern)}) }}`,
+      ),
     ),
     ...step('Place the inputs', files.before),
     ...(main === undefined ? [] : [main]),
@@ -174,6 +185,8 @@ function servicesOf(template: InputNode, scope: Scope): Draft {
     const image = imageOf(sidecar, scope);
     const env = environmentOf(sidecar, scope);
     const command = commandOf(sidecar, image, env, undefined, scope);
+    if (command?.checks?.[0] !== undefined)
+      notes.attention(sidecar, 'a value is inserted into code', 'pass it in `env`');
     notes.info(
       sidecar,
       `the sidecar ${quote(name)} listens on the node's network`,

@@ -46,9 +46,13 @@ export function settingsOf(template: InputNode, container: InputNode, scope: Sco
   // All are read, so that a default is not reported as unsupported where it is overridden.
   const inherited = <T>(read: (owner: InputNode | undefined) => T | undefined): T | undefined =>
     [template, defaults, spec].map(read).find((each) => each !== undefined);
+  const deadlineOf = (owner: InputNode | undefined): number | undefined =>
+    integerIn(owner, 'activeDeadlineSeconds', scope, 1);
   const limits = [
     inherited((owner) => (owner === spec ? undefined : secondsIn(owner, 'timeout', scope))),
-    inherited((owner) => integerIn(owner, 'activeDeadlineSeconds', scope, 1)),
+    inherited((owner) => (owner === spec ? undefined : deadlineOf(owner))),
+    // The deadline of the workflow does not apply to exit handlers.
+    scope.isCleanup ? undefined : deadlineOf(spec),
   ].filter((each): each is number => each !== undefined && each > 0);
   const retry = inherited((owner) => retryOf(fields.map(owner, 'retryStrategy'), scope));
   return new Draft()

@@ -22,13 +22,14 @@ export function continuesOnFailure(
   { workflow: { fields, notes } }: Scope,
 ): boolean {
   const continueOn = fields.map(node, 'continueOn');
-  if (fields.flag(continueOn, 'error') === true)
-    notes.info(
+  const [failed, error] = ['failed', 'error'].map((key) => fields.flag(continueOn, key) === true);
+  if (error && !failed)
+    notes.attention(
       continueOn!,
-      '`continueOn.error` has no effect',
-      'a module that loses its node is requeued',
+      '`continueOn.error` needs `failed`, because an error is a failure in Skein',
+      'set `continue-on-error` to continue after both, or delete this `todo` to stop',
     );
-  return fields.flag(continueOn, 'failed') === true;
+  return failed!;
 }
 
 /** @param outer Its `guard` says when the task is reached, which is before `when` is tested. */
