@@ -96,6 +96,7 @@ import { wipedVoter } from './wiped-voter.ts';
 import { workerFailure } from './worker-failure.ts';
 import { longApproval } from './long-approval.ts';
 import { rejectedApart } from './rejected-apart.ts';
+import { skippedApart } from './skipped-apart.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -143,6 +144,7 @@ export const scenarios: readonly Scenario[] = [
   overtakenApart,
   duplicateApart,
   rejectedApart,
+  skippedApart,
   longApproval,
   takeoverKeepsId,
   minorityWorks,

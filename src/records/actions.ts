@@ -113,3 +113,6 @@ export function scriptOf(action: ModuleAction): string | undefined {
 export function bundleHashOf(action: ModuleAction): string | undefined {
   return kindOf(action).bundle?.(action);
 }
+
+/** The variable whose value describes the failure of a module that stands in for a `todo`. */
+export const FAILURE_CAUSE = 'SKEIN_FAILURE_CAUSE';

@@ -28,7 +28,8 @@ const PLATFORMS = `modules:
     run: echo "item \${{ item.index }}"
     strategy: { matrix: { os: [win32, ${process.platform}] } }
     requires: { os: "\${{ matrix.os }}" }
-  report: { needs: test, run: "true" }
+  release: { needs: test, run: "false" }
+  report: { needs: test, if: always(), run: "true" }
 `;
 
 scenario('execution contexts', { size: 1 }, async (cluster, step) => {
@@ -54,6 +55,13 @@ scenario('execution contexts', { size: 1 }, async (cluster, step) => {
     assert.match((await user.run('skein run secret.yaml --logs')).stdout, /\*\*\* 14/);
   });
 
+  await step('a module with a todo fails with its text', async () => {
+    const { stdout } = await user.run(
+      `echo 'modules: { a: { todo: sign it } }' > todo.yaml; skein run todo.yaml`,
+    );
+    assert.match(stdout, /FAILED a .*: MODULE_EXIT todo: sign it$/m);
+  });
+
   await step('a waiting run suggests --skip-unplaceable, which names what it skips', async () => {
     const waiting = await user.run('skein run platforms.yaml --place-timeout 1s');
     assert.equal(waiting.code, 5);
@@ -66,12 +74,12 @@ scenario('execution contexts', { size: 1 }, async (cluster, step) => {
     const { runId, unplaceable, moduleList } = JSON.parse(stdout) as RunJson;
     assert.deepEqual(
       unplaceable?.map(({ name }) => name),
-      ['other', 'test (win32)'],
+      ['other', 'test (win32)', 'release'],
     );
     const phases = Object.fromEntries(moduleList.map(({ name, phase }) => [name, phase]));
     assert.deepEqual(
-      [phases['other'], phases['behind'], phases['report']],
-      ['skipped', 'skipped', 'succeeded'],
+      [phases['other'], phases['behind'], phases['release'], phases['report']],
+      ['skipped', 'skipped', 'skipped', 'succeeded'],
     );
     const view = await user.run(`skein runs view ${runId}; skein logs ${runId}`);
     assert.match(view.stdout, /other, test \(win32\).*no node can run it.*item 1/s);

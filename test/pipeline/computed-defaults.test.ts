@@ -4,7 +4,9 @@ import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { NO_CHECKOUT } from '../../src/pipeline/git/facts.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
+import { withoutDefaults } from '../../src/pipeline/params/computed-default.ts';
 import type { Params } from '../../src/pipeline/params/spec.ts';
+import { folderWith } from './helpers.ts';
 
 const MODULES = 'modules: { a: { run: a } }';
 const REFS = `params:
@@ -34,4 +36,39 @@ test('a default reads only earlier parameters, and is otherwise text', async () 
   await assert.rejects(valuesOf(params('b'), {}), /declared before it/);
   await assert.rejects(valuesOf(params('b.givn'), {}), /params\.NAME\.given/);
   assert.deepEqual(await valuesOf(params('c'), {}), ['${{ params.c }}', 'x']);
+});
+
+test('a repeated run keeps only the values that their defaults do not reproduce', async () => {
+  const { params } = await loadPipeline({ text: REFS + MODULES, directory: null });
+  const values = { tag: 'v1', branch: '', release: true, kind: 'release' };
+  assert.deepEqual(withoutDefaults(params, values, TAGGED), { tag: 'v1' });
+});
+
+test('the defaults of a reusable pipeline follow its `with` [full]', async (t) => {
+  const part = `${REFS}modules: { a: { run: "\${{ params.kind }}" } }`;
+  const directory = await folderWith(t, { 'part.yaml': part });
+  const text = `${REFS}modules:
+  same: { uses: ./part.yaml }
+  fixed: { uses: ./part.yaml, with: { branch: b } }`;
+  const pipeline = await loadPipeline({ text, directory });
+  assert.deepEqual((await compileRun(pipeline, { tag: 'v1' }, { git: TAGGED })).params, {
+    tag: 'v1',
+    branch: '',
+    release: true,
+    kind: 'release',
+    'fixed-tag': '',
+    'fixed-release': false,
+    'fixed-kind': 'snapshot',
+  });
+});
+
+test('an unknown repository is reported only if a module names it [full]', async () => {
+  const warningsOf = async (run: string): Promise<number> => {
+    const text = `env: { REPO: "\${{ git.repository }}" }\nmodules: { a: { run: ${run} } }`;
+    const warnings = new Set<string>();
+    const options = { git: TAGGED, onDoubt: (doubt: string) => void warnings.add(doubt) };
+    await compileRun(await loadPipeline({ text, directory: null }), {}, options);
+    return warnings.size;
+  };
+  assert.deepEqual([await warningsOf('make'), await warningsOf('echo "$REPO"')], [0, 1]);
 });

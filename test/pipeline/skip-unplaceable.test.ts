@@ -54,7 +54,7 @@ test('a version is skipped if every node has reported another one', async () => 
   assert.equal(skipUnplaceable(spec, [recent, bare]).unplaceable, undefined);
 });
 
-test('a warning names the effectful modules that may still run [full]', async () => {
+test('only what would also follow a failure runs behind a skip [full]', async () => {
   const text = `modules:
   sign: { run: a, requires: { os: win32 } }
   test:
@@ -64,9 +64,28 @@ test('a warning names the effectful modules that may still run [full]', async ()
   release: { run: a, effectful: true, needs: test }
   stopped: { run: a, effectful: true, needs: sign }
   deploy: { run: a, effectful: true, needs: stopped, if: '!failure()' }
-  unrelated: { run: a, effectful: true }`;
+  gate: { run: a, needs: test, if: "always() && needs.test.result == 'success'" }
+  unrelated: { run: a, effectful: true }
+  clean: { run: a, effectful: true, needs: [test, unrelated], if: always() && needs.unrelated.outputs.id }
+  publish: { run: a, needs: [test, unrelated], if: always() && !failure() && needs.unrelated.outputs.id }
+  report: { run: a, needs: release, if: '!cancelled()' }
+  optional:
+    run: a
+    continue-on-error: true
+    strategy: { matrix: { os: [win32, linux] } }
+    requires: { os: "\${{ matrix.os }}" }
+  next: { run: a, needs: optional }`;
   const spec = await compileRun(await loadPipeline({ text, directory: null }));
-  assert.deepEqual(unplaceableWarnings(skipUnplaceable(spec, [node('linux')])), [
-    'warning: these effectful modules may run without what was skipped: release, deploy',
+  const placeable = skipUnplaceable(spec, [node('linux')]);
+  assert.deepEqual(
+    placeable.modules.flatMap(({ name, condition }) => (condition?.under === 0 ? [name] : [])),
+    ['sign', 'release', 'deploy', 'gate', 'publish'],
+  );
+  assert.equal(
+    placeable.unplaceable?.find(({ name }) => name === 'release')?.lacks,
+    'os win32 for test (win32)',
+  );
+  assert.deepEqual(unplaceableWarnings(placeable), [
+    'warning: these effectful modules may run without what was skipped: clean',
   ]);
 });

@@ -4,13 +4,19 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { pipelineToStore } from '../../src/pipeline/compile/only.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { scriptOf } from '../../src/records/actions.ts';
 import { folderWith, load } from './helpers.ts';
 
-async function compiled(pipeline: Parameters<typeof compileRun>[0], params = {}) {
+async function compiled(
+  pipeline: Parameters<typeof compileRun>[0],
+  params = {},
+  only: string[] = [],
+) {
   const warnings: string[] = [];
   const { modules } = await compileRun(pipeline, params, {
+    only,
     onDoubt: (text) => warnings.push(text),
   });
   const real = modules.filter(({ action }) => /REAL/.test(scriptOf(action) ?? ''));
@@ -59,6 +65,15 @@ test('neither the module nor anything behind it does its work', async () => {
 test('a module that its parameters rule out holds back nothing', async () => {
   const { real, warnings } = await compiled(await load(RELEASE), { sign: false });
   assert.deepEqual([real, warnings], [['build', 'roll-back', 'report', 'lint'], []]);
+});
+
+test('--only does not get around a todo through `after`', async () => {
+  const pipeline = await load(`${RELEASE}  last: { after: report, run: echo REAL }`);
+  const { modules, real } = await compiled(pipeline, {}, ['last', 'lint']);
+  assert.deepEqual(real, ['build', 'lint']);
+  assert.match(scriptOf(modules.at(-1)!.action)!, /because `sign` before it has a `todo`/);
+  assert.deepEqual((await compiled(pipeline, { sign: false }, ['last'])).real, ['last']);
+  assert.equal(pipelineToStore(pipeline, ['last']), undefined);
 });
 
 test('the todo of a pipeline, or of a module that includes one, applies to all its modules', async (t) => {

@@ -1,5 +1,6 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { countingNeeds, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
+import { dependentsOf, reachable } from '../../pipeline/compile/dependents.ts';
 import { oneLine } from './format.ts';
 
 /** The number of names on one line. `-o json` has all of them. */
@@ -32,14 +33,9 @@ export function unplaceableWarnings({ modules, unplaceable }: RunSpec): string[]
 
 /** Returns the positions of the modules that depend on one of those named, even indirectly. */
 function behind(modules: RunSpec['modules'], names: ReadonlySet<string>): Set<number> {
-  const dependents = modules.map((): number[] => []);
-  for (const [at, module] of modules.entries())
-    for (const need of countingNeeds(module)) dependents[need]!.push(at);
-  const found = new Set(
-    modules.flatMap(({ name }, at) => (names.has(name) ? dependents[at]! : [])),
-  );
-  for (const at of found) for (const next of dependents[at]!) found.add(next);
-  return found;
+  const dependents = dependentsOf(modules, countingNeeds);
+  const direct = modules.flatMap(({ name }, at) => (names.has(name) ? dependents(at) : []));
+  return new Set(reachable(new Map(direct.map((at) => [at, true])), dependents).keys());
 }
 
 function listed(names: readonly string[]): string {

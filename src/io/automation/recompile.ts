@@ -9,6 +9,7 @@ import { attachedFilesOf, registeredParams, withOrigin } from '../../pipeline/co
 import type { RemoteSource } from '../../pipeline/fields/pipeline/remote-source.ts';
 import type { FetchOptions } from '../../pipeline/files/remote-source.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
+import { withoutDefaults } from '../../pipeline/params/computed-default.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { textOfRun } from '../http/routes/run-origin.ts';
 
@@ -46,7 +47,12 @@ export async function recompile(
   // Without a directory, the text cannot make this node read any of its own files.
   const file = spec.origin!.file;
   const pipeline = await loadPipeline({ text, file, directory: null, hasFiles: true });
-  const given = { ...registeredParams(spec, placeholders), ...params };
+  const registered = registeredParams(spec, placeholders);
+  // With a remote `source`, the computed defaults are among the placeholders.
+  const kept = pipeline.remote
+    ? registered
+    : withoutDefaults(pipeline.params, registered, spec.git);
+  const given = { ...kept, ...params };
   const options: CompileOptions = {
     place: blobs,
     directory: null,

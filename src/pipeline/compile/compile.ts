@@ -151,8 +151,9 @@ async function settleParams(
   const kept = Object.entries(values).filter(
     ([name]) => Object.hasOwn(expanded.params, name) || !Object.hasOwn(whole.params, name),
   );
-  const { pipeline, given } = await fill(onlyModules(expanded, only), Object.fromEntries(kept));
-  return { pipeline, resolved: resolveParams(pipeline, given), standIns };
+  const { pipeline, given } = await fill(expanded, Object.fromEntries(kept));
+  const resolved = resolveParams(pipeline, given);
+  return { pipeline: onlyModules(pipeline, only, resolved), resolved, standIns };
 }
 
 /** Returns the values of the parameters that the reusable pipelines of generated modules add. */
@@ -198,7 +199,7 @@ async function compileWith(
       ? (sent?.bundles ?? (await bundleFiles(pipeline, bundling)))
       : undefined;
   const params = { ...resolved, ...(await putFiles(wanted, files.place)) };
-  const generated = onlyModules(await expandPipeline(pipeline, params), only);
+  const generated = onlyModules(await expandPipeline(pipeline, params), only, params);
   Object.assign(params, await addedParams(generated, params, reader, given));
   const { pipeline: withGit, git } = await resolveGit(generated, {
     reader,

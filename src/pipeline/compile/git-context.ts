@@ -70,7 +70,7 @@ export async function resolveGit(
     throw refusal('it was submitted as text; submit it from its checkout with `skein run FILE`');
   const git = reader.facts ?? NO_CHECKOUT;
   refuseUnknownDefaultBranch(pipeline, git);
-  const warning = emptyValuesWarning(file, read, git);
+  const warning = emptyValuesWarning(file, usedProperties(pipeline, read), git);
   if (warning !== undefined) warn(warning);
   return { pipeline: rewritten(pipeline, gitLiterals(git)), git };
 }
@@ -104,6 +104,21 @@ function refuseUnknownDefaultBranch({ modules }: Pipeline, git: GitFacts): void 
           hint: 'Set it with `git remote set-head origin --auto`, or make it the default of a parameter.',
         },
       );
+}
+
+/**
+ * Omits `repository` if it is only exported as a variable that no module names, as every imported
+ * workflow does. Many checkouts have no `origin`.
+ */
+function usedProperties(pipeline: Pipeline, read: ReadonlySet<string>): ReadonlySet<string> {
+  if (!read.has('repository')) return read;
+  const modules = JSON.stringify(pipeline.modules);
+  const used = Object.entries(pipeline.env).filter(
+    ([name, value]) => !/^\$\{\{\s*git\.repository\s*\}\}$/.test(value) || modules.includes(name),
+  );
+  return propertiesOf((rename) =>
+    rewritten({ ...pipeline, env: Object.fromEntries(used) }, rename),
+  );
 }
 
 /** Returns one warning about all the values that are read but unknown. */

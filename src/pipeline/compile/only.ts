@@ -1,8 +1,13 @@
 /** Selects modules and their dependencies, as in `skein run FILE --only MODULE`. */
 import { SkeinError } from '../../errors.ts';
+import { compileCondition } from '../expressions/condition.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
+import { isFileType } from '../params/given-files.ts';
+import { readsAny } from '../params/placeholders.ts';
+import type { Params, ParamSpecs } from '../params/spec.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
+import { reachable } from './dependents.ts';
 
 const NAMES_SHOWN_MAX = 20;
 
@@ -23,17 +28,65 @@ export interface SelectedItems {
  * Returns the pipeline with only the named modules and their dependencies.
  * @param names Modules, items, or modules that include a reusable pipeline. An empty list selects
  * everything.
+ * @param params The values of the run. A `todo` that they rule out holds back nothing.
  * @throws SkeinError OPTION_INVALID
  */
-export function onlyModules(pipeline: Pipeline, names: readonly string[]): Pipeline {
+export function onlyModules(
+  pipeline: Pipeline,
+  names: readonly string[],
+  params?: Params,
+): Pipeline {
   // Modules that are generated from the parameters are not known yet.
   if (names.length === 0 || pipeline.modules.length === 0) return pipeline;
   const { whole, items } = wantedOf(pipeline, names);
+  const isSelected = ({ name }: PipelineModule): boolean => whole.has(name) || items.has(name);
+  const causes = leftOutTodos(pipeline, isSelected, params);
   return {
     ...pipeline,
-    modules: pipeline.modules.filter(({ name }) => whole.has(name) || items.has(name)),
+    modules: pipeline.modules.filter(isSelected).map((module) => {
+      const behindTodo = causes.get(module.name);
+      return behindTodo === undefined ? module : { ...module, behindTodo };
+    }),
     origin: { ...pipeline.origin, isPartial: true },
   };
+}
+
+/**
+ * Maps each module to the nearest `todo` before it whose path to the module the selection cuts,
+ * because it does not follow `after`.
+ */
+function leftOutTodos(
+  { modules, params: specs }: Pipeline,
+  isSelected: (module: PipelineModule) => boolean,
+  params: Params | undefined,
+): ReadonlyMap<string, string> {
+  const dependents = new Map(modules.map(({ name }): [string, string[]] => [name, []]));
+  for (const { name, needs, after } of modules)
+    for (const need of [...needs, ...after]) dependents.get(need)?.push(name);
+  const unfinished = modules.filter(
+    ({ todo, condition }) => todo !== undefined && !isRuledOut(condition, specs, params),
+  );
+  const next = (name: string): readonly string[] => dependents.get(name)!;
+  const all = reachable(new Map(unfinished.map(({ name }) => [name, name])), next);
+  const leftOut = new Set(modules.flatMap((module) => (isSelected(module) ? [] : [module.name])));
+  return reachable(new Map([...all].filter(([name]) => leftOut.has(name))), next);
+}
+
+/** Whether the values of the parameters alone make a condition false. */
+function isRuledOut(condition: string | null, specs: ParamSpecs, params?: Params): boolean {
+  if (condition === null || params === undefined) return false;
+  // The sizes and names of file parameters are not known before the upload.
+  const files = Object.entries(params).filter(([name]) =>
+    isFileType(specs[name]?.type ?? 'string'),
+  );
+  try {
+    return (
+      !readsAny(condition, Object.fromEntries(files)) &&
+      compileCondition(condition, params).under === 0
+    );
+  } catch {
+    return false;
+  }
 }
 
 /**
@@ -53,8 +106,8 @@ export function selectedItems(
 
 /**
  * Returns the pipeline to store with an `--only` run, so that the run can be repeated with other
- * parameters. Returns undefined if individual items were selected, because a pipeline file cannot
- * express that.
+ * parameters. Returns undefined if individual items were selected or a `todo` was left out,
+ * because a pipeline file cannot express that.
  */
 export function pipelineToStore(
   pipeline: Pipeline,
@@ -64,7 +117,9 @@ export function pipelineToStore(
   // the selected names. Return the pipeline unfiltered.
   if (pipeline.settle !== undefined || pipeline.generate !== undefined) return pipeline;
   const isPicked = [...selectedItems(pipeline, names).values()].some(({ isWhole }) => !isWhole);
-  return isPicked ? undefined : onlyModules(pipeline, names);
+  const selected = onlyModules(pipeline, names);
+  const isHeldBack = selected.modules.some(({ behindTodo }) => behindTodo !== undefined);
+  return isPicked || isHeldBack ? undefined : selected;
 }
 
 export function availableNamesHint(kind: 'modules' | 'items', names: readonly string[]): string {

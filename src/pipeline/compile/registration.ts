@@ -47,7 +47,10 @@ export async function compileRegistration(
     ? { pipeline, given }
     : await withComputedDefaults(pipeline, given, gitReaderOf(pipeline, options));
   const standIns = Object.entries(placeholdersFor(pipeline, filled.given)).filter(
-    ([name]) => supplied.includes(name) || (isRemote && params[name]!.computed !== undefined),
+    ([name]) =>
+      supplied.includes(name) ||
+      (isRemote && params[name]!.computed !== undefined) ||
+      filled.pipeline.params[name]!.whyRequired?.isIndirect === true,
   );
   const isRecompiled = isRemote || (on !== undefined && recompiles(on));
   if (isRecompiled && (origin.text === '' || pipeline.settle !== undefined))

@@ -1,8 +1,17 @@
 /** `--skip-unplaceable`: takes the modules and items that no node can run out of a compiled run. */
 import { lacking, requirementOf } from '../../core/cell/spec/matching.ts';
-import type { Capabilities, ModuleSpec, Requires, RunSpec } from '../../core/cell/spec/types.ts';
+import type {
+  Capabilities,
+  Condition,
+  ModuleSpec,
+  Requires,
+  RunSpec,
+} from '../../core/cell/spec/types.ts';
+import { countingNeeds, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { SkeinError } from '../../errors.ts';
 import { UNPLACEABLE_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../../records/limits.ts';
+import { functionsOf, parseCondition, referencesOf } from '../expressions/syntax.ts';
+import { dependentsOf, reachable } from './dependents.ts';
 import { itemTitles, withItems } from './only-items.ts';
 
 export interface ListedNode {
@@ -20,20 +29,34 @@ const NEVER = { text: 'false', under: 0, open: false, written: '' };
 export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): RunSpec {
   const lacksOf = unmetRequirements(nodes.filter(({ capabilities }) => capabilities.slots > 0));
   const unplaceable: { name: string; lacks: string }[] = [];
-  const modules = spec.modules.map((module): ModuleSpec => {
+  const causes = new Map<number, string>();
+  const placeable = spec.modules.map((module, position): ModuleSpec => {
     const { name, action, foreach, wait, condition } = module;
     if (wait !== undefined || condition?.under === 0) return module;
     const list = foreach?.source.type === 'list' ? foreach.source : undefined;
     const unmet = (list?.requires ?? [module.requires]).map((each) => lacksOf(action, each));
     const kept = unmet.flatMap((lacks, at) => (lacks === '' ? [at] : []));
     if (kept.length === unmet.length) return module;
+    const titles = list === undefined ? [] : itemTitles(name, list);
+    // What may fail without consequences may also be skipped without them.
+    const excused = new Set(module.excusedItems);
+    const first = unmet.findIndex((lacks, at) => lacks !== '' && !excused.has(at));
+    if (first !== -1 && module.continueOnError !== true)
+      causes.set(position, clipped(`${unmet[first]!} for ${titles[first] ?? name}`));
     if (kept.length === 0) {
       unplaceable.push({ name, lacks: unmet[0]! });
       return { ...module, condition: NEVER };
     }
-    for (const [at, title] of itemTitles(name, list!).entries())
+    for (const [at, title] of titles.entries())
       if (unmet[at] !== '') unplaceable.push({ name: clipped(title), lacks: unmet[at]! });
     return withItems(module, list!, kept);
+  });
+  const held = heldBack(placeable, causes);
+  const modules = placeable.map((module, at) => {
+    const lacks = held.get(at);
+    if (lacks === undefined) return module;
+    unplaceable.push({ name: module.name, lacks });
+    return { ...module, condition: NEVER };
   });
   if (unplaceable.length > UNPLACEABLE_MAX)
     throw new SkeinError(
@@ -42,6 +65,55 @@ export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): Ru
       { hint: 'Select the modules to run with --only.' },
     );
   return unplaceable.length === 0 ? spec : { ...spec, modules, unplaceable };
+}
+
+/**
+ * Returns the modules that would run as if the skipped ones had passed, each with the cause. A
+ * matrix that lost items still succeeds, and `!failure()` holds after a skip.
+ * @param causes What is lacking, by the position of each module that is skipped wholly or in part.
+ */
+function heldBack(
+  modules: readonly ModuleSpec[],
+  causes: ReadonlyMap<number, string>,
+): Map<number, string> {
+  const dependents = dependentsOf(modules, countingNeeds);
+  const behind = (starts: readonly (readonly [number, string])[]): Map<number, string> =>
+    reachable(
+      new Map(starts.flatMap(([at, cause]) => dependents(at).map((next) => [next, cause]))),
+      dependents,
+    );
+  const behindAny = behind([...causes]);
+  const behindWhole = behind([...causes].filter(([at]) => modules[at]!.condition === NEVER));
+  const unaffected = new Set(
+    modules.flatMap(({ name }, at) => (causes.has(at) || behindAny.has(at) ? [] : [name])),
+  );
+  return new Map(
+    [...behindAny].filter(([at]) => {
+      const { condition } = modules[at]!;
+      const under = condition?.under ?? SUCCESS;
+      const mayRun = (under & (behindWhole.has(at) ? SKIPPED : SUCCESS | SKIPPED)) !== 0;
+      return mayRun && !runsAfterFailure(condition, unaffected);
+    }),
+  );
+}
+
+/**
+ * Whether a condition would also let its module run if the skipped modules had failed.
+ * @param unaffected The names of the modules whose results do not depend on the skipped ones.
+ */
+function runsAfterFailure(
+  condition: Condition | undefined,
+  unaffected: ReadonlySet<string>,
+): boolean {
+  if (condition === undefined || (condition.under & FAILURE) === 0) return false;
+  if (!condition.open) return true;
+  const expression = parseCondition(condition.text);
+  return (
+    !functionsOf(expression).some((name) => name === 'success' || name === 'failure') &&
+    referencesOf(expression, condition.text).every(
+      ({ context, path: [name = ''] }) => context !== 'needs' || unaffected.has(name),
+    )
+  );
 }
 
 /**

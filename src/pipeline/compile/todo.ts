@@ -4,9 +4,12 @@
  */
 import { anyRequires } from '../../core/cell/spec/matching.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
+import { FAILURE_CAUSE } from '../../records/actions.ts';
+import { asTemplate } from '../expressions/renaming.ts';
 import { DEFAULT_TIMEOUT_MS } from '../fields/module/timeout.ts';
 import type { PipelineModule } from '../model.ts';
 import { quote } from '../text/problems.ts';
+import { dependentsOf, reachable } from './dependents.ts';
 
 /** A failure shows only the end of a log, so it lists no more entries than fit there. */
 const SHOWN_MAX = 4;
@@ -22,33 +25,22 @@ export function withTodos(
   const unfinished = modules.flatMap(({ condition }, at) =>
     written[at]!.todo === undefined || condition?.under === 0 ? [] : [at],
   );
-  if (unfinished.length === 0 && written.every(({ todo }) => todo === undefined)) return modules;
-  const causes = causesOf(modules, unfinished);
+  if (written.every(({ todo, behindTodo }) => (todo ?? behindTodo) === undefined)) return modules;
+  const causes = reachable(
+    new Map(unfinished.map((at) => [at, modules[at]!.name])),
+    // `needs` includes the modules of `after`.
+    dependentsOf(modules, ({ needs }) => needs),
+  );
   if (unfinished.length > 0) warn?.(warningOf(unfinished.map((at) => modules[at]!.name)));
   return modules.map((module, at) => {
-    const { todo } = written[at]!;
-    const cause = causes.get(at);
+    const { todo, behindTodo } = written[at]!;
+    const cause = causes.get(at) ?? behindTodo;
     if (todo !== undefined) return failing(module, linesOf(todo));
     if (cause === undefined) return module;
-    const name = quote(modules[cause]!.name);
-    return failing(module, [`This module did not run, because ${name} before it has a \`todo\`.`]);
+    return failing(module, [
+      `This module did not run, because ${quote(cause)} before it has a \`todo\`.`,
+    ]);
   });
-}
-
-/** Maps each module that is behind an unfinished one to the nearest of those. */
-function causesOf(
-  modules: readonly ModuleSpec[],
-  unfinished: readonly number[],
-): Map<number, number> {
-  const dependents = modules.map((): number[] => []);
-  // `needs` includes the modules of `after`.
-  for (const [at, { needs }] of modules.entries())
-    for (const need of needs) dependents[need]!.push(at);
-  const causes = new Map(unfinished.map((at) => [at, at]));
-  for (const [at, cause] of causes)
-    for (const dependent of dependents[at]!)
-      if (!causes.has(dependent)) causes.set(dependent, cause);
-  return causes;
 }
 
 function warningOf(names: readonly string[]): string {
@@ -76,7 +68,7 @@ function failing(module: ModuleSpec, lines: readonly string[]): ModuleSpec {
     name,
     needs,
     action: { type: 'run', command: `printf '%s\\n' ${words.join(' ')} >&2; exit 1` },
-    env: {},
+    env: { [FAILURE_CAUSE]: asTemplate(lines[0]!.toWellFormed().replaceAll(/\p{Cc}+/gu, ' ')) },
     requires: platformOf(module.requires),
     timeoutMs: DEFAULT_TIMEOUT_MS,
     retry: { ...retry, attempts: 1 },

@@ -8,6 +8,7 @@ import { Meter } from '../expressions/meter.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { parseExpression, parseTemplate } from '../expressions/syntax.ts';
 import { dataOf, LazyMap, textOf } from '../expressions/values.ts';
+import { NO_CHECKOUT } from '../git/facts.ts';
 import { quote } from '../text/problems.ts';
 import { paramValue } from './resolve.ts';
 import { GIVEN, isGiven, type Params, type ParamSpecs, type UnknownDefault } from './spec.ts';
@@ -73,5 +74,33 @@ export function computedDefault(
     if (unknown !== undefined) return unknown;
     const message = `parameter ${quote(name)}: \`default\` cannot be evaluated: ${(error as Error).message}`;
     throw new SkeinError('PARAM_INVALID', message, {}, { cause: error });
+  }
+}
+
+/**
+ * Drops those values of an earlier run that their defaults reproduce, so that the defaults are
+ * evaluated again. A run does not record which of its values were given.
+ * @param git The facts of the earlier run.
+ * @throws SkeinError PARAM_INVALID
+ */
+export function withoutDefaults(specs: ParamSpecs, values: Params, git = NO_CHECKOUT): Params {
+  if (Object.values(specs).every(({ computed }) => computed === undefined)) return values;
+  const given: Record<string, Json> = {};
+  const computed = new Map<string, Json>();
+  for (const [name, value] of Object.entries(values)) {
+    const spec = Object.hasOwn(specs, name) ? specs[name] : undefined;
+    if (spec?.computed !== undefined) computed.set(name, value);
+    else if (spec?.written !== undefined || value !== spec?.default) given[name] = value;
+  }
+  const differs = ([name, value]: readonly [string, Json]): boolean => {
+    const found = computedDefault(name, { specs, given, values, git });
+    return !('value' in found) || typeof value === 'object' || found.value !== String(value);
+  };
+  // A value that is kept counts as given, which can change the other defaults.
+  for (;;) {
+    const kept = [...computed].find(differs);
+    if (kept === undefined) return given;
+    given[kept[0]] = kept[1];
+    computed.delete(kept[0]);
   }
 }

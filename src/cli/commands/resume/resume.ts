@@ -9,9 +9,7 @@ import type { RunJson } from '../../../io/http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
-import { NO_CHECKOUT } from '../../../pipeline/git/facts.ts';
-import { computedDefault } from '../../../pipeline/params/computed-default.ts';
-import type { Params, ParamSpecs } from '../../../pipeline/params/spec.ts';
+import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';
 import { isFileType } from '../../../pipeline/params/given-files.ts';
 import type { Client } from '../../client/client.ts';
 import { treeOf } from '../../download/download.ts';
@@ -102,27 +100,8 @@ export class Resumption {
       );
       taken.push([name, !isHere ? value : type === 'file' ? paths[0]! : paths]);
     }
-    return { ...this.#withoutComputed(params, Object.fromEntries(taken)), ...given };
-  }
-
-  /** Drops the values that their defaults reproduce, so that those are evaluated again. */
-  #withoutComputed(specs: ParamSpecs, taken: Params): Params {
-    const values = paramsForRerun(this.#spec);
-    const git = this.#spec.git ?? NO_CHECKOUT;
-    const given = Object.fromEntries(
-      Object.entries(taken).filter(([name]) => specs[name]!.computed === undefined),
-    );
-    const differs = ([name, value]: [string, Json]): boolean => {
-      if (Object.hasOwn(given, name)) return false;
-      const found = computedDefault(name, { specs, given, values, git });
-      return !('value' in found) || typeof value === 'object' || found.value !== String(value);
-    };
-    // A value that is kept counts as given, which can change the other defaults.
-    for (;;) {
-      const kept = Object.entries(taken).find(differs);
-      if (kept === undefined) return given;
-      given[kept[0]] = kept[1];
-    }
+    // A value that came from the earlier checkout is taken from the current one.
+    return { ...withoutDefaults(params, Object.fromEntries(taken), this.#spec.git), ...given };
   }
 
   #exist(paths: readonly string[], type: 'file' | 'files'): Promise<boolean> {

@@ -9,6 +9,8 @@ export const TODO_ENTRIES_MAX = 1000;
 export interface Todo {
   /** What remains to be done, including the `todo` of the pipeline. Absent if there is nothing. */
   readonly todo?: readonly string[];
+  /** A module with a `todo` that comes before this one, but that `--only` has left out. */
+  readonly behindTodo?: string;
 }
 
 export const todoType = types.oneOrList(types.nonEmptyText(), { maxItems: TODO_ENTRIES_MAX });

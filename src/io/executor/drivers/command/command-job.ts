@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assert, unreachable } from '../../../../core/lib/assert.ts';
 import { isSkeinError, type ErrorCode, type SkeinError } from '../../../../errors.ts';
+import { FAILURE_CAUSE } from '../../../../records/actions.ts';
 import type { ServiceSpec } from '../../../../records/stored-services.ts';
 import { Container, hostNetwork } from '../container/container.ts';
 import type { ContainersHead } from '../container/request.ts';
@@ -368,6 +369,7 @@ export class CommandJob implements Job {
       memory: process.memory,
       head: this.#head,
       image: this.#head.container?.image,
+      cause: this.#head.env[FAILURE_CAUSE],
       files: this.#files,
       printed: () => this.#tailOf(process),
       error: this.#engineFailure(process) ?? process.failedStep?.error,

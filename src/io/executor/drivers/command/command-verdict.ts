@@ -39,6 +39,8 @@ export interface EndedCommand {
   readonly head: JobHead;
   /** The image of the command's container. */
   readonly image?: string | undefined;
+  /** The cause that the module states for its own failure, as one with a `todo` does. */
+  readonly cause?: string | undefined;
   readonly files: JobFiles;
   /** Returns the tail of the command's output. */
   readonly printed: () => string;
@@ -86,7 +88,7 @@ async function outcomeOf(command: EndedCommand): Promise<Verdict> {
     return failure(command, 'MODULE_MEMORY', `${end}: ${outOfMemoryMessage(peak)}`);
   }
   return signal === null
-    ? failure(command, 'MODULE_EXIT', exitMessage(code ?? -1, command))
+    ? failure(command, 'MODULE_EXIT', command.cause ?? exitMessage(code ?? -1, command))
     : failure(command, 'MODULE_SIGNAL', `ended by ${signal}`);
 }
 
