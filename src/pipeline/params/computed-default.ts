@@ -8,7 +8,6 @@ import { Meter } from '../expressions/meter.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { parseExpression, parseTemplate } from '../expressions/syntax.ts';
 import { dataOf, LazyMap, textOf } from '../expressions/values.ts';
-import { NO_CHECKOUT } from '../git/facts.ts';
 import { quote } from '../text/problems.ts';
 import { paramValue } from './resolve.ts';
 import { GIVEN, isGiven, type Params, type ParamSpecs, type UnknownDefault } from './spec.ts';
@@ -83,7 +82,11 @@ export function computedDefault(
  * @param git The facts of the earlier run.
  * @throws SkeinError PARAM_INVALID
  */
-export function withoutDefaults(specs: ParamSpecs, values: Params, git = NO_CHECKOUT): Params {
+export function withoutDefaults(
+  specs: ParamSpecs,
+  values: Params,
+  git: DefaultSources['git'] = 'the earlier run has no checkout',
+): Params {
   if (Object.values(specs).every(({ computed }) => computed === undefined)) return values;
   const given: Record<string, Json> = {};
   const computed = new Map<string, Json>();
