@@ -94,7 +94,7 @@ test('a restore and a save of one key are one cache of the project', () => {
 
 test('a known action is left out or becomes its command', () => {
   const { module } = imported(
-    `${use('codecov/codecov-action', 'files: lcov.info')}, ${use('actions-rs/cargo', 'command: test, args: --all a;b')}`,
+    `${use('codecov/codecov-action', 'fail_ci_if_error: false')}, ${use('step-security/harden-runner', 'egress-policy: audit')}, ${use('actions-rs/cargo', 'command: test, args: --all a;b')}`,
   );
   assert.deepEqual(
     [module.todo, module.steps?.map(({ run }) => run)],
@@ -107,6 +107,13 @@ test('what cannot be translated exactly stops the module [full]', () => {
   for (const [steps, reason] of [
     [use('someone/deploy'), /someone\/deploy.* is not supported/],
     [use('codecov/codecov-action', 'run_command: x'), /run_command/],
+    [use('codecov/codecov-action', 'fail_ci_if_error: true'), /depend on the upload/],
+    [use('codecov/codecov-action', "fail_ci_if_error: '${{ vars.A }}'"), /depend on the upload/],
+    [use('coverallsapp/github-action', 'fail-on-error: true'), /depend on the upload/],
+    [use('step-security/harden-runner'), /blocks outgoing/],
+    [use('step-security/harden-runner', 'egress-policy: block'), /blocks outgoing/],
+    [use('step-security/harden-runner', 'egress-policy: audit, disable-sudo: true'), /sudo/],
+    [`${use('julia-actions/julia-processcoverage')}, { run: cat lcov.info }`, /a step reads/],
     [use('actions/checkout', 'ref: gh-pages'), /another commit/],
     [use('actions/checkout', 'repository: a/b'), /another repository/],
     [`${use('actions/checkout')}, { run: git diff origin/main }`, /no remote/],

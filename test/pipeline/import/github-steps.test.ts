@@ -150,15 +150,15 @@ test('a value that GitHub supplies is never empty because it is unknown', () => 
   );
 });
 
-test('the name and type of a ref, and the event, follow github_ref', () => {
-  const env = { ALL: '@{{ github.ref_name }} @{{ github.ref_type }} @{{ github.event_name }}' };
+test('the name and type of a ref follow github_ref', () => {
+  const env = { ALL: '@{{ github.ref_name }} @{{ github.ref_type }}' };
   const { step } = imported({ run: 'a', env }, ['push', 'pull_request']);
   for (const [ref, expected] of Object.entries({
-    'refs/heads/fix/tags': 'fix/tags branch push',
-    'refs/tags/v1.0': 'v1.0 tag push',
-    'refs/pull/7/merge': '7/merge branch pull_request',
+    'refs/heads/fix/tags': 'fix/tags branch',
+    'refs/tags/v1.0': 'v1.0 tag',
+    'refs/pull/7/merge': '7/merge branch',
   })) {
-    const params = { github_ref: ref, github_event_name: 'push' };
+    const params = { github_ref: ref };
     assert.deepEqual(evaluateEnv(step['env'] as typeof env, { params, needs: {} }), {
       ALL: expected,
     });

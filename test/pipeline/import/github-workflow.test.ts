@@ -5,11 +5,9 @@ import test, { type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import type { Json } from '../../../src/records/json.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
+import { evaluateEnv, evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
 import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
-import { computedDefault } from '../../../src/pipeline/params/computed-default.ts';
-import type { ParamSpec } from '../../../src/pipeline/params/spec.ts';
 import { folderWith, load } from '../helpers.ts';
 
 type Keys = Readonly<Record<string, Json | undefined>>;
@@ -51,7 +49,7 @@ test('a workflow runs only for the refs that would start it [full]', () => {
     ['schedule: [{ cron: 0 3 * * * }]', ['heads/main']],
     ['push: { branches: [main] }, pull_request: { types: [closed] }', ['heads/main']],
     ['push: { branches: [main] }, pull_request: null', refs],
-    ['push: { paths: [src] }', refs],
+    ["push: { tags: ['v*'], paths: [src] }", ['tags/v1.2', 'tags/v1x2']],
   ] as const) {
     const { a, attention } = imported(`on: { ${on} }\n${job('name: A')}`);
     const holds = (ref: string): Json =>
@@ -90,14 +88,71 @@ ${job("if: github.event_name == 'push'")}`;
 test('GITHUB_EVENT_NAME follows the branch even if no condition reads the event', () => {
   const text = `on: { push: { branches: [main] }, pull_request: null }\n${job('name: A')}`;
   const template = (imported(text).pipeline['env'] as Keys)['GITHUB_EVENT_NAME'] as string;
-  const eventOn = (branch: string): unknown =>
-    computedDefault('event', {
-      specs: { event: { computed: template } as ParamSpec },
-      given: {},
-      values: {},
-      git: { branch, tag: '', commit: 'a'.repeat(40), dirty: false },
-    });
-  assert.deepEqual(['main', 'topic'].map(eventOn), [{ value: 'push' }, { value: 'pull_request' }]);
+  const eventOn = (branch: string): unknown => {
+    const value = template.replaceAll('env.GITHUB_REF', `'refs/heads/${branch}'`);
+    return evaluateEnv({ value }, { params: {}, needs: {} })['value'];
+  };
+  assert.deepEqual(['main', 'topic'].map(eventOn), ['push', 'pull_request']);
+});
+
+test('the event follows github_ref, and cannot be one whose payload is missing [full]', async () => {
+  const on = 'on: { push: { branches: [main] }, pull_request: null, release: null }';
+  const text = `${on}\n${job("if: github.event_name == 'push'")}`;
+  for (const [branch, ref, event] of [
+    ['main', 'heads/topic', 'pull_request'],
+    ['topic', 'heads/main', 'push'],
+    ['main', 'pull/7/merge', 'pull_request'],
+    ['main', 'tags/v1', 'release'],
+  ] as const) {
+    const { params } = await compiled(text, { github_ref: `refs/${ref}` }, branch);
+    assert.equal(params['github_event_name'], event, ref);
+  }
+  const condition = "github.event_name == 'push' || github.ref && !github.event.pull_request.draft";
+  const draft = `on: [push, pull_request]\n${job(`if: "${condition}"`)}`;
+  await compiled(draft, {}, 'main');
+  await assert.rejects(compiled(draft, { github_ref: 'refs/pull/7/merge' }), /github_event_name/);
+});
+
+test('a run for an event with a path filter asks whether the filter passes [full]', async () => {
+  const always = `on: { push: { paths-ignore: [docs] } }\n${job('name: A')}`;
+  await assert.rejects(compiled(always), /`github_paths_match` is missing/);
+  const { a, yaml } = imported(always);
+  assert.equal(a['if'], 'params.github_paths_match');
+  assert.doesNotMatch(yaml, /webhook/);
+
+  const on =
+    "on: { push: { branches: [main], tags: ['v*'], paths: [a] }, workflow_dispatch: null }";
+  const matches = async (params: Record<string, Json>): Promise<unknown> =>
+    (await compiled(`${on}\n${job('name: A')}`, params, 'main')).params['github_paths_match'];
+  await assert.rejects(matches({}), /`github_paths_match` is missing/);
+  assert.equal(await matches({ github_paths_match: false }), false);
+  assert.equal(await matches({ github_event_name: 'workflow_dispatch' }), true);
+  assert.equal(await matches({ github_ref: 'refs/tags/v1' }), true);
+});
+
+test('the suggested webhook has the filters, history and event of the workflow', async () => {
+  const { yaml } = imported(`on: { push: { branches-ignore: [wip] }, workflow_dispatch: null }
+jobs:
+  a:
+    if: github.event_name == 'push'
+    runs-on: x
+    steps: [{ uses: actions/checkout@v4, with: { fetch-depth: 0 } }]`);
+  assert.match(yaml, /trigger add FILE -p github_event_name=push/);
+  assert.match(yaml, /git: URL, depth: 0/);
+  const edited = yaml.replace(/^source:.*\n/m, '').replaceAll(/^# {3}/gm, '');
+  assert.partialDeepStrictEqual(await load(edited.replace('git: URL', 'git: /srv/app.git')), {
+    on: { webhook: { events: ['push'], branches: ['**', '!wip'] } },
+  });
+});
+
+test('a missing .git is reported only if no job asks for it', () => {
+  const checkout = (run: string): string =>
+    `{ runs-on: x, steps: [{ uses: actions/checkout@v4 }, { run: ${run} }] }`;
+  const isReported = (run: string): boolean =>
+    imported(`jobs: { a: ${checkout('make')}, b: ${checkout(run)} }`).files[0]!.notes.some(
+      ({ what }) => what.includes('without `.git`'),
+    );
+  assert.deepEqual(['make', 'git log'].map(isReported), [true, false]);
 });
 
 test('the shell on Windows is reported only if a step has none', () => {

@@ -56,3 +56,8 @@ export interface JobScope extends Scope {
    */
   define(path: readonly string[], expression: string): void;
 }
+
+/** Returns the pipeline expression for `github.NAME`, and declares its parameter. */
+export function githubValue(name: string, node: InputNode, scope: Scope): string {
+  return scope.template(node, {}, `\${{ github.${name} }}`)?.slice(3, -2).trim() ?? 'null';
+}

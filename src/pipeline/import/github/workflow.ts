@@ -15,6 +15,7 @@ import {
   type YamlValue,
 } from '../yaml-access.ts';
 import { actionTranslator } from './actions/actions.ts';
+import { reportMissingGit } from './actions/checkout.ts';
 import { inlineLocalActions } from './actions/local-actions.ts';
 import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
 import { JobsBehindCalls } from './jobs/behind-calls.ts';
@@ -24,7 +25,9 @@ import { calledWorkflows, type Requests } from './jobs/workflow-call.ts';
 import { readCallEvent, readEvents, type Events } from './on/events.ts';
 import { readCallOutputs } from './on/outputs.ts';
 import { readSchedule } from './on/schedule.ts';
+import { webhookComments } from './on/webhook.ts';
 import { withPassedSecrets } from './passed-secrets.ts';
+import { githubValue } from './scope.ts';
 import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
 import { workflowScope } from './workflow-scope.ts';
 
@@ -60,21 +63,24 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   // Without source files, no module has to decline them.
   if (!hasSource && !isCalled)
     for (const module of modules.values) if (module instanceof Draft) module.take('source');
+  if (hasSource && !isCalled && gitDepth === undefined)
+    reportMissingGit(root, jobs.values(), notes);
   if (isCalled) reportCallConcurrency(root, notes);
   const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
   const outputs = readCallOutputs(root, context.ids, scope);
   // Only the caller knows the value of GITHUB_EVENT_NAME, so it becomes a parameter.
   if (isCalled) scope.template(root, {}, '${{ github.event_name }}');
-  const variables = { ...scope.variables() };
+  if (events.needsRef && Object.hasOwn(scope.params(), EVENT_PARAM))
+    githubValue('ref', root, scope);
+  const variables = scope.variables();
   const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
   // Scripts must see the same event as conditions would, even if no condition reads it.
-  if (events.eventName !== undefined && !Object.hasOwn(scope.params(), EVENT_PARAM))
-    variables['GITHUB_EVENT_NAME'] =
-      EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventName;
+  variables['GITHUB_EVENT_NAME'] =
+    EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventFor('env.GITHUB_REF');
   const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
   const draft = new Draft()
     .set('name', nameOf(root, notes))
-    .comment(...events.comments)
+    .comment(...webhookComments(events, params, gitDepth))
     .set('source', hasSource && !isCalled ? sourceKey(gitDepth) : undefined)
     .set('on', on)
     .set('concurrency', concurrency)
@@ -141,14 +147,18 @@ function sourceKey(depth: number | undefined): YamlValue {
 function paramsOf(
   own: Readonly<Record<string, YamlMap>>,
   requests: readonly Requests[],
-  { eventName }: Events,
+  { eventFor, pathParams }: Events,
 ): Record<string, YamlMap> {
   const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
   Object.assign(params, own);
-  const event = params[EVENT_PARAM];
-  if (event !== undefined && eventName !== undefined)
-    params[EVENT_PARAM] = { ...event, default: eventName };
-  return params;
+  const { [EVENT_PARAM]: event, ...others } = params;
+  // A default can read only the parameters before it.
+  const fallback = eventFor('github_ref' in params ? 'params.github_ref' : undefined);
+  return {
+    ...others,
+    ...(event && { [EVENT_PARAM]: { ...event, default: fallback } }),
+    ...pathParams,
+  };
 }
 
 /** Returns the parameters whose defaults would be wrong in a scheduled run, which has no inputs. */

@@ -14,6 +14,7 @@ import {
   translateAllGreen,
   translateCommand,
   translateInstall,
+  translateOmitted,
   translateRedis,
 } from './third-party.ts';
 import { translateUpload, UPLOAD } from './upload.ts';
@@ -50,12 +51,7 @@ function translate(call: ActionCall): ActionTranslation {
   if (Object.hasOwn(translators, name)) return translators[name]!(call);
   if (Object.hasOwn(setups, name)) return translateSetup(call, setups[name]!);
   if (Object.hasOwn(commandActions, name)) return translateCommand(call, commandActions[name]!);
-  if (Object.hasOwn(omittedActions, name)) {
-    const [effect, inputs] = omittedActions[name]!;
-    call.mention('uses', 'is left out', effect);
-    call.finish(inputs);
-    return {};
-  }
+  if (Object.hasOwn(omittedActions, name)) return translateOmitted(call);
   markRead(at(use.step, 'with'));
   const node = call.nodeOf('uses');
   call.workflow.notes.attention(

@@ -1,8 +1,8 @@
 /** Translates `actions/checkout` into source files. */
 import type { InputNode } from '../../../text/input.ts';
-import { info, unless } from '../../notes.ts';
+import { info, unless, type Notes } from '../../notes.ts';
 import type { ActionCommand, ActionTranslation } from '../action-use.ts';
-import { actionNameOf, scriptsOf, type ActionCall } from './action-call.ts';
+import { actionNameOf, scriptsOf, stepsOf, type ActionCall } from './action-call.ts';
 import { pathOf, segmentsOf, shellWord } from './paths.ts';
 
 export const CHECKOUT = 'actions/checkout';
@@ -64,15 +64,18 @@ function readHistory(call: ActionCall): void {
       'has no remote here, but the job uses one',
       'add it with `git remote add origin URL` in a step',
     );
-  if (depth === 1 && !RUNS_GIT.test(scripts))
-    call.mention(
-      'uses',
-      'becomes source files without `.git`',
-      'set `source: { git: true }` if a script or a build tool runs git',
-    );
-  else
+  if (depth !== 1 || RUNS_GIT.test(scripts))
     module.gitDepth =
       module.gitDepth === 0 || depth === 0 ? 0 : Math.max(depth, module.gitDepth ?? 1);
+}
+
+/** Reports that the source files, which all jobs share, have no `.git`. */
+export function reportMissingGit(root: InputNode, jobs: Iterable<InputNode>, notes: Notes): void {
+  notes.info(
+    [...jobs].flatMap(stepsOf).find((step) => actionNameOf(step) === CHECKOUT) ?? root,
+    `\`${CHECKOUT}\` becomes source files without \`.git\``,
+    'set `source: { git: true }` if a script or a build tool runs git',
+  );
 }
 
 function moveTo(path: string): ActionCommand {

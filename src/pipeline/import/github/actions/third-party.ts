@@ -3,7 +3,7 @@ import { shellQuote } from '../../../../core/lib/shell-quote.ts';
 import { hasExpression } from '../../../expressions/syntax.ts';
 import { has } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
-import type { ActionCall } from './action-call.ts';
+import { scriptsOf, type ActionCall } from './action-call.ts';
 import { masked } from './paths.ts';
 import { requireTool } from './setups.ts';
 import { readRange } from './versions.ts';
@@ -16,12 +16,12 @@ const CHANGES = 'changed files are not detected, so whatever reads its outputs n
 export const omittedActions: Readonly<Record<string, readonly [effect: string, inputs: string]>> = {
   'codecov/codecov-action': [
     COVERAGE,
-    'token file files directory flags name verbose fail_ci_if_error env_vars slug use_oidc disable_search working-directory os version plugins report_type',
+    'token file files directory flags name verbose env_vars slug use_oidc disable_search working-directory os version plugins report_type',
   ],
   'codecov/test-results-action': [RESULTS, 'token file files directory flags name verbose'],
   'coverallsapp/github-action': [
     COVERAGE,
-    'github-token file files path-to-lcov format flag-name parallel parallel-finished carryforward base-path fail-on-error allow-empty',
+    'github-token file files path-to-lcov format flag-name parallel parallel-finished carryforward base-path allow-empty',
   ],
   'dorny/paths-filter': [CHANGES, 'filters base ref token list-files predicate-quantifier'],
   'enricomi/publish-unit-test-result-action': [
@@ -43,8 +43,8 @@ export const omittedActions: Readonly<Record<string, readonly [effect: string, i
     'report_paths check_name token github_token detailed_summary include_passed annotate_only',
   ],
   'step-security/harden-runner': [
-    'network access is not restricted or audited',
-    'egress-policy allowed-endpoints disable-sudo disable-telemetry disable-file-monitoring',
+    'network access is not audited',
+    'allowed-endpoints disable-telemetry disable-file-monitoring',
   ],
   'styfle/cancel-workflow-action': ['use `concurrency` to cancel earlier runs', 'access_token'],
   'swatinem/rust-cache': [
@@ -53,6 +53,44 @@ export const omittedActions: Readonly<Record<string, readonly [effect: string, i
   ],
   'tj-actions/changed-files': [CHANGES, 'files files_ignore files_yaml separator'],
 };
+
+const UPLOAD_GUARD = {
+  off: 'false',
+  effect: 'makes the job depend on the upload',
+  instead: "run the service's uploader in a step, or do without it",
+};
+
+/** The inputs with which an omitted action would stop or restrict the job, unless they are `off`. */
+const guards: Readonly<Record<string, typeof UPLOAD_GUARD>> = {
+  fail_ci_if_error: UPLOAD_GUARD,
+  'fail-on-error': UPLOAD_GUARD,
+  'egress-policy': {
+    off: 'audit',
+    effect: 'blocks outgoing connections unless it is `audit`',
+    instead: 'run the module on a node whose firewall blocks them',
+  },
+  'disable-sudo': {
+    off: 'false',
+    effect: 'takes sudo away from the job',
+    instead: 'run the module on a node whose user cannot use sudo',
+  },
+};
+
+export function translateOmitted(call: ActionCall): ActionTranslation {
+  const [effect, inputs] = omittedActions[call.name]!;
+  call.mention('uses', 'is left out', effect);
+  const defaults: Readonly<Record<string, string>> =
+    call.name === 'step-security/harden-runner' ? { 'egress-policy': 'block' } : {};
+  for (const [key, guard] of Object.entries(guards)) {
+    const values = call.values(key, call.text(key) ?? defaults[key] ?? guard.off);
+    if (!values?.every((value) => value.toLowerCase() === guard.off))
+      call.refuse(key, guard.effect, guard.instead);
+  }
+  if (call.name.endsWith('/julia-processcoverage') && scriptsOf(call.steps).includes('lcov.info'))
+    call.refuse('uses', 'writes lcov.info, which a step reads', 'run CoverageTools in a step');
+  call.finish(inputs);
+  return {};
+}
 
 interface Command {
   /** The command. `{NAME}` stands for the words of an input, and `{NAME=TEXT}` gives its default. */

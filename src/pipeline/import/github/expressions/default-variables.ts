@@ -63,7 +63,6 @@ export class DefaultVariables {
     const ref = 'env.GITHUB_REF';
     return {
       GITHUB_ACTIONS: 'true',
-      GITHUB_EVENT_NAME: values.eventVariable(),
       ...following('github_ref', { GITHUB_REF: `\${{ ${values.checkoutRef} }}` }),
       GITHUB_REF_NAME: `\${{ extract(${ref}, '^(?:refs/[^/]+/)?(.*)') }}`,
       GITHUB_REF_TYPE: `\${{ case(startsWith(${ref}, 'refs/tags/'), 'tag', 'branch') }}`,

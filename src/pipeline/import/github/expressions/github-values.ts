@@ -5,14 +5,7 @@
 import type { InputNode } from '../../../text/input.ts';
 import { quote } from '../../../text/problems.ts';
 import type { Notes } from '../../notes.ts';
-import {
-  entriesOf,
-  subtreeText,
-  textOf,
-  textsOf,
-  type YamlMap,
-  type YamlValue,
-} from '../../yaml-access.ts';
+import { entriesOf, textOf, textsOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
 import { eventsOf, fieldType, isForTags, mayHave, peek } from './events.ts';
 import {
   BOOLEAN,
@@ -74,7 +67,6 @@ export class GithubValues {
   readonly checkoutRef: string;
   readonly #root: InputNode;
   readonly #notes: Notes;
-  readonly #readsRef: boolean;
   readonly #params = new Map<string, YamlMap>();
   /** The values that are taken to be missing, as for the default event, with their payload keys. */
   readonly #missing = new Map<string, string>();
@@ -82,7 +74,6 @@ export class GithubValues {
   constructor(root: InputNode, notes: Notes) {
     this.#root = root;
     this.#notes = notes;
-    this.#readsRef = /\bgithub\.ref/i.test(subtreeText(root));
     this.events = eventsOf(root);
     const event = this.events[0]!;
     const refs = isForTags(root, event) ? [TAG_REF, BRANCH_REF] : [BRANCH_REF, TAG_REF];
@@ -129,18 +120,19 @@ export class GithubValues {
       case 'ref':
       case 'sha':
       case 'repository':
+      case 'event_name':
         return this.#param(written);
       case 'ref_name':
         return call('extract', this.github(['ref']), constant('^(?:refs/[^/]+/)?(.*)'));
-      case 'ref_type':
-        return call('case', this.#refStartsWith('refs/tags/'), constant('tag'), constant('branch'));
+      case 'ref_type': {
+        const isTag = call('startsWith', this.github(['ref']), constant('refs/tags/'));
+        return call('case', isTag, constant('tag'), constant('branch'));
+      }
       case 'repository_owner':
         return call('extract', this.github(['repository']), constant('^([^/]*)'));
       case 'head_ref':
       case 'base_ref':
         return this.#field(written, 'pull_request', 'string');
-      case 'event_name':
-        return this.#eventName();
       case 'workspace':
         return textReference('paths.work', SYSTEM);
       case 'run_id':
@@ -154,22 +146,6 @@ export class GithubValues {
       default:
         throw unsupported(written);
     }
-  }
-
-  #refStartsWith(prefix: string): Term {
-    return call('startsWith', this.github(['ref']), constant(prefix));
-  }
-
-  /** Returns the value of `GITHUB_EVENT_NAME`, without declaring a parameter for it. */
-  eventVariable(): string {
-    if (!this.isDeclared('github_event_name')) return this.events[0]!;
-    return `\${{ ${this.#eventName().text} }}`;
-  }
-
-  #eventName(): Term {
-    const given = this.#param('github.event_name');
-    if (!this.#readsRef || !this.events.slice(1).includes('pull_request')) return given;
-    return call('case', this.#refStartsWith('refs/pull/'), constant('pull_request'), given);
   }
 
   #payload(path: readonly string[], isContainer: boolean): Term {

@@ -4,11 +4,14 @@
  */
 import type { InputEntry, InputNode } from '../../../text/input.ts';
 import { quote } from '../../../text/problems.ts';
+import { allOf } from '../../all-of.ts';
 import type { Notes } from '../../notes.ts';
 import { at, markRead, readEntries, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
-import type { Scope } from '../scope.ts';
+import { eventsOf as eventNames } from '../expressions/events.ts';
+import { githubValue, type Scope } from '../scope.ts';
 import { leaveOut, mapAt, scalarsAt, shown } from '../typed-values.ts';
 import { readInputs } from './inputs.ts';
+import { isPathFilter, readPathFilters } from './path-filters.ts';
 import { readRefFilters, selection, type RefFilters } from './ref-filters.ts';
 
 const DISPATCH = 'workflow_dispatch';
@@ -19,13 +22,17 @@ const CHECKING_TYPES = ['opened', 'synchronize', 'checks_requested'];
 
 export interface Events {
   readonly schedule: InputNode | undefined;
-  /** Comments that show how to start the pipeline for each push. */
-  readonly comments: readonly string[];
+  /** The refs whose pushes a webhook can stand for, or undefined if there are none. */
+  readonly pushes: RefFilters | undefined;
   readonly inputs: Readonly<Record<string, YamlMap>>;
   /** The condition that GitHub would start the workflow, or undefined if any branch will do. */
   readonly gate: string | undefined;
-  /** The default of `github.event_name`, if it depends on the branch or tag. */
-  readonly eventName: string | undefined;
+  /** The parameter that stands for the filters by `paths`, if there are any. */
+  readonly pathParams: Readonly<Record<string, YamlMap>>;
+  /** Whether the event depends on the branch or tag, and not only on a pull request's ref. */
+  readonly needsRef: boolean;
+  /** Returns the template for the event, given the expression for the ref if it can be chosen. */
+  readonly eventFor: (ref: string | undefined) => string;
 }
 
 /** Translates the events of a workflow that another one calls. Only `workflow_call` applies. */
@@ -36,7 +43,9 @@ export function readCallEvent(root: InputNode, scope: Scope): Events {
     scope.notes.attention(root, `the workflow has no \`${CALL}\``, 'GitHub cannot call it either');
   markRead(mapAt(events.get(CALL), 'secrets', scope.notes));
   const inputs = readInputs(events.get(CALL), true, scope);
-  return { schedule: undefined, comments: [], inputs, gate: undefined, eventName: undefined };
+  const [usual] = eventNames(root);
+  const none = { schedule: undefined, pushes: undefined, gate: undefined, pathParams: {} };
+  return { ...none, inputs, needsRef: false, eventFor: () => usual! };
 }
 
 export function readEvents(root: InputNode, scope: Scope): Events {
@@ -52,10 +61,11 @@ export function readEvents(root: InputNode, scope: Scope): Events {
   const inputs = readInputs(events.get(manual ?? DISPATCH), isManual, scope);
   const isOpen = everyBranch !== undefined || manual !== undefined || events.size === 0;
   const gate = isOpen ? undefined : gateOf(events, filters, on, scope);
-  const eventName =
-    isManual && Object.keys(inputs).length > 0
-      ? undefined
-      : eventNameOf(events, filters, everyBranch ?? (manual && DISPATCH));
+  const isDispatch = isManual && Object.keys(inputs).length > 0;
+  const fallback = everyBranch ?? (manual && DISPATCH);
+  const choices = isDispatch ? [] : choicesOf(events, filters, fallback);
+  const paths = readPathFilters(events, filters, on, scope);
+  const conditions = [gate, paths?.condition].filter((condition) => condition !== undefined);
   reportEvents(events, notes);
   if (events.size > 0)
     notes.info(
@@ -67,10 +77,13 @@ export function readEvents(root: InputNode, scope: Scope): Events {
     );
   return {
     schedule: events.get('schedule'),
-    comments: events.has('push') ? webhookComments(filters) : [],
+    pushes: events.has('push') ? (filters ?? { branches: [], tags: [] }) : undefined,
     inputs,
-    gate,
-    eventName,
+    gate: conditions.length === 0 ? undefined : allOf(conditions),
+    pathParams: paths?.params ?? {},
+    needsRef: choices.length > 1,
+    eventFor: (ref) =>
+      eventTemplate(choices.length > 0 ? choices : [{ name: eventNames(root)[0]! }], events, ref),
   };
 }
 
@@ -95,8 +108,6 @@ function gateOf(
   on: InputNode,
   scope: Scope,
 ): string | undefined {
-  const valueOf = (name: string): string =>
-    scope.template(on, {}, `\${{ github.${name} }}`)?.slice(3, -2).trim() ?? 'null';
   if (filters === undefined && !events.has('release') && !events.has('schedule')) {
     scope.notes.attention(
       on,
@@ -105,67 +116,70 @@ function gateOf(
     );
     return undefined;
   }
-  const ref = valueOf('ref');
+  const ref = githubValue('ref', on, scope);
   const conditions = [
     selection(ref, 'refs/heads/', filters?.branches ?? []),
     selection(ref, 'refs/tags/', events.has('release') ? ['**'] : (filters?.tags ?? [])),
     events.has('schedule')
-      ? `equals(${ref}, format('refs/heads/{0}', ${valueOf('event.repository.default_branch')}))`
+      ? `equals(${ref}, format('refs/heads/{0}', ${githubValue('event.repository.default_branch', on, scope)}))`
       : undefined,
   ].filter((condition) => condition !== undefined);
   return conditions.length === 0 ? 'false' : conditions.join(' || ');
 }
 
+/** An event, and the test that a ref belongs to it. The last choice needs no test. */
+interface Choice {
+  readonly name: string;
+  readonly test?: (ref: string) => string;
+}
+
 /** @param fallback The event that can start the workflow for any branch. */
-function eventNameOf(
+function choicesOf(
   events: ReadonlyMap<string, unknown>,
   filters: RefFilters | undefined,
   fallback: string | undefined,
-): string | undefined {
-  const pushed = [
-    selection('git.branch', '', filters?.branches ?? []),
-    selection('git.tag', '', filters?.tags ?? []),
-  ].filter((condition) => condition !== undefined);
-  const cases = [
-    ...(pushed.length > 0 ? [[pushed.join(' || '), 'push']] : []),
-    ...(events.has('release') && fallback === undefined ? [["git.tag != ''", 'release']] : []),
-  ];
-  const last = fallback ?? (events.has('schedule') ? 'schedule' : cases.pop()?.[1]);
-  if (last === undefined || cases.length === 0) return undefined;
-  const choices = cases.map(([test, name]) => `${test}, '${name}'`);
-  return `\${{ case(${choices.join(', ')}, '${last}') }}`;
+): Choice[] {
+  const isPushed = (ref: string): string =>
+    [
+      selection(ref, 'refs/heads/', filters?.branches ?? []),
+      selection(ref, 'refs/tags/', filters?.tags ?? []),
+    ]
+      .filter((condition) => condition !== undefined)
+      .join(' || ');
+  const choices: Choice[] = isPushed('ref') === '' ? [] : [{ name: 'push', test: isPushed }];
+  if (events.has('release') && fallback !== 'push' && fallback !== DISPATCH)
+    choices.push({ name: 'release', test: (ref) => `startsWith(${ref}, 'refs/tags/')` });
+  const last = fallback ?? (events.has('schedule') ? 'schedule' : undefined);
+  return choices.length === 0 || last === undefined ? choices : [...choices, { name: last }];
+}
+
+function eventTemplate(
+  choices: readonly Choice[],
+  events: ReadonlyMap<string, unknown>,
+  ref: string | undefined,
+): string {
+  const last = choices.at(-1)!.name;
+  if (ref === undefined) return last;
+  const cases = choices.slice(0, -1).map(({ name, test }) => `${test!(ref)}, '${name}'`);
+  if (events.has('pull_request') && last !== 'pull_request')
+    cases.push(`startsWith(${ref}, 'refs/pull/'), 'pull_request'`);
+  return cases.length === 0 ? last : `\${{ case(${cases.join(', ')}, '${last}') }}`;
 }
 
 const NEW_RELEASE: ReadonlySet<string> = new Set(['created', 'published', 'released']);
 
 /** Reports the settings of events that a pipeline cannot check. */
 function reportEvents(events: ReadonlyMap<string, InputNode | undefined>, notes: Notes): void {
-  for (const key of ['paths', 'paths-ignore'])
-    leaveOut(events.get('push'), key, 'the jobs run whichever files have changed', notes);
   const call = events.get(CALL);
   leaveOut(call, 'secrets', 'the modules read the secrets of these names', notes);
   if (events.has(DISPATCH)) leaveOut(call, 'inputs', `those of \`${DISPATCH}\` are used`, notes);
   for (const [name, node] of events)
     if (node !== undefined && !['push', 'schedule', DISPATCH, CALL].includes(name))
       for (const { key, value } of readEntries(node)) {
+        if (isPathFilter(name, key)) continue;
         const what = `${quote(key)} of ${quote(name)} is left out (${shown(value)})`;
         if (name === 'release' && !textsOf(value).some((type) => NEW_RELEASE.has(type)))
           notes.attention(value, what, 'a run for a tag stands for a new release; add a condition');
         else notes.info(value, what, 'a run has no such event to filter');
       }
-}
-
-/**
- * A webhook must fetch the pushed commit, which would keep `skein run` from using the local files.
- * It is therefore only suggested.
- */
-function webhookComments(filters: RefFilters | undefined): string[] {
-  const lists = Object.entries(filters ?? {}).filter(([, list]) => list.length > 0);
-  if (lists.some(([, list]) => /[?+[\\]|\$\{\{/.test(list.join('')))) return [];
-  const keys = lists.map(([key, list]) => `, ${key}: ${JSON.stringify(list)}`).join('');
-  return [
-    'To run each pushed commit instead of your local files, use these keys and `skein trigger add`:',
-    '  source: { git: URL }',
-    `  on: { webhook: { provider: github, secret: HOOK_SECRET, events: push${keys} } }`,
-  ];
 }

@@ -75,9 +75,6 @@ export function selection(
 }
 
 function regexOf(pattern: string): string {
-  // No name is empty, whereas `git.tag` and `git.branch` can be.
-  if (pattern === '*') return '[^/]+';
-  if (pattern === '**') return '.+';
   return pattern.replaceAll(TOKEN, (token) => {
     if (token.startsWith('*')) return { '**/': '(.*/)?', '**': '.*' }[token] ?? '[^/]*';
     if (token.startsWith('[')) return token;
