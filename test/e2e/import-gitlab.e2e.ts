@@ -75,6 +75,11 @@ const GATE = `gate: { stage: build, rules: [{ when: manual }], script: echo ran 
 rollout: { when: delayed, start_in: 1 second, script: echo ran rollout }
 `;
 
+const REFS = `branch: { rules: [{ if: $CI_COMMIT_BRANCH }], script: echo ran branch }
+tag: { rules: [{ if: $CI_COMMIT_TAG }], script: echo ran tag }
+request: { only: [merge_requests], script: echo ran request }
+`;
+
 scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
   const user = new Workspace(cluster, {
     'data.yml': DATA,
@@ -82,6 +87,7 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
     'flow.yml': FLOW,
     'failed.yml': FAILED,
     'gate.yml': GATE,
+    'refs.yml': REFS,
   });
   const run = async (name: string, flags: string): ReturnType<typeof user.run> => {
     const imported = await user.run(
@@ -94,7 +100,7 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
     Array.from(log.matchAll(/\| ran (\S+)$/gm), ([, job]) => job!).toSorted();
 
   await step('artifacts, variables and scripts reach the jobs', async () => {
-    const refs = '-p CI_COMMIT_BRANCH=Fix/A -p CI_COMMIT_TAG=';
+    const refs = '-p CI_COMMIT_BRANCH=Fix/A';
     const { code, stdout, stderr } = await run('data', `--logs ${refs}`);
     assert.equal(code, 0, stdout + stderr);
     for (const line of [
@@ -115,9 +121,11 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
       'sometimes-manual',
       'tidy',
     ];
-    const plain = await run('flow', '--logs');
+    const unasked = await run('flow', '--logs');
+    assert.deepEqual([unasked.code, ran(unasked.stdout)], [2, []]);
+    const plain = await run('flow', '--logs -p UNSET= -p WANTED=');
     assert.deepEqual([plain.code, ran(plain.stdout)], [1, usual]);
-    const asked = await run('flow', '--logs -p run-optional=true -p WANTED=1');
+    const asked = await run('flow', '--logs -p run-optional=true -p UNSET= -p WANTED=1');
     assert.deepEqual(
       ran(asked.stdout),
       [...usual, 'behind-manual', 'omitted', 'optional'].toSorted(),
@@ -128,6 +136,18 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
     const { code, stdout } = await run('failed', '--logs');
     assert.deepEqual([code, ran(stdout)], [1, []]);
     assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
+  });
+
+  await step('a run is for only one of a tag, a branch and a merge request', async () => {
+    const jobs = async (flags: string): Promise<string[]> =>
+      ran((await run('refs', `--logs ${flags}`)).stdout);
+    await user.run('git init -q -b main');
+    await user.run('git -c user.name=T -c user.email=t@example.org commit -q --allow-empty -m x');
+    assert.deepEqual(await jobs('-p CI_COMMIT_TAG=v1'), ['tag']);
+    assert.deepEqual(await jobs('-p CI_PIPELINE_SOURCE=merge_request_event'), ['request']);
+    await user.run('git tag v1');
+    assert.deepEqual(await jobs(''), ['tag']);
+    assert.deepEqual(await jobs('-p CI_COMMIT_BRANCH=main'), ['branch']);
   });
 
   await step('a blocking manual job holds back later stages until it is approved', async () => {

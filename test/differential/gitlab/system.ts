@@ -17,6 +17,7 @@ const CASE_MS_MAX = 300_000;
 
 export const system: System<GitLabCase> = {
   version: ['gitlab-ci-local', '--version'],
+  unset: ['ARCH', 'LEVEL', 'MODE', 'NOTE', 'OS', 'UNDEFINED'],
   generate,
   runReference,
 };

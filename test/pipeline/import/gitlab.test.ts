@@ -26,10 +26,16 @@ function runs(module: Keys | undefined, params: Params): boolean {
 test('conditions compare as in GitLab', () => {
   const cases: [string, Params, boolean][] = [
     ['$A == "main"', { A: 'Main' }, false],
-    ['$A == "0"', { A: null }, false],
-    ['$A == ""', { A: null }, false],
-    ['$A == null', { A: '' }, false],
-    ['$A == null', { A: null }, true],
+    ['$A == "0"', { A: '' }, false],
+    ['$A == ""', { A: '' }, false],
+    ['$A == ""', { A: '', 'A-is-empty': true }, true],
+    ['$A == null', { A: '', 'A-is-empty': true }, false],
+    ['$A == null', { A: '' }, true],
+    ['$A == $B', { A: '', B: '' }, true],
+    ['$A == $B', { A: '', B: '', 'B-is-empty': true }, false],
+    ['$A == $B', { A: 'x', B: 'x', 'B-is-empty': true }, true],
+    ['$A == $CI_COMMIT_TAG', { A: '', CI_COMMIT_TAG: '' }, true],
+    ['$CI_MERGE_REQUEST_ID == null', { CI_MERGE_REQUEST_ID: null }, true],
     ['$A', { A: '0' }, true],
     ['$CI_COMMIT_TAG == null', { CI_COMMIT_TAG: '' }, true],
     ['$CI_COMMIT_TAG != ""', { CI_COMMIT_TAG: '' }, true],
@@ -40,8 +46,8 @@ test('conditions compare as in GitLab', () => {
     ],
     [String.raw`$A =~ /^r\/\d+$/i`, { A: 'R/12' }, true],
     ['$A !~ $PATTERN', { A: 'ab' }, false],
-    ['$A || $B && $C', { A: 'x', B: null, C: null }, true],
-    ['($A || $B) && $C', { A: 'x', B: null, C: null }, false],
+    ['$A || $B && $C', { A: 'x', B: '', C: '' }, true],
+    ['($A || $B) && $C', { A: 'x', B: '', C: '' }, false],
     ['$OWN == "job"', {}, true],
   ];
   for (const [condition, params, expected] of cases) {
@@ -69,7 +75,7 @@ test('simplified rules agree with the first match, for every list of three rules
   for (const [at, list] of lists.entries())
     for (const A of [null, '', 'x', 'y'])
       assert.equal(
-        runs(modules[`j${at}`], { A }),
+        runs(modules[`j${at}`], { A: A ?? '', 'A-is-empty': A === '' }),
         list.find(({ holds }) => holds(A))?.written.when === 'on_success',
         `${JSON.stringify(list)} for ${A}`,
       );
@@ -105,13 +111,77 @@ later: { script: ls }`);
   });
 });
 
+test('a run asks for the values that decide what it does', () => {
+  const required = (keys: string): string[] =>
+    Object.entries((imported(`a:\n  ${keys}`)['params'] ?? {}) as Record<string, Keys>)
+      .filter(([, spec]) => !('default' in spec) && spec['required'] !== false)
+      .map(([name]) => name);
+  for (const [keys, names] of [
+    ['rules: [{ if: $A != "true" }, { if: $B == "true" }]', ['A', 'B']],
+    ['rules: [{ if: $CI_DEPLOY_FREEZE == null }]', ['CI_DEPLOY_FREEZE']],
+    ['rules: [{ if: $CI_MERGE_REQUEST_ID }]', []],
+    ['rules: [{ changes: [docs/*] }]', ['changed-docs']],
+    ['only: { changes: [docs/*] }', ['changed-docs']],
+    ['variables: { FLAGS: --dry-run=$A }', ['A']],
+  ] as const)
+    assert.deepEqual(required(`script: ls\n  ${keys}`), names, keys);
+  for (const [script, names] of [
+    ['if [ "$A" != true ]; then deploy; fi', ['A']],
+    ['[[ -z ${A} || ${B:-no} == no ]] && deploy', ['A', 'B']],
+    ['A=${A:-false}; if $A; then deploy; fi', ['A']],
+    ['case "$A" in no) deploy; esac', ['A']],
+    ['A=1; test "$A" = 1', []],
+    ['[ -d "$JAVA_HOME" ] && echo $GOPATH $GITLAB_USER_NAME', []],
+  ] as const)
+    assert.deepEqual(required(`script: ${JSON.stringify(script)}`), names, script);
+});
+
+test('a job with an environment waits for an approval', () => {
+  const { modules } = imported(`.deploy: { script: ls, environment: { name: live } }
+plain: { extends: .deploy, rules: [{ if: $A }] }
+always: { extends: .deploy, when: always }
+delayed: { extends: .deploy, when: delayed, start_in: 1 hour }
+manual: { extends: .deploy, rules: [{ when: manual }] }`);
+  assert.partialDeepStrictEqual(modules, {
+    'approve-plain': { if: 'params.A', wait: { message: 'Run plain in the environment live?' } },
+    plain: { needs: ['approve-plain'], effectful: true },
+    always: { if: "!cancelled() && needs.approve-always.result == 'success'" },
+    'approve-delayed': { needs: ['delayed-delay'] },
+    delayed: { needs: ['approve-delayed'] },
+    manual: { needs: ['manual-approval'] },
+  });
+});
+
+test('a secret that several environments read needs attention', () => {
+  const stops = (other: string, name: string): boolean =>
+    'todo' in
+    imported(`a: { script: deploy $${name}, environment: live }
+b: { script: deploy $${name}, environment: ${other} }`).modules['a']!;
+  assert.deepEqual(
+    [stops('staging', 'API_KEY'), stops('live', 'API_KEY'), stops('staging', 'CI_JOB_TOKEN')],
+    [true, false, false],
+  );
+});
+
+test('the jobs of .pre and .post do not run alone', () => {
+  const edges = 'first: { stage: .pre, script: ls }\nlast: { stage: .post, script: ls }';
+  const { modules } = imported(`${edges}\na: { script: ls, rules: [{ if: $A }] }`);
+  assert.partialDeepStrictEqual(modules, {
+    workflow: { if: 'params.A' },
+    first: { needs: ['workflow'] },
+  });
+  assert.match(String(modules['last']!['if']), /^needs.workflow.result == 'success' && /);
+  assert.equal(imported(edges).modules['workflow']!['if'], false);
+  assert.equal(imported(`${edges}\na: { script: ls }`).modules['workflow'], undefined);
+});
+
 test('a run fails if a job needs one that is omitted', () => {
   const { modules } = imported(`a: { script: ls, rules: [{ if: $A }] }
 implied: { script: ls, needs: [a], rules: [{ if: $A == "x" }] }
 b: { script: ls, needs: [a] }`);
   assert.deepEqual(Object.keys(modules), ['a', 'implied', 'b', 'b-needs-a']);
   assert.deepEqual(
-    [null, 'x'].map((A) => runs(modules['b-needs-a'], { A })),
+    ['', 'x'].map((A) => runs(modules['b-needs-a'], { A })),
     [true, false],
   );
 });

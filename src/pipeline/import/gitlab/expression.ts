@@ -82,7 +82,7 @@ class Parser {
     if (operator === undefined) return over(left, isPresent);
     const right = operator.endsWith('~') ? this.#pattern() : this.#operand();
     const result = over(left, (a) =>
-      typeof right === 'string' ? matches(a, right) : over(right, (b) => equals(a, b)),
+      typeof right === 'string' ? matches(a, right) : over(right, (b) => compare(a, b)),
     );
     return operator.startsWith('!') ? not(result) : result;
   }
@@ -123,6 +123,21 @@ function isPresent(operand: Operand): Condition {
   return test(subject, { subject, holdsFor: (value) => value !== '' });
 }
 
+function compare(a: Operand, b: Operand): Condition {
+  return over(emptyOrNot(a, b), (left) => over(emptyOrNot(b, a), (right) => equals(left, right)));
+}
+
+/** Makes a variable that is set but empty a case of its own, if comparing it with `other` can tell. */
+function emptyOrNot(operand: Operand, other: Operand): Cases {
+  if ('text' in operand || operand.emptyFlag === undefined || ('text' in other && other.text))
+    return [[true, operand]];
+  const isEmpty = all(not(isPresent(operand)), test(operand.emptyFlag()));
+  return [
+    [isEmpty, { text: '' }],
+    [not(isEmpty), operand],
+  ];
+}
+
 /** Compares exactly. A variable that is not set equals null, but not the empty string. */
 function equals(a: Operand, b: Operand): Condition {
   if ('text' in a) return 'text' in b ? a.text === b.text : equals(b, a);
@@ -131,7 +146,7 @@ function equals(a: Operand, b: Operand): Condition {
     const exact = (one: typeof a, other: typeof a): string =>
       one.unset === '' && other.unset === null ? `${one.expression} || null` : one.expression;
     const same = test(`equals(${exact(a, b)}, ${exact(b, a)})`);
-    // A branch or tag that is not set must not equal a value that is merely empty.
+    // A variable that is not set must not equal a value that is merely empty.
     const [ref] = [a, b].filter(({ unset }) => unset === '');
     return ref !== undefined && [a, b].some(({ unset }) => unset === undefined)
       ? all(isPresent(ref), same)

@@ -20,7 +20,7 @@ export class FileTests {
     this.module = module;
   }
 
-  /** In GitLab, everything counts as changed in a pipeline that no push to a branch has started. */
+  /** A checkout cannot tell what a push has changed, so the run asks. */
   changes(node: InputNode, variables: Variables): Condition {
     const { read, parameters } = variables;
     const paths = pathsOf(node, variables);
@@ -30,12 +30,9 @@ export class FileTests {
     read.notes.info(
       node,
       `\`changes\` became the parameter ${quote(name)}`,
-      base === undefined
-        ? `it is true, as in a pipeline that is started by hand, unless you pass -p ${name}=false`
-        : `pass -p ${name}=true or -p ${name}=false`,
+      `pass -p ${name}=true or -p ${name}=false${base === undefined ? '; in GitLab, it is true for a tag, a new branch, a schedule or a manual pipeline' : ''}`,
     );
-    const preset = base === undefined ? { default: true } : {};
-    return test(parameters.declare(name, { type: 'boolean', ...preset, description }));
+    return test(parameters.declare(name, { type: 'boolean', description }));
   }
 
   exists(node: InputNode, variables: Variables): Condition {

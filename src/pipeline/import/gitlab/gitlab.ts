@@ -8,11 +8,12 @@ import { oneLine } from '../notes.ts';
 import { at, entriesOf, has, subtreeText } from '../yaml-access.ts';
 import { resultModule } from './after-failure.ts';
 import { artifactsOf, type Artifacts } from './artifacts.ts';
+import { reportSharedSettings } from './environments.ts';
 import { FileTests } from './file-tests.ts';
 import { GitlabFile, isJob } from './file.ts';
 import { bodyOf, jobHints, type Body } from './job.ts';
 import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
-import { all, conditionText, isPossible, not, within, type Condition } from './logic.ts';
+import { all, any, conditionText, isPossible, not, within, type Condition } from './logic.ts';
 import { dependenciesOf } from './needs.ts';
 import { isPredefined, Parameters } from './predefined.ts';
 import { Reader } from './reader.ts';
@@ -56,11 +57,13 @@ interface Module {
 
 function translate(root: InputNode, context: ImportContext, parent?: Parent): Translated {
   const [globals, todo] = context.notes.during(() => globalsOf(root as InputMap, context, parent));
-  const { base, files, names, runs } = globals;
+  const { base, files, names } = globals;
   const jobs = readJobs(globals);
+  const [runs, more] = context.notes.during(() => whenPipelineRuns(root, jobs, globals));
   const workflow = runs === true ? undefined : names.take('workflow');
   const schedule = new Schedule(names, workflow, files.module);
   const translated = modulesOf(jobs, schedule, globals, context, parent);
+  reportSharedSettings(jobs);
   const shared = sharedEnv(translated, globals);
   const modules = new Draft().set(files.module, files.draft());
   if (workflow !== undefined && jobs.length > 0) {
@@ -77,11 +80,10 @@ function translate(root: InputNode, context: ImportContext, parent?: Parent): Tr
     modules.set(name, draftOf(module, shared));
     if (name !== job.module) modules.set(job.module, resultModule(name, body.head));
   }
-  addNeedsChecks(modules, schedule, globals);
-  reportLoneEdgeStages(jobs, globals);
+  addNeedsChecks(modules, schedule, { ...globals, runs });
   const usesGit = translated.some(({ body }) => body.usesGit);
   const draft = new Draft()
-    .set('todo', todo)
+    .set('todo', [...todo, ...more])
     .set('name', globals.name)
     .set('params', Object.fromEntries(base.parameters.declared))
     .set('source', usesGit ? { paths: '.', git: true } : '.')
@@ -118,16 +120,7 @@ function globalsOf(root: InputMap, context: ImportContext, parent: Parent | unde
   const written = at(workflow, 'rules');
   const rules =
     written && workflowRules(written, { variables: base.with(variables, forwarded), files });
-  let runs =
-    rules === undefined ||
-    within(
-      true,
-      whenRule(rules, () => true),
-    );
-  if (conditionText(runs).length > CONDITION_LENGTH_MAX) {
-    notes.attention(written!, '`workflow:rules` give too long a condition', 'write a shorter `if`');
-    runs = true;
-  }
+  const runs = rules === undefined || whenRule(rules, () => true);
   let name = read.text(at(workflow, 'name'));
   if (name !== undefined && !/^\w[\w .-]{0,99}$/.test(name)) {
     notes.info(workflow!, `the name ${quote(name)} is left out`, 'set a fixed `name`');
@@ -243,16 +236,20 @@ function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Glo
   }
 }
 
-/** GitLab starts no pipeline that has jobs only in `.pre` and `.post`. */
-function reportLoneEdgeStages(jobs: readonly Job[], { base, stages, runs }: Globals): void {
+/** GitLab starts no pipeline that `workflow:rules` reject, or that has jobs only in `.pre` and `.post`. */
+function whenPipelineRuns(root: InputNode, jobs: readonly Job[], globals: Globals): Condition {
+  const { base, stages, runs } = globals;
   const isEdge = ({ stage }: Job): boolean => stage === 0 || stage === stages.length - 1;
-  const edge = jobs.find(isEdge);
-  if (edge === undefined) return;
-  const omitted = jobs.filter((job) => !isEdge(job)).map(({ isIncluded }) => not(isIncluded));
-  if (isPossible(all(runs, ...omitted)))
-    base.read.notes.info(
-      edge.node,
-      'the jobs of `.pre` and `.post` run even if rules leave out all other jobs',
-      'GitLab would start no pipeline; give them the same conditions if that matters',
-    );
+  const hasJob = (some: readonly Job[]): Condition => any(...some.map((job) => job.isIncluded));
+  const hasEdge = hasJob(jobs.filter(isEdge));
+  const hasOther = hasEdge === false || hasJob(jobs.filter((job) => !isEdge(job)));
+  const mayBeAlone = isPossible(all(runs, hasEdge, not(hasOther)));
+  const condition = within(true, all(runs, !mayBeAlone || hasOther));
+  if (conditionText(condition).length <= CONDITION_LENGTH_MAX) return condition;
+  base.read.notes.attention(
+    at(root, 'workflow') ?? root,
+    'the rules that decide whether the pipeline runs give too long a condition',
+    'write a shorter `if` on the first modules',
+  );
+  return true;
 }

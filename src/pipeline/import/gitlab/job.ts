@@ -4,9 +4,10 @@ import { NAME_LENGTH_MAX } from '../../limits.ts';
 import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { harmless, info, unless, type Hints } from '../notes.ts';
-import { at, has, itemsOf, markRead, subtreeText, type YamlValue } from '../yaml-access.ts';
+import { at, itemsOf, markRead, subtreeText, type YamlValue } from '../yaml-access.ts';
 import { receivedBy, type Artifacts } from './artifacts.ts';
 import { cachesOf } from './caches.ts';
+import { isDeployment } from './environments.ts';
 import { containerOfJob, servicesOf } from './images.ts';
 import type { Job } from './jobs.ts';
 import { within } from './logic.ts';
@@ -246,16 +247,6 @@ function mutexOf({ node: job }: Job, variables: Variables, project: string): str
       'give all modules that may share it the same `mutex`',
     );
   return `${project}/${fixed}`.slice(0, NAME_LENGTH_MAX);
-}
-
-function isDeployment({ node: job, variables }: Job): boolean {
-  if (!has(job, 'environment')) return false;
-  variables.read.notes.info(
-    at(job, 'environment')!,
-    "the environment's protection rules and variables are project settings, and are not imported",
-    'add a module with `wait: approval` if a deployment needs one',
-  );
-  return /^(?:start|stop)$/.test(variables.written('CI_ENVIRONMENT_ACTION') ?? '');
 }
 
 /** Returns the names under `secrets` and `id_tokens`, whose values GitLab fetches or signs. */

@@ -21,11 +21,6 @@ const SETTABLE: Readonly<Record<string, string>> = {
   CI_PIPELINE_SOURCE: "'push'",
 };
 
-const DESCRIPTIONS: Readonly<Record<string, string>> = {
-  CI_COMMIT_BRANCH: 'Must be empty in a pipeline for a tag or a merge request',
-  CI_COMMIT_TAG: 'Setting it does not clear CI_COMMIT_BRANCH',
-};
-
 const DERIVED: Readonly<Record<string, Derive>> = {
   CI_COMMIT_REF_NAME: (value) => `(${value('CI_COMMIT_TAG')} || ${value('CI_COMMIT_BRANCH')})`,
   CI_COMMIT_REF_SLUG: (value) => `slug(${bare(value('CI_COMMIT_REF_NAME'))})`,
@@ -46,9 +41,12 @@ const OF_EXECUTION: Readonly<Record<string, string>> = {
 };
 const ALWAYS_TRUE = new Set(['CI', 'CI_SERVER', 'GITLAB_CI']);
 
-/** The predefined variables that only some pipelines have, or that are only displayed. */
+/** The predefined variables that only some kinds of pipeline or job have. */
 const OPTIONAL =
-  /^(?:CI_(?:MERGE_REQUEST_|EXTERNAL_PULL_REQUEST_|OPEN_MERGE|DEPLOY_|DEBUG_|ENVIRONMENT_(?!SLUG)|NODE_|RUNNER_|UPSTREAM_|RELEASE_|KUBERNETES_|PIPELINE_(?:TRIGGERED|SCHEDULE|URL|NAME)|JOB_(?:URL|MANUAL|IMAGE)|COMMIT_(?:TAG_MESSAGE|DESCRIPTION|AUTHOR))|GITLAB_(?:USER_|FEATURES))/;
+  /^CI_(?:MERGE_REQUEST_|EXTERNAL_PULL_REQUEST_|OPEN_MERGE|DEBUG_|ENVIRONMENT_(?!SLUG)|NODE_|UPSTREAM_|RELEASE_|PIPELINE_(?:TRIGGERED|SCHEDULE)|JOB_MANUAL)/;
+/** The predefined variables that are mostly displayed. They are required only in a condition. */
+const DISPLAYED =
+  /^(?:CI_(?:DEPLOY_|RUNNER_|KUBERNETES_|PIPELINE_(?:URL|NAME)|JOB_(?:URL|IMAGE)|COMMIT_(?:TAG_MESSAGE|DESCRIPTION|AUTHOR))|GITLAB_(?:USER_|FEATURES))/;
 /** The other predefined variables. Projects also give their own variables names with `CI_`. */
 const PREDEFINED =
   /^CI_(?:API_|BUILDS_DIR|COMMIT_|CONCURRENT_|CONFIG_PATH|ENVIRONMENT_SLUG|DEPENDENCY_PROXY_|JOB_|PAGES_|PIPELINE_|PROJECT_|REGISTRY(?:$|_IMAGE|_USER)|SERVER_|TEMPLATE_REGISTRY)/;
@@ -68,7 +66,12 @@ export function isUsual(name: string): boolean {
 }
 
 export function isPredefined(name: string): boolean {
-  return isUsual(name) || OPTIONAL.test(name) || PREDEFINED.test(name);
+  return isUsual(name) || [OPTIONAL, DISPLAYED, PREDEFINED].some((names) => names.test(name));
+}
+
+/** Whether the variable is the branch or the tag, which is empty if it is not set. */
+export function isRef(name: string): boolean {
+  return name === 'CI_COMMIT_BRANCH' || name === 'CI_COMMIT_TAG';
 }
 
 export function isOfExecution(name: string): boolean {
@@ -99,17 +102,21 @@ export class Parameters {
   /** Returns the expression of a variable that the file does not define, and that is no secret. */
   variable(name: string, node: InputNode, isCondition: boolean): string {
     if (isUsual(name)) return this.#usual(name, isCondition);
-    const isRequired = PREDEFINED.test(name) && !OPTIONAL.test(name);
+    const isRequired = !OPTIONAL.test(name) && (isCondition || !DISPLAYED.test(name));
     if (!this.#exported.has(name))
       this.#notes.info(
         node,
         `\`$${name}\` is set ${isPredefined(name) ? 'by GitLab' : 'outside this file'}`,
         isRequired
-          ? `it became a required parameter: pass -p ${name}=VALUE`
+          ? `it became a required parameter: pass -p ${name}=VALUE, or -p ${name}= if it is not set`
           : `it became a parameter, which is unset unless you pass -p ${name}=VALUE`,
       );
     this.#exported.add(name);
-    return this.declare(name, { required: isRequired });
+    if (this.declared.get(name)?.['required'] === false && isRequired) this.declared.delete(name);
+    return this.declare(
+      name,
+      isRequired ? { description: 'Empty if the variable is not set' } : { required: false },
+    );
   }
 
   /** Returns the variables that every job has. Call it after all conditions have been read. */
@@ -135,8 +142,17 @@ export class Parameters {
         DERIVED[name]!((other) => this.#usual(other, isCondition), this.#project)
       );
     if (!isCondition && !this.declared.has(name)) return preset;
-    const description = DESCRIPTIONS[name];
-    return this.declare(name, { default: templateOf(preset), ...(description && { description }) });
+    if (!isRef(name)) return this.declare(name, { default: templateOf(preset) });
+    // A pipeline is for a tag, a branch or a merge request, so choosing one clears the others.
+    const isPush = this.declared.has('CI_PIPELINE_SOURCE')
+      ? "params.CI_PIPELINE_SOURCE != 'merge_request_event' && "
+      : '';
+    const unless = (other: string, value: string): YamlMap => ({
+      default: templateOf(`${isPush}!params.${other} && ${value} || ''`),
+    });
+    this.declare('CI_COMMIT_TAG', unless('CI_COMMIT_BRANCH.given', 'git.tag'));
+    this.declare('CI_COMMIT_BRANCH', unless('CI_COMMIT_TAG', 'git.branch'));
+    return `params.${name}`;
   }
 }
 

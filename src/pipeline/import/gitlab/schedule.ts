@@ -11,6 +11,7 @@ import { quote } from '../../text/problems.ts';
 import { Draft } from '../draft.ts';
 import { oneLine } from '../notes.ts';
 import { at, has, type YamlValue } from '../yaml-access.ts';
+import { environmentName } from './environments.ts';
 import type { Job, ModuleNames } from './jobs.ts';
 import { all, any, conditionText, isPossible, not, test, within, type Condition } from './logic.ts';
 import type { Dependencies, Need } from './needs.ts';
@@ -19,7 +20,7 @@ import { whenRule, type Rule } from './rules.ts';
 export interface Start {
   readonly needs: readonly string[];
   readonly condition: string | boolean | undefined;
-  /** The approval and the delays before the job, by module name. */
+  /** The approvals and the delays before the job, by module name. */
   readonly waits: ReadonlyMap<string, Draft>;
 }
 
@@ -53,6 +54,29 @@ export class Schedule {
 
   /** Call it for each job after those that it waits for. */
   startOf(job: Job, dependencies: Dependencies): Start {
+    const start = this.#byRules(job, dependencies);
+    const environment = environmentName(job);
+    const isApproved = job.rules.every(
+      (rule) => rule.when === 'never' || (rule.when === 'manual' && isWaiting(rule)),
+    );
+    if (environment === undefined || isApproved) return start;
+    const name = this.#names.take(`approve-${job.module}`);
+    job.variables.read.notes.info(
+      at(job.node, 'environment')!,
+      `the environment ${quote(environment)} became the approval ${quote(name)}, because its protection rules are not in the file`,
+      'if it has none, replace the `wait` of that module with `run: echo`',
+    );
+    const question = `Run ${job.name} in the environment ${environment.slice(0, 100)}?`;
+    const approval = this.draft(start).set('wait', { message: asTemplate(oneLine(question)) });
+    const approved = conditionText(all(NOT_CANCELLED, hasResult(name, 'success')));
+    return {
+      needs: [name],
+      condition: hasStatus(start.condition) ? approved : undefined,
+      waits: new Map([...start.waits, [name, approval]]),
+    };
+  }
+
+  #byRules(job: Job, dependencies: Dependencies): Start {
     const direct = dependencies.direct.map(({ module }) => module);
     const unknown = { needs: direct, condition: 'always()', waits: new Map<string, Draft>() };
     this.#kinds.set(job, 'other');

@@ -23,6 +23,10 @@ const POWERSHELL =
   /^(?!.*\b(?:pwsh|powershell)\b).*\$[Ee]nv:[A-Za-z_]|^ *(?:Add|Copy|Expand|Get|Import|Install|Invoke|Move|New|Remove|Set|Start|Test|Write)-[A-Z][a-z]/m;
 const SHELL_VARIABLES =
   /^(?:BASH\w*|E?UID|HOME|HOSTNAME|IFS|LANG|LD_LIBRARY_PATH|LINENO|OLDPWD|OSTYPE|PATH|PIPESTATUS|PPID|PWD|RANDOM|SECONDS|SHELL|TMPDIR|USER|NF)$/;
+/** The text before and after a variable that a shell tests with `[`, `test`, `case` or `if`. */
+const BEFORE_TESTED = /(?:(?:\[|\btest)(?: !)?(?: -[nz])?| !=| ==?|\b(?:case|if)) ["x]*$/;
+const AFTER_TESTED = /^(?:[^\s}]*\})?"? (?:[!=]?=|=~|-(?:eq|ne|[gl][et])) /;
+const TEST_CONTEXT_LENGTH = 40;
 
 export function scriptsOf(job: InputNode, read: Reader): Scripts {
   const lines = (key: string): string[] => {
@@ -52,25 +56,31 @@ export function assignedIn(script: string): Set<string> {
 }
 
 /**
- * Declares the predefined variables that the scripts read, and returns the secrets among the rest.
+ * Declares the predefined variables that the scripts read and the undefined ones that they test, and
+ * returns the secrets among the rest. Any other variable may come from the image or the node.
  * @param received The variables that dotenv reports may set.
  */
 export function secretsOf(job: Job, { main, after }: Scripts, received: Set<string>): string[] {
   const { node, variables } = job;
   const text = `${main}\n${after}`;
   const assigned = assignedIn(text);
+  // An assignment such as `NAME=${NAME:-default}` keeps a value from outside.
+  const kept = new Set(Array.from(text.matchAll(/\b(\w+)="?\$\{?\1\b/g), ([, name]) => name));
   const place = at(node, 'script') ?? node;
   const secrets = new Set<string>();
   const unset = new Set<string>();
-  for (const [, name = '', preset] of text.matchAll(/(?<!\\)\$\{?([A-Z][A-Z\d_]*)\b(:?[-+=])?/g)) {
+  for (const match of text.matchAll(/(?<!\\)\$\{?([A-Z][A-Z\d_]*)\b(:?[-+=])?/g)) {
+    const [, name = '', preset] = match;
+    if (variables.parameters.globals.has(name) && !variables.has(name)) continue;
     if (variables.has(name) || received.has(name) || SHELL_VARIABLES.test(name)) continue;
     const hasDefault = preset !== undefined && text.includes(`\${${name}${preset}`);
-    if (assigned.has(name) && !isPredefined(name) && !text.includes(`${name}=$${name}`)) continue;
+    if (assigned.has(name) && !isPredefined(name) && !kept.has(name)) continue;
     if (isSecret(name) && !hasDefault) secrets.add(name);
-    else if (isPredefined(name) && !isSecret(name))
+    else if (!isSecret(name) && (isPredefined(name) || isTested(match)))
       variables.parameters.variable(name, place, false);
     else unset.add(name);
   }
+  for (const name of unset) if (variables.parameters.declared.has(name)) unset.delete(name);
   if (unset.size > 0)
     variables.read.notes.info(
       place,
@@ -78,6 +88,12 @@ export function secretsOf(job: Job, { main, after }: Scripts, received: Set<stri
       'if the project or the runner did, add them to `env` or `secrets`',
     );
   return [...secrets];
+}
+
+function isTested({ input, index, 0: { length } }: RegExpExecArray): boolean {
+  const before = input.slice(Math.max(0, index - TEST_CONTEXT_LENGTH), index);
+  const after = input.slice(index + length, index + length + TEST_CONTEXT_LENGTH);
+  return BEFORE_TESTED.test(before) || AFTER_TESTED.test(after);
 }
 
 export interface AllowedCodes {

@@ -7,6 +7,7 @@ import { at, entriesOf, itemsOf, markRead, subtreeText, type YamlMap } from '../
 import { localFileOf } from './file.ts';
 import type { Body } from './job.ts';
 import type { Job } from './jobs.ts';
+import { isRef } from './predefined.ts';
 
 /** What a child pipeline knows of the job that triggers it. */
 export interface Parent {
@@ -77,7 +78,7 @@ export function triggerOf(
     name,
     parent.variables.includes(name)
       ? variables.expand(`$${name}`, node)
-      : `\${{ ${parameters.declare(name, declaration)} }}`,
+      : `\${{ ${isRef(name) ? parameters.variable(name, node, true) : parameters.declare(name, declaration)} }}`,
   ]);
   const tail = new Draft().set('uses', `./${part.name}`).set('with', Object.fromEntries(given));
   return { ...body, tail, usesGit: child.usesGit };

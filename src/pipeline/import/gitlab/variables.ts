@@ -6,7 +6,7 @@ import { chargePipeline } from '../../work-limit.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
 import { at, type YamlMap } from '../yaml-access.ts';
 import { all, conditionText, not, type Condition } from './logic.ts';
-import { isOfExecution, isSecret, isUsual, type Parameters } from './predefined.ts';
+import { isOfExecution, isRef, isSecret, isUsual, type Parameters } from './predefined.ts';
 import type { Reader } from './reader.ts';
 
 export type Definition = Written | { readonly template: string } | Conditional;
@@ -34,8 +34,13 @@ interface Layer {
 /** What a condition sees of a variable. */
 export type Operand =
   | { readonly text: string | null }
-  /** `unset` is the value that the expression has if the variable is not set. */
-  | { readonly expression: string; readonly unset?: '' | null };
+  | {
+      readonly expression: string;
+      /** The value that the expression has if the variable is not set. */
+      readonly unset?: '' | null;
+      /** Declares and returns the parameter that says that '' means set but empty. */
+      readonly emptyFlag?: () => string;
+    };
 
 const REFERENCE = /\$\$|\$([A-Za-z_]\w*)|\$\{([A-Za-z_]\w*)\}/g;
 const OF_THE_MACHINE = new Set(['HOME', 'HOSTNAME', 'PATH', 'PWD', 'SHELL', 'TMPDIR', 'USER']);
@@ -206,10 +211,14 @@ export class Variables {
     }
     const expression = this.parameters.variable(name, node, true);
     if (expression.startsWith("'")) return { text: expression.slice(1, -1) };
-    if (/^CI_COMMIT_(?:BRANCH|TAG)$/.test(name)) return { expression, unset: '' };
-    return this.parameters.declared.get(name)?.['required'] === false
-      ? { expression, unset: null }
-      : { expression };
+    if (isRef(name)) return { expression, unset: '' };
+    if (isUsual(name)) return { expression };
+    if (this.parameters.declared.get(name)?.['required'] === false)
+      return { expression, unset: null };
+    const description = `Whether ${name} is set to the empty string, rather than not set`;
+    const emptyFlag = (): string =>
+      this.parameters.declare(`${name}-is-empty`, { type: 'boolean', default: false, description });
+    return { expression, unset: '', emptyFlag };
   }
 
   #expand(text: string, valueOf: (name: string) => string): string {
