@@ -30,6 +30,8 @@ export interface Place {
 export interface System<C extends Case = Case> {
   /** The command that prints the version of the reference tool, which is part of the cache key. */
   readonly version: readonly [string, ...string[]];
+  /** The variables that a workflow may read without defining them. The reference tool leaves them unset. */
+  readonly unset?: readonly string[];
   generate(seed: number): C;
   /** Runs the case in the reference tool. Throws if the tool cannot run it. */
   runReference(given: C, place: Place): Promise<Trace>;

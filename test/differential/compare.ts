@@ -41,7 +41,7 @@ async function compareSeed(
 ): Promise<Verdict> {
   const given = system.generate(seed);
   const expected = await reference.trace(given);
-  const { pipeline, log, trace } = await skein.run(given);
+  const { pipeline, log, trace } = await skein.run(given, system.unset);
   const details = Object.entries({
     ...given.files,
     [`${given.ref.kind} ${given.ref.name}`]: JSON.stringify(given.params),

@@ -47,7 +47,8 @@ export class Skein {
     return this.#cluster.end();
   }
 
-  async run(given: Case): Promise<Imported> {
+  /** @param unset The parameters that are passed as empty, unless the pipeline has a default. */
+  async run(given: Case, unset: readonly string[] = []): Promise<Imported> {
     createCheckout(this.#checkout, given);
     rmSync(this.#traceFile, { force: true });
     const { code, stderr: log } = await this.#cli(
@@ -61,9 +62,12 @@ export class Skein {
     const read = (name: string): string => readFileSync(join(this.#checkout, name), 'utf8');
     const pipeline = globSync('*.yaml', { cwd: this.#checkout }).map(read).join('');
     if (/^ *todo:/m.test(pipeline)) return { pipeline, log, trace: undefined };
-    const { params = {} } = parse(read(PIPELINE)) as { params?: object };
+    const { params = {} } = parse(read(PIPELINE)) as { params?: Record<string, object> };
     const { played = [] } = given;
     const flags = [
+      ...unset
+        .filter((name) => !('default' in (params[name] ?? {})))
+        .map((name) => [name, ''] as const),
       ...Object.entries(given.params),
       ...played.map((job) => [`run-${job}`, 'true'] as const),
     ]

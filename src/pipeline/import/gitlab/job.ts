@@ -79,14 +79,25 @@ export function bodyOf(
   const scripts = scriptsOf(node, read);
   const received = receivedBy(job, sources);
   const reported = reportedNames(job, sources);
-  const variables = withReported(job, [...reported]);
+  const variables = withReported(job.variables, [...reported]);
+  const unreported = job.variables.with(
+    new Map(
+      [...reported].flatMap((name) => (job.variables.has(name) ? [] : [[name, { template: '' }]])),
+    ),
+  );
   const env: Record<string, string> = {};
   const stepEnv: Record<string, string> = {};
   for (const name of job.variables.names) {
-    const value = reported.has(name) ? '' : variables.expand(`$${name}`, node);
-    if (value.includes('env.') && reported.size > 0) stepEnv[name] = value;
+    const value = (reported.has(name) ? unreported : variables).expand(`$${name}`, node);
+    if (reported.has(name)) {
+      env[name] = value;
+      const others = withReported(
+        job.variables,
+        [...reported].filter((other) => other !== name),
+      );
+      Object.assign(stepEnv, unlessReported(name, value, others.expand(`$${name}`, node)));
+    } else if (value.includes('env.') && reported.size > 0) stepEnv[name] = value;
     else env[name] = job.variables.entry(name, node);
-    if (reported.has(name)) Object.assign(stepEnv, unlessReported(job, name, reported));
   }
   const [mayFail, allowed] = allowedFailureOf(job);
   const texts = [scripts.main, scripts.after];
@@ -127,7 +138,7 @@ export function bodyOf(
   return { needs: received.modules, head, env, tail, usesGit };
 }
 
-function withReported({ variables }: Job, names: readonly string[]): Variables {
+function withReported(variables: Variables, names: readonly string[]): Variables {
   return variables.with(new Map(names.map((name) => [name, { template: `\${{ env.${name} }}` }])));
 }
 
@@ -135,14 +146,7 @@ function withReported({ variables }: Job, names: readonly string[]): Variables {
  * Returns the step's entry for a variable that a report may set, and that refers to another such
  * variable. It is expanded again unless a report has changed it.
  */
-function unlessReported(
-  job: Job,
-  name: string,
-  reported: ReadonlySet<string>,
-): Record<string, string> {
-  const others = [...reported].filter((other) => other !== name);
-  const before = job.variables.expand(`$${name}`, job.node);
-  const after = withReported(job, others).expand(`$${name}`, job.node);
+function unlessReported(name: string, before: string, after: string): Record<string, string> {
   if (before === after) return {};
   const isUnchanged = `equals(env.${name}, ${asExpression(before)})`;
   return { [name]: `\${{ case(${isUnchanged}, ${asExpression(after)}, env.${name}) }}` };
@@ -154,10 +158,13 @@ function reportedNames(job: Job, sources: readonly (readonly [Job, Artifacts])[]
   const reporting = sources.filter(([, { dotenv }]) => dotenv.length > 0);
   if (reporting.length === 0) return new Set();
   const used = variables.reachedFrom(variables.names.map((name) => `$${name}`).join(' '));
-  return new Set([
-    ...reporting.flatMap(([{ node }]) => [...assignedIn(subtreeText(node))]),
-    ...[...used].filter((name) => !variables.has(name) && !isPredefined(name) && !isSecret(name)),
-  ]);
+  const assigned = new Set(reporting.flatMap(([{ node }]) => [...assignedIn(subtreeText(node))]));
+  const unknown = [...used].filter(
+    (name) => !assigned.has(name) && !variables.has(name) && !isPredefined(name) && !isSecret(name),
+  );
+  // These may as well come from the project's settings, so expanding them declares parameters.
+  for (const name of unknown) variables.expand(`$${name}`, job.node);
+  return new Set([...assigned, ...unknown]);
 }
 
 /** Returns the value of `continue-on-error`, and the exit codes with which the job may fail. */

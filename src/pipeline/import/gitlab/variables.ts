@@ -139,7 +139,7 @@ export class Variables {
     const add = (definition: Definition | undefined): void => {
       if (definition === undefined || 'template' in definition) return;
       if ('cases' in definition) for (const [, each] of definition.cases) add(each);
-      else for (const name of referencesIn(definition.text)) names.add(name);
+      else if (definition.expand) for (const name of referencesIn(definition.text)) names.add(name);
     };
     for (const name of names)
       for (let layer = this.#layers.get(name); layer !== undefined; layer = layer.below)
