@@ -399,7 +399,7 @@ export interface ModuleDefinition extends PassthroughFields {
    * The output values of a module with `steps`, such as `${{ steps.build.outputs.version }}`.
    * @default the outputs of all steps
    */
-  readonly 'output-values'?: Readonly<Record<string, string | number | boolean>>;
+  readonly 'output-values'?: Readonly<Record<string, string | number | boolean>> | false;
   /**
    * The program that runs the command: `bash`, `sh`, `python`, `pwsh`, or a command line with `{0}`
    * in place of the script file.

@@ -3,7 +3,7 @@
  * `${{ … }}`, which the node evaluates just before the step starts.
  */
 import * as limits from './limits.ts';
-import { list, struct, text, textMap, type Infer } from './shape.ts';
+import { list, mark, struct, text, textMap, type Infer } from './shape.ts';
 
 const template = text(limits.ENV_VALUE_LENGTH_MAX);
 const templates = textMap(template, limits.ENTRIES_PER_RECORD_MAX);
@@ -36,6 +36,8 @@ export const stepsAction = struct({
   outputValues: templates,
   /** The module's services in their stored form (`stored-services.ts`), or ''. */
   services: text(limits.COMMAND_LENGTH_MAX),
+  /** Set if the module has no output values, whatever its steps set. */
+  dropsOutputs: mark,
 });
 
 export type StepSpec = Infer<typeof step>;
@@ -83,7 +85,7 @@ export function withStepTemplates<T extends StepsSpec>(
 }
 
 /** Returns the text that represents the steps in a cache key. The order of map keys does not count. */
-export function stepsIdentity({ steps, outputValues, services }: StepsSpec): string {
+export function stepsIdentity({ steps, outputValues, services, dropsOutputs }: StepsSpec): string {
   const sorted = (all: Readonly<Record<string, string>>): [string, string][] =>
     Object.entries(all).toSorted(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify([
@@ -97,7 +99,7 @@ export function stepsIdentity({ steps, outputValues, services }: StepsSpec): str
       each.continueOnError,
       each.timeoutMinutes,
     ]),
-    sorted(outputValues),
+    dropsOutputs ? false : sorted(outputValues),
     services,
   ]);
 }

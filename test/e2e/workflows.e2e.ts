@@ -72,8 +72,9 @@ function write(path: string, text: string): void {
   chmodSync(path, 0o755);
 }
 
-const values: Readonly<Record<string, string>> = {
+const values: Readonly<Record<string, string | boolean>> = {
   github_event_name: 'push',
+  github_paths_match: true,
   github_repository: 'owner/project',
   'nodejs-version': '24',
 };

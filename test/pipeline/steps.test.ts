@@ -99,6 +99,7 @@ test('every key of a step is part of the cache key', async () => {
       { 'timeout-minutes': 1 },
     ].map((step) => moduleWith(step)),
     moduleWith({}, { 'output-values': { a: 1 } }),
+    moduleWith({}, { 'output-values': false }),
     moduleWith({}, { services: { db: { run: 'db' } } }),
   ]);
   const identities = modules.map(({ action }) => kindOf(action).identity(action));

@@ -124,6 +124,7 @@ export const stepsSpec: RunSpec = {
         },
       ],
       outputValues: { version: '${{ steps.build.outputs.version }}' },
+      dropsOutputs: true,
       services: encodeServices([{ name: 'db', run: 'db', port: 'PORT', ready: '', readyMs: 1000 }])
         .command,
     },

@@ -68,7 +68,9 @@ export function computedDefault(
     const texts = parseTemplate(template).map(({ kind, text }) =>
       kind === 'literal' ? text : textOf(meter, scope.evaluate(parseExpression(text))),
     );
-    return { value: meter.join(texts) };
+    const value = meter.join(texts);
+    if (value !== '' || specs[name]!.type === 'string') return { value };
+    return { unknown: 'its default has no value for this run' };
   } catch (error) {
     if (unknown !== undefined) return unknown;
     const message = `parameter ${quote(name)}: \`default\` cannot be evaluated: ${(error as Error).message}`;

@@ -113,6 +113,13 @@ test('output-values selects the values, and hashFiles sees what earlier steps wr
   assert.deepEqual(outcome.values, { digest: digest.digest('hex') });
 });
 
+test('a module can do without output values', async (t) => {
+  const { error, values } = await scene(t).outcomeOf(`
+    steps: [{ run: echo a=1 >> $SKEIN_OUTPUT }]
+    output-values: false`);
+  assert.deepEqual([error, values], [null, {}]);
+});
+
 test('output values keep their carriage returns', async (t) => {
   const { values } = await scene(t).outcomeOf(String.raw`
     steps: [{ run: 'true' }]

@@ -33,7 +33,7 @@ export interface JobStepsOptions {
 export interface JobSteps {
   /** At least one step. */
   readonly steps: Draft[];
-  readonly outputValues: Record<string, string>;
+  readonly outputValues: Record<string, string> | false;
   readonly module: ModuleAdditions;
   /** The module's `shell`. */
   readonly shell: string;
@@ -198,7 +198,7 @@ class StepsReader {
     return { ...script, ...(workingDirectory?.trim() ? { workingDirectory } : {}) };
   }
 
-  #outputs(steps: readonly Step[]): Record<string, string> {
+  #outputs(steps: readonly Step[]): JobSteps['outputValues'] {
     const { job, notes } = this.#scope;
     const node = at(job, 'outputs');
     if (node !== undefined && node.kind !== 'map')
@@ -217,7 +217,7 @@ class StepsReader {
     const setsOutputs = steps.some(({ hasOwnId, commands }) =>
       commands.some(({ run }) => hasOwnId || run.includes('GITHUB_OUTPUT')),
     );
-    return Object.fromEntries(values.length === 0 && setsOutputs ? [['none', '']] : values);
+    return values.length === 0 && setsOutputs ? false : Object.fromEntries(values);
   }
 
   #drafts(step: Step): Draft[] {

@@ -162,7 +162,9 @@ export class StepSequence implements CommandProcess {
       for (const [index, step] of action.steps.entries())
         if (!this.#killed.signal.aborted) await this.#runStep(step, index, state);
       if (this.#closed) return;
-      const { values, problem } = state.outputValues(action.outputValues);
+      const { values, problem } = action.dropsOutputs
+        ? { values: {}, problem: '' }
+        : state.outputValues(action.outputValues);
       const remark = state.describeUnsetOutputs();
       if (remark !== '') this.#init.onRemark(remark);
       writeModuleOutput(folder, values);

@@ -29,7 +29,7 @@ import {
 } from './services.ts';
 import { checkRunSettings, runKeys, runSettingKeys, type RunSettings } from './shell.ts';
 import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
-import { readSteps, stepsKeys, type StepsDraft } from './steps.ts';
+import { dropsOutputs, readSteps, stepsKeys, type StepsDraft } from './steps.ts';
 
 interface UsesAction {
   readonly type: 'uses';
@@ -263,6 +263,7 @@ function stepsAction(fields: Fields, defaults: RunSettings, problems: Problems):
     type: 'steps',
     steps: stepsDraft.steps.map(({ step }) => step),
     outputValues: valuesOf(stepsDraft.outputValues),
+    ...(dropsOutputs(fields) && { dropsOutputs: true }),
     ...(services.length === 0 ? {} : { services, ...(folder === undefined ? {} : { folder }) }),
   };
   return { action, actionSpan: fields.keySpan('steps'), stepsDraft };

@@ -30,4 +30,6 @@ export interface StepsAction extends Pick<RunAction, 'services' | 'folder'> {
   readonly type: 'steps';
   readonly steps: readonly PipelineStep[];
   readonly outputValues: Readonly<Record<string, string>>;
+  /** Set by `output-values: false`. */
+  readonly dropsOutputs?: true;
 }

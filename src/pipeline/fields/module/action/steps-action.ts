@@ -33,9 +33,10 @@ export function compileSteps(action: StepsAction): {
   readonly spec: StepsSpec;
   readonly env: Readonly<Record<string, string>>;
 } {
-  const { steps, outputValues } = action;
+  const { steps, outputValues, dropsOutputs } = action;
   const { command: services, env } = compileCommand({ ...action, type: 'run', command: '' });
-  return { spec: { steps: steps.map(compileStep), outputValues, services }, env };
+  const spec = { steps: steps.map(compileStep), outputValues, services };
+  return { spec: { ...spec, ...(dropsOutputs && { dropsOutputs }) }, env };
 }
 
 function compileStep(step: PipelineStep): StepSpec {
@@ -60,7 +61,11 @@ function defaultName(command: string): string {
   return literalTemplate(start.length < line.length ? `${start}…` : line);
 }
 
-export function stepsToJson({ steps, outputValues }: StepsAction): Readonly<Record<string, Json>> {
+export function stepsToJson({
+  steps,
+  outputValues,
+  dropsOutputs,
+}: StepsAction): Readonly<Record<string, Json>> {
   return {
     steps: steps.map((step) => {
       const entries = Object.entries({
@@ -77,5 +82,6 @@ export function stepsToJson({ steps, outputValues }: StepsAction): Readonly<Reco
       return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as Json;
     }),
     ...(Object.keys(outputValues).length === 0 ? {} : { 'output-values': outputValues }),
+    ...(dropsOutputs && { 'output-values': false }),
   };
 }

@@ -87,12 +87,15 @@ export const stepsKeys: Keys<'steps' | 'output-values'> = {
       'Commands that run one after another, each as its own process, in the same working directory.',
   },
   'output-values': {
-    type: types.mapOf(types.matching(OUTPUT_NAME_PATTERN), types.scalar, {
-      minProperties: 1,
-      maxProperties: OUTPUT_VALUES_MAX,
-    }),
+    type: types.anyOf(
+      types.mapOf(types.matching(OUTPUT_NAME_PATTERN), types.scalar, {
+        minProperties: 1,
+        maxProperties: OUTPUT_VALUES_MAX,
+      }),
+      { names: ['false'], schema: { const: false } },
+    ),
     description:
-      'The output values of a module with `steps`, such as `version: ${{ steps.build.outputs.version }}`.',
+      'The output values of a module with `steps`, such as `version: ${{ steps.build.outputs.version }}`. With `false`, it has none.',
     default: 'the outputs of all steps',
     expressions: true,
   },
@@ -198,10 +201,15 @@ function valueOrExpression<T>(
   return expression === undefined ? read(key) : `\${{ ${expression} }}`;
 }
 
+export function dropsOutputs(module: Fields): boolean {
+  const node = module.get('output-values');
+  return node?.kind === 'scalar' && node.value === false;
+}
+
 function readOutputValues(module: Fields, problems: Problems): WrittenValues {
   const key = 'output-values';
   const values = new Map<string, { value: string; span: Span }>();
-  const map = module.map(key);
+  const map = dropsOutputs(module) ? undefined : module.map(key);
   if (map === undefined) return values;
   if (map.entries.length === 0 || map.entries.length > OUTPUT_VALUES_MAX)
     module.wrong(map, key, `must have 1 to ${OUTPUT_VALUES_MAX} entries`);
