@@ -16,6 +16,7 @@ import { COMPLETE_COMMAND, completionReply } from './help/completions.ts';
 import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
+import { refuseRoleWords } from './help/role-words.ts';
 import { refuseUnknownCommand } from './help/unknown-command.ts';
 import type { CliIo } from './io.ts';
 import { configuredLocations } from '../options/config-file.ts';
@@ -84,6 +85,7 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     }
     const words = withExecSeparator(program, argv);
     refuseKeys(words);
+    refuseRoleWords(words);
     refuseUnknownCommand(program, words, io.cwd);
     program.hook('preAction', ({ args: [name = ''] }) => {
       if (!withoutConfiguredLocations.has(name)) Object.assign(env, configuredLocations(env));

@@ -127,7 +127,7 @@ test('queue: stats, pause and resume; status says that it is paused', async (t) 
         paused: { reason: '', at: api.now },
       },
     ],
-    modules: { waiting: 3, ready: 4, claimed: 1 },
+    modules: { waiting: 3, ready: 4, claimed: 1, delayed: 2, completed: 7, failed: 1 },
     priorities: [
       { priority: 9, waiting: 0, ready: 1, claimed: 0 },
       { priority: 5, waiting: 3, ready: 3, claimed: 1 },
@@ -155,7 +155,8 @@ test('queue: stats, pause and resume; status says that it is paused', async (t) 
     [
       'Queue:   paused for 60s (new disks)',
       'Runs:    2 active, 1 of them paused: 7f02',
-      'Modules: 1 running, 4 ready, 3 waiting for dependencies',
+      'Modules: 1 running, 4 ready (2 delayed), 3 waiting for dependencies',
+      'Ended:   7 completed, 1 failed',
       'Slots:   11 of 12 free',
       'Oldest:  encode of run 7f01 has been ready for 60s: skein module explain 7f01 encode',
       '',

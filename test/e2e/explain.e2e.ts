@@ -112,8 +112,13 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     assert.equal(nodes.length, 4);
     const { limits, modules } = JSON.parse(await said(cluster, 'queue', '-o', 'json')) as QueueJson;
     assert.deepEqual(
-      [limits.map(({ key, held, max }) => [key, held, max]), modules],
-      [[['nas', 1, 1]], { waiting: 0, ready: 1, claimed: 1 }],
+      [
+        limits.map(({ key, held, max }) => [key, held, max]),
+        modules.waiting,
+        modules.ready,
+        modules.claimed,
+      ],
+      [[['nas', 1, 1]], 0, 1, 1],
     );
     writeFileSync(at('mutex'), '');
     await cluster.final(runId);

@@ -106,7 +106,12 @@ test('a pause of the queue: nothing new is executed, it survives the leader, and
   const queue = await within(cluster, api.queue());
   assert.deepEqual(
     [queue.paused?.reason, queue.runs, queue.modules, queue.oldest?.module],
-    ['new disks', 1, { waiting: 1, ready: 1, claimed: 0 }, 'a'],
+    [
+      'new disks',
+      1,
+      { waiting: 1, ready: 1, claimed: 0, delayed: 0, completed: 0, failed: 0 },
+      'a',
+    ],
   );
   assert.equal(api.status().queuePaused?.reason, 'new disks');
   assert.match(

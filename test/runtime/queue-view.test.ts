@@ -31,7 +31,7 @@ test('an empty queue', () => {
     pausedRuns: [],
     waitingRunsCount: 0,
     waitingRuns: [],
-    modules: { waiting: 0, ready: 0, claimed: 0 },
+    modules: { waiting: 0, ready: 0, claimed: 0, delayed: 0, completed: 0, failed: 0 },
     priorities: [],
     oldest: null,
     slots: { total: 0, used: 0, free: 0 },
@@ -78,13 +78,33 @@ test('modules by priority, their own or that of their run; ended ones do not cou
   cell.result(done, 0, cell.claim(done, 0, x), succeeded());
   cell.claim(plain, 0, x);
   const view = queueView(cell.state, cell.now);
-  assert.deepEqual([view.runs, view.modules], [2, { waiting: 2, ready: 2, claimed: 1 }]);
+  assert.deepEqual(
+    [view.runs, view.modules],
+    [2, { waiting: 2, ready: 2, claimed: 1, delayed: 0, completed: 1, failed: 0 }],
+  );
   assert.deepEqual(view.priorities, [
     { priority: 10, waiting: 0, ready: 1, claimed: 0 },
     { priority: 8, waiting: 0, ready: 1, claimed: 0 },
     { priority: 5, waiting: 1, ready: 0, claimed: 1 },
     { priority: 1, waiting: 1, ready: 0, claimed: 0 },
   ]);
+});
+
+test('a module is delayed until its next attempt, and has failed only after its last', () => {
+  const cell = new TestCell();
+  const x = cell.open('x');
+  const retry = { attempts: 2, backoffMs: 5_000, factor: 1, jitter: false, capMs: 5_000 };
+  const run = cell.submit([module('a', [], { retry })]);
+  const counts = (): unknown => {
+    const { modules } = queueView(cell.state, cell.now);
+    return [modules.ready, modules.delayed, modules.failed];
+  };
+  cell.result(run, 0, cell.claim(run, 0, x), failed());
+  assert.deepEqual(counts(), [1, 1, 0]);
+  cell.now += 5_000;
+  assert.deepEqual(counts(), [1, 0, 0]);
+  cell.result(run, 0, cell.claim(run, 0, x), failed());
+  assert.deepEqual(counts(), [0, 0, 1]);
 });
 
 test('the oldest is the one that has been ready longest, not the one of the oldest run', () => {

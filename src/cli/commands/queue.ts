@@ -27,7 +27,7 @@ export const addQueue: AddCommand = (program, context) => {
       .document({
         summary: 'Show queued work, free slots and held limits',
         details: [
-          'Running, ready and waiting modules are counted by priority. The output also lists the holders of each `mutex` and `limit`, and the runs that are waiting in a `concurrency` group. `-o name` prints `running` or `paused`.',
+          'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Completed and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, and the runs that are waiting in a `concurrency` group. `-o name` prints `running` or `paused`.',
         ],
         examples: [['Show the queue', 'skein queue stats']],
       })
@@ -154,6 +154,7 @@ const HOLDERS_SHOWN_MAX = 3;
 
 function describe(queue: QueueJson, now: number, paint: Paint): string {
   const { modules, slots, oldest } = queue;
+  const { delayed = 0, completed, failed = 0 } = modules;
   const rows: [string, string][] = [
     [
       'Queue',
@@ -167,10 +168,11 @@ function describe(queue: QueueJson, now: number, paint: Paint): string {
     ],
     [
       'Modules',
-      `${modules.claimed} running, ${modules.ready} ready, ${modules.waiting} waiting for dependencies`,
+      `${modules.claimed} running, ${modules.ready} ready${delayed === 0 ? '' : ` (${delayed} delayed)`}, ${modules.waiting} waiting for dependencies`,
     ],
-    ['Slots', `${slots.free} of ${slots.total} free`],
   ];
+  if (completed !== undefined) rows.push(['Ended', `${completed} completed, ${failed} failed`]);
+  rows.push(['Slots', `${slots.free} of ${slots.total} free`]);
   if (oldest !== null)
     rows.push([
       'Oldest',

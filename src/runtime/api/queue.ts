@@ -126,7 +126,18 @@ export interface QueueView {
   readonly waitingRunsCount: number;
   /** The oldest waiting runs, oldest first. `waitingRunsCount` is the total. */
   readonly waitingRuns: readonly WaitingRun[];
-  readonly modules: { readonly waiting: number; readonly ready: number; readonly claimed: number };
+  /** `delayed`, `completed` and `failed` are absent in responses from older nodes. */
+  readonly modules: {
+    readonly waiting: number;
+    readonly ready: number;
+    readonly claimed: number;
+    /** How many of the ready modules are waiting for their next attempt. */
+    readonly delayed?: number;
+    /** The modules of all retained runs that succeeded, including cached ones. */
+    readonly completed?: number;
+    /** The modules of all retained runs that failed and will not be retried. */
+    readonly failed?: number;
+  };
   /** The priorities in use, highest first. */
   readonly priorities: readonly PriorityView[];
   /**

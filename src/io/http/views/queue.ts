@@ -194,7 +194,20 @@ const queueShape = {
   waitingRuns: z
     .array(z.strictObject({ ...ofRun, name: z.string(), waits: z.string() }))
     .exactOptional(),
-  modules: z.strictObject({ waiting: count, ready: count, claimed: count }),
+  modules: z.strictObject({
+    waiting: count,
+    ready: count,
+    claimed: count,
+    delayed: count
+      .exactOptional()
+      .meta({ description: 'How many of the ready modules are waiting for their next attempt' }),
+    completed: count
+      .exactOptional()
+      .meta({ description: 'Modules of retained runs that succeeded' }),
+    failed: count
+      .exactOptional()
+      .meta({ description: 'Modules of retained runs that failed and will not be retried' }),
+  }),
   priorities: z.array(
     z.strictObject({ priority: count, waiting: count, ready: count, claimed: count }),
   ),

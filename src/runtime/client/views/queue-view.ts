@@ -35,6 +35,8 @@ export function queueView(state: CellState, now: number): QueueView {
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
     runs.reduce((sum, run) => sum + shownCount(run, phase), 0);
+  const retained = (phase: 'succeeded' | 'failed'): number =>
+    [...state.runs.values()].reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
   const waitingRuns = runs.flatMap((run): WaitingRun[] => {
     const { runId, shortId, spec } = run;
@@ -55,12 +57,29 @@ export function queueView(state: CellState, now: number): QueueView {
       })),
     waitingRunsCount: waitingRuns.length,
     waitingRuns: waitingRuns.slice(0, RUNS_IN_QUEUE_SHOWN_MAX),
-    modules: { waiting: total('waiting'), ready: total('ready'), claimed: total('claimed') },
+    modules: {
+      waiting: total('waiting'),
+      ready: total('ready'),
+      claimed: total('claimed'),
+      delayed: delayed(runs, Math.max(now, state.now)),
+      completed: retained('succeeded'),
+      failed: retained('failed'),
+    },
     priorities: priorities(runs),
     oldest: oldestReady(runs),
     slots: slots(state),
     ...limits(state, Math.max(now, state.now)),
   };
+}
+
+function delayed(runs: readonly RunRecord[], now: number): number {
+  let count = 0;
+  for (const run of runs) {
+    if (countOf(run, 'ready') === 0) continue;
+    for (const { phase, notBefore } of run.modules)
+      if (phase === 'ready' && notBefore > now) count++;
+  }
+  return count;
 }
 
 function priorities(runs: readonly RunRecord[]): PriorityView[] {
