@@ -9,6 +9,7 @@ import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import { isSkeinError, type SkeinError } from '../../src/errors.ts';
 import { answerQuery } from '../../src/runtime/client/queries.ts';
+import { withAffinities } from './affinity.ts';
 import { uploadRunFiles, reuploadBundles } from './bundles.ts';
 import { withCheckpoints } from './checkpoints.ts';
 import type { Cluster } from '../cluster.ts';
@@ -128,6 +129,7 @@ export class Workload {
   readonly #groups: Prng;
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
+  readonly #affinities: Prng;
   readonly #answering: Answering;
   readonly #containers: Containers | undefined;
   readonly #gpus: Prng;
@@ -164,6 +166,7 @@ export class Workload {
     this.#groups = random.fork('groups');
     this.#checkpoints = random.fork('checkpoints');
     this.#steps = random.fork('steps');
+    this.#affinities = random.fork('affinities');
     this.#answering = new Answering(cluster, random.fork('waits'));
     this.#containers =
       mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
@@ -292,7 +295,9 @@ export class Workload {
     const isUpgraded = this.#cluster.nodes.every(
       ({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL,
     );
-    const kept = isUpgraded ? this.adapt(withSteps(this.#steps, checkpointed)) : checkpointed;
+    const kept = isUpgraded
+      ? this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, checkpointed)))
+      : checkpointed;
     const spec =
       policies === undefined
         ? kept

@@ -463,6 +463,11 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly together?: string | readonly string[];
   readonly requires?: RequiresDefinition;
   /**
+   * Prefers the node on which a dependency ran. The module runs elsewhere if that node stays busy,
+   * is offline or does not meet `requires`.
+   */
+  readonly affinity?: { readonly with: string; readonly wait?: Duration };
+  /**
    * The time limit of one attempt. 0 means no limit.
    * @default '30m'
    */

@@ -27,6 +27,8 @@ export const GRACE_MS = 5_000;
  * this long, and a leaving node waits for it.
  */
 export const GRACE_MS_MAX = 10 * 60_000;
+/** The longest time that a module may wait for the node that its `affinity` prefers. */
+export const AFFINITY_WAIT_MS_MAX = 10 * 60_000;
 /** Services in one module. @limit pipeline */
 export const SERVICES_MAX = 8;
 /** Words in the `options` of a container, and entries in its `volumes`. @limit pipeline */

@@ -449,6 +449,11 @@ export const moduleTemplate = struct({
     5,
     values(text(SECRET_NAME_LENGTH_MAX, 1, SECRET_NAME), SECRETS_PER_MODULE_MAX),
   ),
+  /**
+   * Prefers the node on which the dependency at position `module` ran, and waits up to `waitMs` for
+   * it (`core/plan/affinity.ts`). It is only a hint, so a cell of an older level drops it.
+   */
+  affinity: added(5, struct({ module: position, waitMs: whole(0, limits.AFFINITY_WAIT_MS_MAX) })),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -75,6 +75,7 @@ test('every default is filled in', async () => {
       requires: { cpu: 1, memory: 0, labels: [], tools: {}, os: [], arch: [] },
       timeoutMs: 1_800_000,
       graceMs: null,
+      affinity: null,
       retry: { attempts: 1, backoffMs: 5000, factor: 2, jitter: true, capMs: 300_000 },
       effectful: false,
       cache: false,

@@ -3,13 +3,15 @@
  * module with large inputs goes to the node where it finishes soonest, counting the wait for
  * capacity and the time to fetch missing inputs. If that node is full, the module waits up to
  * HOLDER_WAIT_MS_MAX. Other modules are placed in the meantime, so the wait leaves no usable
- * capacity idle.
+ * capacity idle. A node that the module's `affinity` prefers goes before all of this.
  */
+import { specOf } from '../cell/state/accessors.ts';
 import { sessionFits } from '../cell/state/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
+import { preferenceOf, type AffinityVerdict, type Preference } from './affinity.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';
 import type { Estimate } from './estimates.ts';
 import type { FailingNodes } from './failing-nodes.ts';
@@ -37,6 +39,7 @@ import {
   hasFreeGpus,
   type PlacementCosts,
   type NodeCapacity,
+  type Offer,
 } from './placement.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadyModules } from './ready.ts';
@@ -74,6 +77,8 @@ export interface Placement {
   readonly isCompared: boolean;
   /** The candidate nodes, sorted by total estimated time. Large clusters list only a subset. */
   readonly nodes: readonly NodeEstimate[];
+  /** Set if the module has `affinity`. */
+  readonly affinity?: (Preference & { readonly verdict: AffinityVerdict }) | undefined;
 }
 
 /** State shared by all placements within one planner call. */
@@ -102,6 +107,7 @@ interface Decision {
   readonly room: NodeCapacity;
   readonly waits: boolean;
   readonly hasFailed: boolean;
+  readonly affinity?: Placement['affinity'];
 }
 
 interface Wait {
@@ -182,7 +188,7 @@ export class Placer {
     module: ModuleRecord,
   ): NodeCapacity | 'wait' | undefined {
     const places = this.placesOf(look, module);
-    const compared = isCompared(look, places);
+    const compared = isCompared(look, places) || specOf(module).affinity !== undefined;
     if (!compared) {
       const room = choices.emptiest();
       if (room === undefined || costsOn(look, module, places).failures(room) === 0)
@@ -265,6 +271,49 @@ export class Placer {
     const open = choices.nearest(moves);
     if (open === undefined) return undefined;
     const waitedMs = look.now - (this.waits.get(module)?.since ?? look.now);
+    const preference = preferenceOf(module);
+    if (preference === undefined) return this.soonest(look, choices, module, moves, open, waitedMs);
+    const { verdict, room } = this.preferred(look, choices, module, moves, preference, waitedMs);
+    const decision =
+      room === undefined
+        ? this.soonest(look, choices, module, moves, open, waitedMs)
+        : { room, waits: verdict === 'waits', hasFailed: false };
+    return { ...decision, affinity: { ...preference, verdict } };
+  }
+
+  /** Chooses among the nodes that the module's `affinity` prefers, or says why none is chosen. */
+  private preferred(
+    look: PlanContext,
+    choices: Choices,
+    module: ModuleRecord,
+    moves: PlacementCosts,
+    { nodes, waitMs }: Preference,
+    waitedMs: number,
+  ): { readonly verdict: AffinityVerdict; readonly room?: NodeCapacity } {
+    if (nodes.size === 0) return { verdict: 'not-run' };
+    const suitable = choices.all().filter(({ record }) => nodes.has(record.nodeId));
+    if (suitable.length === 0) return { verdict: 'unavailable' };
+    const untried = suitable.filter((room) => moves.failures(room) === 0);
+    if (untried.length === 0) return { verdict: 'failed' };
+    const preferred = new Choices(untried, module.requirement);
+    const open = preferred.nearest(moves);
+    if (open !== undefined) return { verdict: 'met', room: open.room };
+    const full =
+      waitedMs < waitMs && look.waits < HOLDER_WAITS_MAX
+        ? preferred.nearestFull(moves, Infinity, (room) => this.waitMs(look, room, module))
+        : undefined;
+    return full === undefined ? { verdict: 'busy' } : { verdict: 'waits', room: full.room };
+  }
+
+  /** Decides between the best free node, `open`, and a full one where the module starts sooner. */
+  private soonest(
+    look: PlanContext,
+    choices: Choices,
+    module: ModuleRecord,
+    moves: PlacementCosts,
+    open: Offer,
+    waitedMs: number,
+  ): Decision {
     const hasFailed = moves.failures(open.room) > 0;
     const patienceMs = (hasFailed ? ELSEWHERE_WAIT_MS_MAX : HOLDER_WAIT_MS_MAX) - waitedMs;
     const waitMs = (room: NodeCapacity): number => {
@@ -414,6 +463,7 @@ export class Placer {
       inputBytes: places.totalBytes,
       isCompared: isCompared(look, places),
       nodes,
+      affinity: decision?.affinity,
     };
   }
 }

@@ -246,6 +246,7 @@ function definitionOf(spec: RunSpec, module: ModuleSpec): string {
 }
 
 const schedulingFields: ReadonlySet<string> = new Set<keyof ModuleSpec>([
+  'affinity',
   'after',
   'cache',
   'caches',

@@ -7,7 +7,7 @@
  * Keys that are reserved for a later version. They are reported as unavailable and not as unknown.
  */
 export const reservedPipelineKeys: readonly string[] = ['secrets', 'retention'];
-export const reservedModuleKeys: readonly string[] = ['prefer', 'affinity', 'volumes', 'verify'];
+export const reservedModuleKeys: readonly string[] = ['prefer', 'volumes', 'verify'];
 
 /**
  * Hints for keys from other tools, giving the Skein equivalent. A reserved key can also have a hint

@@ -251,6 +251,7 @@ class Assembly {
         action: this.#actionOf(rewritten, part),
         files: { ...rewritten.files, inputs },
         foreach: this.#partForeach(part, inner, rename),
+        affinity: inner.affinity && { ...inner.affinity, with: `${name}/${inner.affinity.with}` },
         together: [...user.together, ...inner.together.map((each) => `${name}/${each}`)],
         after: [
           ...inner.after.map((each) => `${name}/${each}`),

@@ -35,7 +35,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   // These describe what else the key must cover.
   'cache',
   'cacheHints',
-  // These decide whether, when and for how long the module runs.
+  // These decide whether, when, where and for how long the module runs.
   'timeoutMs',
   'retry',
   'effectful',
@@ -43,6 +43,7 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'policy',
   'condition',
   'graceMs',
+  'affinity',
   'after',
   'together',
   'wait',

@@ -367,8 +367,9 @@ function groupKey(module: ModuleRecord, now: number): string {
   const { run, requirement, notBefore, failures } = module;
   const limits = limitsOf(module);
   const retry = notBefore > now ? `${notBefore} ${failures}` : '';
+  const followed = specOf(module).affinity?.module ?? '';
   const keys = limits.length === 0 ? '' : limits.map(({ key, max }) => `${max} ${key}`).join('\n');
-  return `${priorityOf(run.spec, specOf(module))} ${retry} ${requirement.key}\n${keys}`;
+  return `${priorityOf(run.spec, specOf(module))} ${retry} ${followed} ${requirement.key}\n${keys}`;
 }
 
 /**

@@ -63,7 +63,7 @@ export function placementView(placement: Placement): PlacementView {
   return {
     node: chosen?.node ?? '',
     nodeId,
-    why: why(placement, chosen),
+    why: withAffinity(placement, why(placement, chosen)),
     waits,
     waitedMs,
     inputBytes,
@@ -92,6 +92,22 @@ function shown({
     predictedMs: Math.round(predictedMs),
     sumMs: known ? Math.round(sumMs) : null,
   };
+}
+
+/** Replaces or extends the usual reason for a choice if the module has `affinity`. */
+function withAffinity({ affinity }: Placement, usual: string): string {
+  if (affinity === undefined) return usual;
+  const { module, verdict } = affinity;
+  if (verdict === 'met' || verdict === 'waits')
+    return `\`affinity\` prefers it, because ${module} ran there`;
+  const node = `the node where ${module} ran`;
+  const obstacle = {
+    busy: `${node} stayed busy`,
+    failed: `the module failed or was lost on ${node}`,
+    unavailable: `${node} is offline, takes no work or does not meet the requirements`,
+    'not-run': `${module} did not run on a node`,
+  }[verdict];
+  return `${usual}; \`affinity\` is not met, because ${obstacle}`;
 }
 
 function why(
@@ -144,13 +160,21 @@ export function avoidedReason(names: readonly string[]): Reason[] {
 }
 
 /**
- * Explains that a module is waiting for a better node: one that has its inputs, or one where it has
- * not failed.
+ * Explains that a module is waiting for a better node: one that its `affinity` prefers, one that has
+ * its inputs, or one where it has not failed.
  */
-export function holderReason({ waits, hasFailed, nodes, nodeId, waitedMs }: Placement): Reason[] {
+export function holderReason(placement: Placement): Reason[] {
+  const { waits, hasFailed, nodes, nodeId, waitedMs, affinity } = placement;
   const chosen = nodes.find((one) => one.nodeId === nodeId);
   if (!waits || chosen === undefined || !Number.isFinite(chosen.waitMs)) return [];
   const { node, bytes } = chosen;
+  if (affinity?.verdict === 'waits')
+    return [
+      {
+        code: 'holder',
+        text: `waiting up to ${secondsText(affinity.waitMs - waitedMs)} for ${node}, which is busy, because ${affinity.module} ran there (\`affinity\`)`,
+      },
+    ];
   if (hasFailed) {
     const left = Math.max(0, ELSEWHERE_WAIT_MS_MAX - waitedMs);
     return [

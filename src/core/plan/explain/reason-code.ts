@@ -29,7 +29,7 @@ export type ReasonCode =
   | 'full'
   /**
    * Some nodes have capacity, but the module is waiting for a better one. Either a full node has
-   * its inputs, or the module has failed on the free nodes.
+   * its inputs or is preferred by its `affinity`, or the module has failed on the free nodes.
    */
   | 'holder'
   /** Nothing blocks the module. */

@@ -7,6 +7,7 @@ import { containerField } from './action/container.ts';
 import { homeField } from './action/home.ts';
 import { sandboxField } from './action/sandbox.ts';
 import { withField } from './action/with.ts';
+import { affinityField } from './affinity.ts';
 import { cacheField } from './cache.ts';
 import { checkpointField } from './checkpoint.ts';
 import { conditionField, continueOnErrorField } from './condition.ts';
@@ -41,6 +42,7 @@ export const moduleFields = [
   afterField,
   togetherField,
   requiresField,
+  affinityField,
   timeoutField,
   graceField,
   retryField,
