@@ -26,6 +26,10 @@ export const errorCodes = {
   WAIT_NOT_OPEN:
     'The module cannot be answered now: its wait has not begun or has ended, or the cluster is partitioned.',
   WAIT_ANSWERED: 'The wait already has a different answer, and the first answer counts.',
+  WORKER_NOT_FOUND: 'No HTTP worker is registered with this ID.',
+  WORKER_FORBIDDEN: 'The HTTP worker was registered with another token.',
+  CLAIM_NOT_FOUND: 'The text is not the ID of a claim.',
+  CLAIM_STALE: 'The claim has ended, so its result does not count.',
   REQUEST_INVALID: 'The request body or a query parameter is invalid.',
   REQUEST_TOO_LARGE: 'The request, a module or a value exceeds a size limit.',
   KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',

@@ -116,5 +116,6 @@ export const SERVICE_VARIABLE = 'SERVICE';
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;
   if (action.type === 'steps') return action.steps[0]?.command ?? '';
+  if (action.type === 'worker') return action.with;
   return action.type === 'registered' ? action.function : action.export;
 }

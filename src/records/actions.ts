@@ -7,6 +7,9 @@
 import type { ModuleAction } from './module.ts';
 import { describeSteps, stepsIdentity, templatesOfSteps } from './steps.ts';
 
+/** An action that a node runs, and that therefore has a driver. */
+export type NodeAction = Exclude<ModuleAction, { readonly type: 'worker' }>;
+
 type ActionOf<Type> = Extract<ModuleAction, { readonly type: Type }>;
 
 export interface ActionKind<Action extends ModuleAction = ModuleAction> {
@@ -47,6 +50,8 @@ export interface ActionKind<Action extends ModuleAction = ModuleAction> {
   bundle?(action: Action): string;
   /** Returns the name of the function that a node must have registered to run the action. */
   requiredFunction?(action: Action): string;
+  /** Returns the type of work that an HTTP worker must take. No node runs such an action. */
+  workerType?(action: Action): string;
 }
 
 export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<ActionOf<Type>> } =
@@ -98,6 +103,15 @@ export const actionKinds: { readonly [Type in ModuleAction['type']]: ActionKind<
       describe: (action) => `${action.sourceName}#${action.export}`,
       bundle: ({ bundle }) => bundle,
     },
+    worker: {
+      since: 5,
+      killable: false,
+      hasFiles: true,
+      cacheable: false,
+      identity: (action) => `worker ${action.workerType} ${action.with}`,
+      describe: (action) => `worker: ${action.workerType}`,
+      workerType: ({ workerType }) => workerType,
+    },
   };
 
 export function kindOf(action: ModuleAction): ActionKind {
@@ -107,6 +121,17 @@ export function kindOf(action: ModuleAction): ActionKind {
 /** Returns the shell script of a command, or undefined for any other action. */
 export function scriptOf(action: ModuleAction): string | undefined {
   return kindOf(action).script?.(action);
+}
+
+/** Returns the driver of an action. It throws for one that no node may be assigned. */
+export function driverTypeOf({ type }: ModuleAction): NodeAction['type'] {
+  if (type === 'worker') throw new Error('only an HTTP worker can run this module');
+  return type;
+}
+
+/** Returns the type of work of an action for HTTP workers, or undefined for any other action. */
+export function workerTypeOf(action: ModuleAction): string | undefined {
+  return kindOf(action).workerType?.(action);
 }
 
 /** Returns the hash of the action's bundle, or undefined if it has none. */

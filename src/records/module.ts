@@ -10,6 +10,7 @@ import {
 } from './automation/secret.ts';
 import { gpuRequest } from './gpus.ts';
 import { container, serviceContainer } from './container.ts';
+import { workerAction } from './http-workers.ts';
 import * as limits from './limits.ts';
 import {
   added,
@@ -71,6 +72,8 @@ const action = union({
    * the sources by path (`files`). It exists from level 5 on.
    */
   python: bundledFunction,
+  /** Work for an HTTP worker, which no node runs. It exists from level 5 on. */
+  worker: workerAction,
 });
 
 const requires = struct({

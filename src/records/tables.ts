@@ -5,6 +5,7 @@
 import { tokenValue } from './access.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
+import { WORKERS_MAX, workerValue } from './http-workers.ts';
 import {
   CPU_PER_MODULE_MAX,
   NAME_LENGTH_MAX,
@@ -158,6 +159,13 @@ export const tables = {
     key: 'trigger id and node id',
     value: watcherProblem,
     keysMax: TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  workers: {
+    kind: 'object',
+    key: 'worker id',
+    value: workerValue,
+    keysMax: WORKERS_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

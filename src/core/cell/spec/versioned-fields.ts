@@ -151,6 +151,11 @@ const features: readonly VersionedFeature[] = [
       return modules.some(uses) ? true : undefined;
     },
   },
+  {
+    since: 5,
+    name: '`worker`',
+    usage: ofModules(({ action }) => (action.type === 'worker' ? true : undefined)),
+  },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -1,4 +1,4 @@
-import type { ModuleAction } from '../../../core/cell/spec/types.ts';
+import type { NodeAction } from '../../../records/actions.ts';
 import { commandDriver } from './command/driver.ts';
 import type { ActionOf, Driver } from './driver.ts';
 import { functionDriver } from './function/driver.ts';
@@ -7,7 +7,7 @@ import { registeredDriver } from './registered/driver.ts';
 import { stepsDriver } from './steps/driver.ts';
 
 /** The driver for each kind of action. The compiler rejects a kind that has none. */
-export const drivers: { readonly [Type in ModuleAction['type']]: Driver<ActionOf<Type>> } = {
+export const drivers: { readonly [Type in NodeAction['type']]: Driver<ActionOf<Type>> } = {
   run: commandDriver,
   bundle: functionDriver,
   registered: registeredDriver,
@@ -17,11 +17,11 @@ export const drivers: { readonly [Type in ModuleAction['type']]: Driver<ActionOf
 
 /** Calls `create` for every driver and returns the results by kind of action. */
 export function forEachDriver<T>(
-  create: (driver: Driver, type: ModuleAction['type']) => T,
-): Readonly<Record<ModuleAction['type'], T>> {
-  const types = Object.keys(drivers) as ModuleAction['type'][];
+  create: (driver: Driver, type: NodeAction['type']) => T,
+): Readonly<Record<NodeAction['type'], T>> {
+  const types = Object.keys(drivers) as NodeAction['type'][];
   const entries = types.map((type) => [type, create(drivers[type], type)]);
-  return Object.fromEntries(entries) as Record<ModuleAction['type'], T>;
+  return Object.fromEntries(entries) as Record<NodeAction['type'], T>;
 }
 
 /** Runs every driver's `sweep`, and returns whether all of them succeeded. Never rejects. */

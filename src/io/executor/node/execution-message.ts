@@ -16,6 +16,7 @@ import { executionPaths, inputPath } from '../workdir/working-directory.ts';
 import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
 import { itemBase } from '../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
+import { driverTypeOf } from '../../../records/actions.ts';
 
 /** Where an execution runs. */
 export interface ExecutionSite {
@@ -174,7 +175,7 @@ type CommonHead = Pick<
 export function headOf(spec: ModuleSpec): CommonHead {
   const { timeoutMs, graceMs, effectful, outputsOnFailure } = spec;
   return {
-    driver: spec.action.type,
+    driver: driverTypeOf(spec.action),
     timeoutMs,
     ...(graceMs === undefined ? {} : { graceMs }),
     exclusive: isExclusive(spec),

@@ -8,7 +8,7 @@
  */
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
 import { isExclusive } from '../../../core/cell/spec/policy.ts';
-import type { FilesRef, ModuleAction, Outcome } from '../../../core/cell/spec/types.ts';
+import type { FilesRef, Outcome } from '../../../core/cell/spec/types.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Execution, Executor, LogPiece, Progress } from '../../../ports/executor.ts';
@@ -37,6 +37,7 @@ import {
 } from './execution-message.ts';
 import { secretEnvironment, withNodeSecrets } from './variable-secrets.ts';
 import { thrownMessage } from '../shared/thrown.ts';
+import { driverTypeOf, type NodeAction } from '../../../records/actions.ts';
 
 export interface ProcessExecutor extends Executor {
   /**
@@ -59,7 +60,7 @@ export function createExecutor(init: ExecutorInit): ProcessExecutor {
 class NodeExecutor implements ProcessExecutor {
   readonly #init: ExecutorInit;
   readonly #clock: Clock;
-  readonly #runners: Readonly<Record<ModuleAction['type'], Runner>>;
+  readonly #runners: Readonly<Record<NodeAction['type'], Runner>>;
   readonly #supervised: SupervisedExecutions;
   readonly #active = new Map<Fence, ActiveExecution>();
   #nextId = 1;
@@ -179,7 +180,7 @@ class NodeExecutor implements ProcessExecutor {
         .filter((text) => text !== '')
         .join('; ');
       if (isSupervised(active)) this.#supervised.requireSupervisor();
-      active.handle = this.#runners[action.type].start({
+      active.handle = this.#runners[driverTypeOf(action)].start({
         execution,
         action,
         env,
@@ -270,5 +271,6 @@ class NodeExecutor implements ProcessExecutor {
 
 /** Whether the execution's driver runs it in the supervisor. */
 function isSupervised({ execution }: ActiveExecution): boolean {
-  return drivers[execution.spec.action.type].createJobFactory !== undefined;
+  const { type } = execution.spec.action;
+  return type !== 'worker' && drivers[type].createJobFactory !== undefined;
 }

@@ -6,12 +6,13 @@
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
  *                         service, unread, absent, end
  */
-import type { FileMarks, ModuleAction } from '../../../core/cell/spec/types.ts';
+import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { SecretValue } from '../../../ports/executor.ts';
 import type { GpuDevice } from '../../../records/gpus.ts';
 import type { KeyedCache } from '../../../records/module.ts';
 import type { ResolvedOutput } from './computed-outputs.ts';
+import type { NodeAction } from '../../../records/actions.ts';
 
 export type CancelMode = 'grace' | 'now';
 
@@ -42,7 +43,7 @@ export const CHECKPOINT_VARIABLE = 'SKEIN_CHECKPOINT_DIR';
 
 /** The fields of a `start` message that all drivers share. Each driver adds its own, and defines the body. */
 export interface JobHead {
-  readonly driver: ModuleAction['type'];
+  readonly driver: NodeAction['type'];
   readonly timeoutMs: number;
   /** See `Execution.wholeTimeoutMs`. */
   readonly wholeTimeoutMs?: number | undefined;
@@ -172,7 +173,7 @@ export interface StagedFile {
  * `JobFactory` in the supervisor.
  */
 export interface DriverHead {
-  readonly driver: ModuleAction['type'];
+  readonly driver: NodeAction['type'];
   readonly message: object;
 }
 

@@ -39,6 +39,7 @@ import {
 } from '../limits.ts';
 import { bundleHashOf } from '../../../records/actions.ts';
 import { stepsAction } from '../../../records/steps.ts';
+import { workerAction } from '../../../records/http-workers.ts';
 
 // oxlint-disable-next-line no-control-regex -- a control character in a name would garble terminals and logs
 const printable = /^[^\u0000-\u001f\u007f]*$/;
@@ -91,6 +92,7 @@ const action = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('registered'), function: key }),
   z.strictObject({ type: z.literal('steps'), ...fieldSchemas(stepsAction, json) }),
   z.strictObject({ type: z.literal('python'), ...bundledFunction }),
+  z.strictObject({ type: z.literal('worker'), ...fieldSchemas(workerAction, json) }),
 ]);
 
 const priority = z.int().min(PRIORITY_MIN).max(PRIORITY_MAX);

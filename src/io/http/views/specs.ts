@@ -24,7 +24,7 @@ export const moduleDefinitionSchema = z
   .strictObject({
     runId: z.string(),
     module: z.string(),
-    kind: z.enum(['run', 'bundle', 'registered', 'steps', 'python']),
+    kind: z.enum(['run', 'bundle', 'registered', 'steps', 'python', 'worker']),
     command: z
       .string()
       .meta({ description: 'The shell command, the steps, or the function and its file' }),

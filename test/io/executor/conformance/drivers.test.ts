@@ -5,16 +5,16 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import type { ModuleAction, ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
+import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
 import { drivers } from '../../../../src/io/executor/drivers/registry.ts';
-import { actionKinds } from '../../../../src/records/actions.ts';
+import { type NodeAction, actionKinds } from '../../../../src/records/actions.ts';
 import { bench, launchersOf, lives, temporaryFolder, until } from '../harness.ts';
 import { fixtures, functions, type Behaviour, type Fixture } from './fixtures.ts';
 
 const GRACE_MS = 300;
 /** A grace period that outlasts the test, so that waiting for it is a failure. */
 const ENDLESS_GRACE_MS = 600_000;
-const types = Object.keys(actionKinds) as ModuleAction['type'][];
+const types = Object.keys(actionKinds).filter((type) => type !== 'worker') as NodeAction['type'][];
 const needsProc = process.platform === 'linux' ? false : 'needs /proc';
 
 test('every kind of action has a driver and a fixture', () => {

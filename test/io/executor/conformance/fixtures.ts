@@ -7,7 +7,7 @@ import type { ProcessExecutor } from '../../../../src/io/executor/node/executor.
 import { textOf } from '../../../../src/io/process-limits.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import type { ModuleFunction } from '../../../../src/ports/module-function.ts';
-import type { ModuleAction } from '../../../../src/records/module.ts';
+import type { NodeAction } from '../../../../src/records/actions.ts';
 import { boxEngine, TEST_IMAGE } from '../../../hosts/support/engine-box.ts';
 import {
   bundled,
@@ -156,7 +156,7 @@ function inSandbox(fixture: Fixture): Fixture {
   };
 }
 
-export const fixtures: Readonly<Record<ModuleAction['type'], readonly Fixture[]>> = {
+export const fixtures: Readonly<Record<NodeAction['type'], readonly Fixture[]>> = {
   run: [
     shell,
     {
