@@ -382,7 +382,10 @@ export interface StepDefinition extends Pick<
   readonly 'timeout-minutes'?: number | string;
 }
 
-/** One unit of work in a pipeline. A module has exactly one of `run`, `steps`, `uses` and `call`. */
+/**
+ * One unit of work in a pipeline. A module has exactly one of `run`, `steps`, `uses`, `call` and
+ * `worker`.
+ */
 export interface ModuleDefinition extends PassthroughFields {
   /**
    * The name of the module. It is required when `modules` is a list; in a map, the key is the name.
@@ -438,8 +441,10 @@ export interface ModuleDefinition extends PassthroughFields {
    * pipeline file. Without `#function`, the default export of a TypeScript file is used.
    */
   readonly uses?: string;
-  /** The parameters of the reusable pipeline that `uses` names. */
-  readonly with?: Readonly<Record<string, string | number | boolean>>;
+  /** The parameters of the reusable pipeline that `uses` names, or the data for a `worker`. */
+  readonly with?: Json;
+  /** A type of work that HTTP workers take. The worker receives `with`, and no node runs it. */
+  readonly worker?: string;
   /**
    * The name of a function that an embedding program has registered with `createNode({ modules })`.
    */

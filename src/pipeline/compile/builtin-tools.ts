@@ -30,6 +30,8 @@ export function withBuiltinTools(
   uvBundles: readonly string[] = [],
   env: ModuleSpec['env'] = {},
 ): ModuleSpec {
+  // HTTP workers have no tools, and no node is assigned their modules.
+  if (module.action.type === 'worker') return module;
   const { requires, foreach, files } = module;
   const own = {
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),

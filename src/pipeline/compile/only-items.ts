@@ -9,6 +9,7 @@ import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
 import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
 import { SkeinError } from '../../errors.ts';
+import { mapStrings } from '../../records/http-workers.ts';
 import { withStepTemplates } from '../../records/steps.ts';
 import { itemIndexPrefix } from '../../records/stored-services.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
@@ -167,6 +168,11 @@ function withPrefix(
   rewrite: (template: string) => string,
 ): ModuleSpec['action'] {
   if (action.type === 'run') return { ...action, command: prefix + action.command };
+  if (action.type === 'worker')
+    return {
+      ...action,
+      with: JSON.stringify(mapStrings(JSON.parse(action.with) as Json, rewrite)),
+    };
   if (action.type !== 'steps') return action;
   const steps = action.steps.map((step) => ({ ...step, command: prefix + step.command }));
   const services = action.services === '' ? '' : prefix + action.services;

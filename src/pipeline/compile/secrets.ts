@@ -6,6 +6,7 @@ import type { ModuleSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { SECRETS_PER_MODULE_MAX } from '../../records/automation/secret.ts';
 import { templatesOfContainer } from '../../records/container.ts';
+import { templatesIn } from '../expressions/json-templates.ts';
 import { namesIn, namesOf, type Name } from '../expressions/renaming.ts';
 import { readsSecret, secretNamesIn, secretVariables } from '../expressions/secret-references.ts';
 import { actionField } from '../fields/module/action/action.ts';
@@ -53,6 +54,7 @@ function leaksOf(module: PipelineModule, variables: ReadonlySet<string>): Leak[]
 }
 
 function leaksOfAction({ action }: PipelineModule, variables: ReadonlySet<string>): Leak[] {
+  if (action.type === 'worker') return leaksIn('`with`', templatesIn(action.with), variables);
   const containers = ('services' in action ? (action.services ?? []) : []).flatMap(
     ({ container }) => (container === undefined ? [] : templatesOfContainer(container)),
   );
@@ -93,7 +95,7 @@ function leaksIn(key: string, values: readonly unknown[], variables: ReadonlySet
 export function secretsLister(env: ModuleSpec['env']): (module: ModuleSpec) => ModuleSpec {
   const shared = Object.entries(env).filter(([, text]) => secretNamesIn([text]).length > 0);
   return (module) => {
-    if (module.wait !== undefined) return module;
+    if (module.wait !== undefined || module.action.type === 'worker') return module;
     const steps = module.action.type === 'steps' ? module.action.steps : [];
     const { variableSecrets: named = [], ...rest } = module;
     const read = secretNamesIn([

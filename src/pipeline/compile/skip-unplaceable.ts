@@ -32,7 +32,7 @@ export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): Ru
   const causes = new Map<number, string>();
   const placeable = spec.modules.map((module, position): ModuleSpec => {
     const { name, action, foreach, wait, condition } = module;
-    if (wait !== undefined || condition?.under === 0) return module;
+    if (wait !== undefined || action.type === 'worker' || condition?.under === 0) return module;
     const list = foreach?.source.type === 'list' ? foreach.source : undefined;
     const unmet = (list?.requires ?? [module.requires]).map((each) => lacksOf(action, each));
     const kept = unmet.flatMap((lacks, at) => (lacks === '' ? [at] : []));

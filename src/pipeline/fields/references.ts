@@ -63,6 +63,8 @@ export interface Scope {
   readonly allowsSecrets?: true;
   /** Whether the value belongs to no execution, so that `paths`, `module` and `node` have none. */
   readonly isOutsideExecution?: true;
+  /** Whether the value is sent to an HTTP worker. */
+  readonly isForWorker?: true;
   /** Whether the module has source files for `hashFiles()` to read. */
   readonly hasSource?: boolean;
   /** The output names of each module that includes a reusable pipeline. */
@@ -317,18 +319,19 @@ function checkReference({ context, path, offset }: Reference, scope: Scope): voi
   }
 }
 
-export const SECRETS_HINT = 'secrets can be used in `run`, `env`, `services` and `with`';
+export const SECRETS_HINT =
+  'secrets can be used in `run`, `env`, `services` and the `with` of a reusable pipeline';
 
 function checkSecret(
   [name, ...below]: readonly (string | undefined)[],
   offset: number,
-  { allowsSecrets }: Scope,
+  { allowsSecrets, isForWorker }: Scope,
 ): void {
   if (allowsSecrets !== true)
     throw new ExpressionProblem(
       '`secrets` is not available here, because the value would be stored or shown',
       offset,
-      SECRETS_HINT,
+      isForWorker ? 'HTTP workers receive no secrets; give the worker its own' : SECRETS_HINT,
     );
   if (name === undefined || below.length > 0)
     throw new ExpressionProblem(

@@ -16,7 +16,10 @@ export function pipelineSchema(): Record<string, unknown> {
     ...types.map(pipelineKeys).schema,
     ...exactlyOneOf('modules', 'jobs'),
     definitions: {
-      module: { ...types.map(moduleKeys).schema, ...exactlyOneOf('run', 'steps', 'uses', 'call') },
+      module: {
+        ...types.map(moduleKeys).schema,
+        ...exactlyOneOf('run', 'steps', 'uses', 'call', 'worker'),
+      },
     },
   };
   // Return a deep copy. The schema shares objects between fields, so a caller could otherwise

@@ -8,6 +8,7 @@ import { jsonOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { withoutExecutionKeys } from '../fields/module/action/wait.ts';
+import { withOnlyWorkerKeys } from '../fields/module/action/worker.ts';
 
 /**
  * Returns the pipeline as JSON. If a `modules` function generates the modules, call
@@ -24,5 +25,5 @@ export function pipelineToJson(pipeline: Pipeline): Record<string, Json> {
 function moduleToJson(module: PipelineModule, pipeline: Pipeline): Json {
   const json: Record<string, Json> = {};
   for (const field of jsonOrder) Object.assign(json, field.toJson?.(module, pipeline));
-  return withDeferredExpressions(withoutExecutionKeys(json), module);
+  return withDeferredExpressions(withOnlyWorkerKeys(withoutExecutionKeys(json)), module);
 }

@@ -67,6 +67,11 @@ export class Fields {
     return this.#entries.get(key)?.value;
   }
 
+  /** Drops a key that has been refused, so that later readers do not report it again. */
+  remove(key: string): void {
+    this.#entries.delete(key);
+  }
+
   keySpan(key: string): Span {
     return this.#entries.get(key)?.keySpan ?? NOWHERE;
   }

@@ -8,6 +8,7 @@ import { homeField } from './action/home.ts';
 import { sandboxField } from './action/sandbox.ts';
 import { withField } from './action/with.ts';
 import { affinityField } from './affinity.ts';
+import { workerField } from './action/worker.ts';
 import { cacheField } from './cache.ts';
 import { checkpointField } from './checkpoint.ts';
 import { conditionField, continueOnErrorField } from './condition.ts';
@@ -35,6 +36,7 @@ export const moduleFields = [
   actionField,
   withField,
   callField,
+  workerField,
   containerField,
   sandboxField,
   homeField,

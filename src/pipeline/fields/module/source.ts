@@ -66,7 +66,8 @@ function checkModuleSource(
   const isCall =
     fields.get('call') !== undefined ||
     (fields.get('uses')?.kind === 'scalar' && String(fields.text('uses')).startsWith('fn:'));
-  if (node === undefined) return common.length === 0 || isCall ? null : '';
+  const hasNoDirectory = isCall || fields.get('worker') !== undefined;
+  if (node === undefined) return common.length === 0 || hasNoDirectory ? null : '';
   if (node.kind === 'scalar' && node.value === false) return null;
   const folder = folderOf(node);
   if (folder === undefined)

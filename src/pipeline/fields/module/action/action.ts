@@ -1,12 +1,15 @@
-/** Reads what a module runs: a command, steps, a function in a file, or a registered function. */
+/** Reads what a module runs: a command, steps, a function, or work for HTTP workers. */
 import type { ModuleAction } from '../../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../../core/lib/assert.ts';
 import { actionKinds, type ActionKind } from '../../../../records/actions.ts';
+import { mapStrings } from '../../../../records/http-workers.ts';
 import type { Json } from '../../../../records/json.ts';
 import { templatesOfSteps, withStepTemplates } from '../../../../records/steps.ts';
+import { templatesIn } from '../../../expressions/json-templates.ts';
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { COMMAND_BYTES_MAX, NAME_LENGTH_MAX } from '../../../limits.ts';
 import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
+import type { InputNode } from '../../../text/input.ts';
 import type { Fields } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate, valuesOf } from '../../references.ts';
@@ -30,6 +33,7 @@ import {
 import { checkRunSettings, runKeys, runSettingKeys, type RunSettings } from './shell.ts';
 import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
 import { dropsOutputs, readSteps, stepsKeys, type StepsDraft } from './steps.ts';
+import { checkWorkerInput, readWorker, type WorkerAction } from './worker.ts';
 
 interface UsesAction {
   readonly type: 'uses';
@@ -42,6 +46,7 @@ export type PipelineAction =
   | RunAction
   | StepsAction
   | UsesAction
+  | WorkerAction
   | { readonly type: 'call'; readonly function: string };
 
 export interface Action {
@@ -49,9 +54,11 @@ export interface Action {
 }
 
 export interface ActionDraft extends Action {
-  /** The position of the value of `run`, `steps`, `uses` or `call`. */
+  /** The position of the value of `run`, `steps`, `uses`, `call` or `worker`. */
   readonly actionSpan: Span;
   readonly stepsDraft?: StepsDraft;
+  /** The `with` of a module for HTTP workers. */
+  readonly workerInput?: InputNode | undefined;
 }
 
 export const actionField = defineField({
@@ -59,7 +66,7 @@ export const actionField = defineField({
     run: {
       type: types.nonEmptyText(COMMAND_BYTES_MAX),
       description:
-        'The shell command to run. Each expression is passed as an environment variable, so its value is never run as code. A module has exactly one of `run`, `steps`, `uses` and `call`.',
+        'The shell command to run. Each expression is passed as an environment variable, so its value is never run as code. A module has exactly one of `run`, `steps`, `uses`, `call` and `worker`.',
       expressions: true,
     },
     ...stepsKeys,
@@ -74,7 +81,8 @@ export const actionField = defineField({
   draft: (fields, problems, { keySpan, pipeline }): ActionDraft =>
     checkAction(fields, keySpan, pipeline.run, problems),
   read: (_fields, _problems, { action }): Action => ({ action }),
-  check({ action, actionSpan, stepsDraft }, context) {
+  check({ action, actionSpan, stepsDraft, workerInput }, context) {
+    if (workerInput !== undefined) checkWorkerInput(workerInput, context);
     const { scope, text, problems } = context;
     const command = shellActionOf(action);
     if (command === undefined) return;
@@ -106,6 +114,13 @@ export const actionField = defineField({
     if (command.folder !== undefined) check(command.folder, '`working-directory`', false);
   },
   rewrite({ action }, rename) {
+    if (action.type === 'worker')
+      return {
+        action: {
+          ...action,
+          with: mapStrings(action.with, (text) => renamedTemplate(text, rename)),
+        },
+      };
     const command = shellActionOf(action);
     if (command === undefined) return {};
     const { services, folder } = command;
@@ -122,6 +137,7 @@ export const actionField = defineField({
     };
   },
   templates({ action }) {
+    if (action.type === 'worker') return templatesIn(action.with);
     const { folder = '', services = [] } = shellActionOf(action) ?? {};
     const own =
       action.type === 'steps'
@@ -160,6 +176,7 @@ const kinds = {
   steps: actionKinds.steps,
   uses: actionKinds.bundle,
   call: actionKinds.registered,
+  worker: actionKinds.worker,
 } satisfies Record<PipelineAction['type'], unknown>;
 
 /**
@@ -215,11 +232,16 @@ function checkAction(
   const given = ['run', 'steps', 'uses', 'call'].filter((key) => fields.get(key) !== undefined);
   const [key, second] = given;
   if (fields.get('wait') !== undefined) return { action: NEVER_RUN, actionSpan: keySpan };
+  const worker = fields.get('worker');
+  if (worker !== undefined) {
+    const action = readWorker(fields, problems);
+    return { action, actionSpan: worker.span, workerInput: fields.get('with') };
+  }
   if (key === undefined && fields.get('todo') !== undefined)
     return { action: NEVER_RUN, actionSpan: keySpan };
   if (key === undefined) {
     problems.add(keySpan, `${where} has nothing to run`, {
-      allowed: '`run`, `steps`, `uses` or `call`',
+      allowed: '`run`, `steps`, `uses`, `call` or `worker`',
     });
     return { action: NO_ACTION, actionSpan: keySpan };
   }
@@ -348,6 +370,13 @@ function compileAction(
     }
     case 'call':
       return { action: { type: 'registered', function: action.function }, env: {} };
+    case 'worker': {
+      const given = mapStrings(action.with, (text) => templateWithWrittenNumbers(text, numbers));
+      return {
+        action: { type: 'worker', workerType: action.worker, with: JSON.stringify(given) },
+        env: {},
+      };
+    }
     case 'uses': {
       const bundle = bundles.get(action.file)?.name ?? '';
       const type = isPythonPath(action.file) ? 'python' : 'bundle';
@@ -375,6 +404,8 @@ function actionToJson(action: PipelineAction): Readonly<Record<string, Json>> {
       return { uses: `${action.file}#${action.export}` };
     case 'call':
       return { call: action.function };
+    case 'worker':
+      return { worker: action.worker, ...(action.with !== null && { with: action.with }) };
     default:
       return unreachable(action);
   }

@@ -32,8 +32,9 @@ export interface Included {
 export const withField = defineField({
   keys: {
     with: {
-      type: types.mapOf(types.text(), types.scalar),
-      description: 'The parameters of the reusable pipeline that `uses` names.',
+      type: types.anything,
+      description:
+        'The parameters of the reusable pipeline that `uses` names, as a map of scalars. With `worker`, any JSON value, which the worker receives.',
       expressions: true,
     },
   },
@@ -83,10 +84,10 @@ function checkPart(
   const node = fields.get('uses');
   const file = node?.kind === 'scalar' ? node.value : undefined;
   if (typeof file !== 'string' || !isReusablePath(file)) {
-    if (fields.get('with') !== undefined)
+    if (fields.get('with') !== undefined && fields.get('worker') === undefined)
       problems.add(
         fields.keySpan('with'),
-        `${fields.label('with')} can only be used with a reusable pipeline (\`uses: ./other.yaml\`)`,
+        `${fields.label('with')} can only be used with a reusable pipeline (\`uses: ./other.yaml\`) or \`worker\``,
         { hint: 'use `env` to pass values to a command or function' },
       );
     return undefined;
