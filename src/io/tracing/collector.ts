@@ -1,0 +1,93 @@
+/** Sends spans to an OTLP collector. The exporter reads the variables for headers, TLS and timeouts. */
+import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
+import { VERSION } from '../../version.ts';
+import type { TraceSettings } from './settings.ts';
+import type { Span } from './spans.ts';
+
+type ExportedSpan = Parameters<OTLPTraceExporter['export']>[0][number];
+
+/** The values of the enumerations in `@opentelemetry/api`, which is not a direct dependency. */
+const kinds = { internal: 0, server: 1 } as const;
+const statuses = { unset: 0, error: 2 } as const;
+const SAMPLED = 1;
+
+export interface SendFailure {
+  /** An error code or HTTP status. It never contains the URL or text from the collector. */
+  readonly reason: string;
+  /** Whether the collector refused the spans, in which case OTLP forbids sending them again. */
+  readonly isFinal: boolean;
+}
+
+export class Collector {
+  readonly #exporter: OTLPTraceExporter;
+  readonly #resource: ExportedSpan['resource'];
+
+  constructor({ url, resource }: TraceSettings) {
+    this.#exporter = new OTLPTraceExporter({ url });
+    // The resource omits the node, so that a span is the same whichever leader sends it.
+    this.#resource = {
+      attributes: resource,
+      getRawAttributes: () => Object.entries(resource),
+      merge: () => this.#resource,
+    };
+  }
+
+  /** Resolves with undefined once the collector has accepted the spans. */
+  send(spans: readonly Span[]): Promise<SendFailure | undefined> {
+    return new Promise((resolve) =>
+      this.#exporter.export(
+        spans.map((span) => this.#convert(span)),
+        ({ error }) => resolve(error && failureOf(error)),
+      ),
+    );
+  }
+
+  close(): Promise<void> {
+    return this.#exporter.shutdown();
+  }
+
+  #convert({
+    traceId,
+    spanId,
+    parentId,
+    name,
+    startedAt,
+    endedAt,
+    attributes,
+  }: Span): ExportedSpan {
+    const durationMs = Math.max(0, endedAt - startedAt);
+    const known = Object.entries(attributes).filter(([, value]) => value !== undefined);
+    return {
+      name,
+      // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- see `kinds`
+      kind: parentId === undefined ? kinds.server : kinds.internal,
+      spanContext: () => ({ traceId, spanId, traceFlags: SAMPLED }),
+      ...(parentId !== undefined && {
+        parentSpanContext: { traceId, spanId: parentId, traceFlags: SAMPLED },
+      }),
+      startTime: secondsAndNanos(startedAt),
+      endTime: secondsAndNanos(startedAt + durationMs),
+      duration: secondsAndNanos(durationMs),
+      // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- see `statuses`
+      status: { code: attributes['error.type'] === undefined ? statuses.unset : statuses.error },
+      attributes: Object.fromEntries(known),
+      links: [],
+      events: [],
+      ended: true,
+      resource: this.#resource,
+      instrumentationScope: { name: 'skein', version: VERSION },
+      droppedAttributesCount: 0,
+      droppedEventsCount: 0,
+      droppedLinksCount: 0,
+    };
+  }
+}
+
+function secondsAndNanos(ms: number): [number, number] {
+  return [Math.floor(ms / 1000), Math.floor(ms % 1000) * 1e6];
+}
+
+function failureOf({ code }: Error & { readonly code?: unknown }): SendFailure {
+  if (typeof code === 'number') return { reason: `HTTP ${code}`, isFinal: true };
+  return { reason: typeof code === 'string' ? code : 'busy or not responding', isFinal: false };
+}
