@@ -45,8 +45,10 @@ function tableOf(heads: readonly string[], rows: readonly (readonly string[])[])
 
 const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   ok: 'Success. For `run`, `runs rerun`, `runs watch`, `runs wait` and `logs -f`, the run or module succeeded.',
-  runFailed: 'The run failed or was cancelled, or `log check` or `blob verify` found damage.',
-  usage: 'The command line, a file or a parameter is invalid, or the run or node is unknown.',
+  runFailed:
+    'The run failed or was cancelled, `log check` or `blob verify` found damage, or `logs --grep` found no match.',
+  usage:
+    'The command line, a file or a parameter is invalid, the run or node is unknown, or `logs --grep` could not search some logs.',
   unreachable: 'No node is reachable, or the cluster has no quorum.',
   unauthorised: 'The request is not authorised.',
   unplaced: 'The run was accepted, but no module was scheduled within `--place-timeout`.',

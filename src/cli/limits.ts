@@ -24,6 +24,12 @@ export const LOG_LINE_BYTES_MAX = 64 * 1024;
  * truncated.
  */
 export const LOG_NAME_WIDTH_MAX = 24;
+/** The number of lines that `logs --grep` prints without `--limit`. */
+export const GREP_MATCHES_DEFAULT = 1000;
+/** Lines that `logs --grep` prints. @limit cli */
+export const GREP_MATCHES_MAX = 100_000;
+/** The characters of a line that `logs --grep` prints. The whole line is searched. */
+export const GREP_LINE_LENGTH_MAX = 1000;
 /** The maximum number of simulated workers (`pipeline plan --workers`). @limit cli */
 export const PLAN_WORKERS_MAX = 10_000;
 /** The maximum number of CPU slots per simulated worker (`pipeline plan --slots`). */

@@ -61,6 +61,8 @@ import { submissionStore } from './submissions/store.ts';
 import { SubmissionThreads } from './submissions/threads.ts';
 import { realRandom } from './random.ts';
 import type { JoinLine, NodeExit, RunningNode, StopMode } from './running-node.ts';
+import { traceSettings, type TraceSettings } from './tracing/settings.ts';
+import type { Tracer } from './tracing/tracer.ts';
 import { Watches } from './watch/watches.ts';
 import { parseStallTarget } from '../options/stall-target.ts';
 
@@ -124,6 +126,8 @@ interface Basis {
   readonly troubles: NodeConditions;
   readonly slots: number;
   readonly capabilities: Capabilities;
+  /** Where to send traces. It is undefined if tracing is off. */
+  readonly traces: TraceSettings | undefined;
   /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;
 }
@@ -212,9 +216,13 @@ async function assemble(
     opened.push(() => http.close());
     runtime.context.capabilities = { ...runtime.context.capabilities, httpUrls: http.urls };
   }
+  const tracer =
+    basis.traces &&
+    new (await import('./tracing/tracer.ts')).Tracer(basis.traces, runtime, observer);
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start();
+  tracer?.start();
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);
   const parts: Parts = {
     runtime,
@@ -224,6 +232,7 @@ async function assemble(
     submissions,
     rotator,
     watches,
+    tracer,
     dataDir,
     timers: [
       watchLoad(runtime, transport, dataDir.path),
@@ -324,6 +333,7 @@ async function settle(
     troubles,
     slots,
     capabilities,
+    traces: traceSettings(process.env, observer),
     opened,
   };
 }
@@ -338,6 +348,7 @@ async function openPorts(
     name,
     clock,
     slots,
+    traces,
     opened,
   }: Basis,
   onClone: (address: string) => void,
@@ -377,6 +388,7 @@ async function openPorts(
     registered,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
+    isTraced: traces !== undefined,
     files: executorFileStore(blobStore),
     maxPooled: pooledMax(slots),
     maxLaunchers: launchersAllowed(slots),
@@ -480,6 +492,7 @@ interface Parts {
   readonly submissions: SubmissionThreads;
   readonly rotator: KeyRotator;
   readonly watches: Watches;
+  readonly tracer: Tracer | undefined;
   readonly dataDir: DataDir;
   readonly timers: readonly NodeJS.Timeout[];
 }
@@ -518,6 +531,7 @@ function closeAll(parts: Parts): Promise<void> {
   if (under === undefined) {
     under = (async () => {
       for (const timer of parts.timers) clearInterval(timer);
+      const tracesSent = parts.tracer?.stop();
       parts.watches.stop();
       parts.submissions.close();
       await parts.webhooks.close();
@@ -528,6 +542,7 @@ function closeAll(parts: Parts): Promise<void> {
       await new Promise<void>((resolve) => parts.executor.stop(resolve));
       parts.blobStore.close();
       parts.dataDir.release();
+      await tracesSent;
     })();
     closing.set(parts, under);
   }

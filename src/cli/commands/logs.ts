@@ -24,39 +24,53 @@ import { finalPhases } from '../client/tracker.ts';
 import {
   action,
   clientFor,
+  pointInTime,
   wholeNumber,
   withNode,
   type AddCommand,
   type CommandContext,
 } from '../command.ts';
+import { GREP_MATCHES_DEFAULT, GREP_MATCHES_MAX } from '../limits.ts';
+import { LogSearch, type SearchFlags } from './logs/grep.ts';
+import { compileSearch, type PatternFlags } from './logs/line-matcher.ts';
 
-interface LogsFlags extends EndpointFlags {
+interface LogsFlags extends EndpointFlags, PatternFlags, SearchFlags {
   readonly follow?: boolean;
   readonly tail?: number;
-  readonly attempt?: number;
   readonly timestamps?: boolean;
-  readonly service?: string;
-  readonly output: 'text' | 'jsonl';
+  readonly grep?: string;
+  readonly since?: (now: number) => number;
+  readonly name?: string;
 }
 
 export const addLogs: AddCommand = (program, context) => {
-  defineLogsCommand(
-    program.command('logs <run> [module]').document({
-      summary: 'Print the output of a run or module',
-      details: [
-        'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` and `--- step build` go to stderr. For a `foreach` module, the output of its items is printed.',
-        "For a whole run, each line is prefixed with its module's name. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
-        'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
-      ],
-      examples: [
-        ['Follow all modules of the most recent run', 'skein logs latest -f'],
-        ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
-        ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
-        ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
-      ],
-    }),
-    context,
-  );
+  const command = program.command('logs [run] [module]').document({
+    summary: 'Print or search the output of a run or module',
+    details: [
+      'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` and `--- step build` go to stderr. For a `foreach` module, the output of its items is printed.',
+      "For a whole run, each line is prefixed with its module's name. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
+      'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
+      '`--grep` prints the matching lines of one run, or with `--since` of all runs, newest first. As with grep, the exit code is 0 if a line matches, 1 if none does, and 2 if some logs could not be searched.',
+    ],
+    examples: [
+      ['Follow all modules of the most recent run', 'skein logs latest -f'],
+      ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
+      ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
+      ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
+      ['Search the logs of the last two days', "skein logs --grep 'out of memory' -i --since 2d"],
+    ],
+  });
+  defineLogsCommand(command, context);
+  command
+    .option(
+      '--since <time>',
+      'Make --grep search all runs submitted since then: a duration such as 2d, or a date such as 2026-03-01',
+      pointInTime,
+    )
+    .option(
+      '--name <name>',
+      'Filter the runs of --since by pipeline name; `*` matches any characters',
+    );
 };
 
 export function defineLogsCommand(command: Command, context: CommandContext): void {
@@ -75,33 +89,71 @@ export function defineLogsCommand(command: Command, context: CommandContext): vo
     )
     .option('--service <name>', "Show the log of one of the module's services")
     .addOption(
+      new Option(
+        '--grep <pattern>',
+        'Print only the lines that match this RE2 regular expression',
+      ).conflicts(['follow', 'tail', 'timestamps']),
+    )
+    .option('-i, --ignore-case', 'Make --grep match both upper and lower case')
+    .option('-F, --fixed-strings', 'Make --grep match plain text instead of a pattern')
+    .option(
+      '--limit <n>',
+      `Print at most this many lines with --grep (default: ${GREP_MATCHES_DEFAULT})`,
+      wholeNumber(1, GREP_MATCHES_MAX),
+    )
+    .addOption(
       new Option('-o, --output <format>', 'Set the output format')
         .choices(['text', 'jsonl'])
         .default('text'),
     )
     .action(
-      action(context, (run: string, module: string | undefined, flags: LogsFlags) =>
+      action(context, (run: string | undefined, module: string | undefined, flags: LogsFlags) =>
         logs(context.io, run, module, flags),
       ),
     );
 }
 
+/** @throws SkeinError OPTION_INVALID if the arguments and options do not fit together. */
+function checkUsage(run: string | undefined, module: string | undefined, flags: LogsFlags): void {
+  const { grep, since, name, service, ignoreCase, fixedStrings, limit } = flags;
+  const refuse = (message: string, example: string): never => {
+    throw new SkeinError('OPTION_INVALID', message, { hint: `Run: skein logs ${example}` });
+  };
+  if (grep === undefined && (since ?? ignoreCase ?? fixedStrings ?? limit) !== undefined)
+    refuse('--since, --limit, -i and -F require --grep', 'RUN --grep PATTERN');
+  if (name !== undefined && since === undefined)
+    refuse('--name requires --since', '--grep PATTERN --since 2d --name PIPELINE');
+  if (grep !== undefined && (run === undefined) === (since === undefined))
+    refuse('--grep requires either a run or --since', '--grep PATTERN --since 2d');
+  if (grep === undefined && run === undefined) refuse('a run is required', 'latest');
+  if (service !== undefined && module === undefined)
+    refuse('--service requires a module', `${run ?? 'RUN'} MODULE --service ${service}`);
+}
+
 async function logs(
   io: CliIo,
-  run: string,
+  run: string | undefined,
   module: string | undefined,
   flags: LogsFlags,
 ): Promise<ExitCode> {
-  if (flags.service !== undefined && module === undefined)
-    throw new SkeinError('OPTION_INVALID', '--service requires a module', {
-      hint: `Run: skein logs ${run} MODULE --service ${flags.service}`,
-    });
+  checkUsage(run, module, flags);
+  const find = flags.grep === undefined ? undefined : await compileSearch(flags.grep, flags);
   const client = clientFor(io, flags);
   const over = new AbortController();
   const off = io.onSignal('SIGINT', () => over.abort());
   const { signal } = over;
   try {
-    const view = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(run)}`, { signal });
+    const search = find && new LogSearch({ io, client, find, flags, signal });
+    if (search !== undefined && flags.since !== undefined) {
+      await search.searchRuns(flags.since(io.now()), flags.name);
+      return search.finish();
+    }
+    const path = `/api/v1/runs/${encodeURIComponent(run!)}`;
+    const view = await client.get<RunJson>(path, { signal });
+    if (search !== undefined) {
+      await search.searchRun(view, module === undefined ? undefined : selectModules(view, module));
+      return search.finish();
+    }
     const reader = new LogReader(client, view.runId, {
       follow: flags.follow === true,
       attempt: flags.attempt,
@@ -166,6 +218,22 @@ function loopCalled({ moduleList }: RunJson, name: string): string | undefined {
   const exact = own.filter((module) => module.name === name);
   const found = exact.length > 0 ? exact : own.filter((module) => module.name.startsWith(name));
   return found.length === 1 && found[0]!.items !== null ? found[0]!.name : undefined;
+}
+
+/**
+ * Returns the module that `name` refers to, or the items of a `foreach` module.
+ * @throws SkeinError MODULE_NOT_FOUND
+ */
+function selectModules(view: RunJson, name: string): Set<string> {
+  const loop = loopCalled(view, name);
+  if (loop !== undefined) return new Set(itemsOf(view, loop).moduleList.map((item) => item.name));
+  const names = view.moduleList.map((module) => module.name);
+  const found = names.includes(name) ? [name] : names.filter((other) => other.startsWith(name));
+  if (found.length === 1) return new Set(found);
+  throw new SkeinError(
+    'MODULE_NOT_FOUND',
+    `${found.length === 0 ? 'no' : 'more than one'} module of run ${view.shortId} matches "${name}"`,
+  );
 }
 
 function itemsOf(view: RunJson, loop: string): RunJson {

@@ -5,14 +5,21 @@
 export class BoundedNames {
   readonly #known = new Set<string>();
   readonly #countMax: number;
+  readonly #onNew: (label: string) => void;
 
-  constructor(countMax: number) {
+  /** @param onNew Called once for each value that `of` returns, before it is first returned. */
+  constructor(countMax: number, onNew: (label: string) => void) {
     this.#countMax = countMax;
+    this.#onNew = onNew;
   }
 
   /** Returns `name`, or `other` if it is new and the limit has been reached. */
   of(name: string): string {
-    if (this.#known.size < this.#countMax) this.#known.add(name);
-    return this.#known.has(name) ? name : 'other';
+    const label = this.#known.size < this.#countMax || this.#known.has(name) ? name : 'other';
+    if (!this.#known.has(label)) {
+      this.#known.add(label);
+      this.#onNew(label);
+    }
+    return label;
   }
 }

@@ -1,7 +1,8 @@
 /**
  * The Prometheus metrics of a node. Counting starts at the first scrape, so an unscraped node pays
  * nothing. Run metrics are recorded only by the leader, so sums over all nodes are correct. Labels
- * never contain IDs, and the number of pipeline names is limited.
+ * never contain IDs, and the number of pipeline names is limited. Each series is exported as zero
+ * as early as possible, because Prometheus does not count the first value of a series as an increase.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
 import type { ClusterStatus, NodeApi, RunEvent } from '../../runtime/api.ts';
@@ -26,6 +27,7 @@ const results: Readonly<Record<string, string>> = {
   cancelled: 'cancellation',
   skipped: 'skip',
 };
+const finalResults = ['success', 'failure', 'cancellation'];
 /** Histogram buckets from 0.1 seconds to one day. */
 const buckets = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3600, 10_000, 86_400];
 
@@ -41,10 +43,11 @@ interface MetricsInit {
 export class NodeMetrics {
   readonly #init: MetricsInit;
   readonly #registry = new Registry();
-  readonly #names = new BoundedNames(PIPELINES_MAX);
+  readonly #names = new BoundedNames(PIPELINES_MAX, (name) => this.#zeroPipeline(name));
   readonly #waits = new ReadyTimes();
   readonly #gauges = new Map<string, Gauge<string>>();
   readonly #runSeconds: Histogram<string>;
+  readonly #runsFinished: Counter<string>;
   readonly #runErrors: Counter<string>;
   readonly #waitSeconds: Histogram<string>;
   readonly #moduleSeconds: Histogram<string>;
@@ -54,6 +57,8 @@ export class NodeMetrics {
   #leads = false;
   #leadsSince = -Infinity;
   #sent: number;
+  /** Whether the pipelines of recent runs have their series. They take at most half of the names. */
+  #knowsPipelines = false;
 
   constructor(init: MetricsInit) {
     this.#init = init;
@@ -66,6 +71,12 @@ export class NodeMetrics {
       help: 'Time from the submission of a run to its end. Recorded by the leader; sum over all nodes',
       labelNames: ['cicd_pipeline_name', 'cicd_pipeline_result'],
       buckets,
+      registers,
+    });
+    this.#runsFinished = new Counter({
+      name: 'skein_runs_total',
+      help: 'Number of finished runs, by result. Recorded by the leader; sum over all nodes',
+      labelNames: ['result'],
       registers,
     });
     this.#runErrors = new Counter({
@@ -92,6 +103,10 @@ export class NodeMetrics {
       help: 'Blob bytes that this node has sent to other nodes',
       registers,
     });
+    for (const result of finalResults) {
+      this.#runsFinished.inc({ result }, 0);
+      this.#moduleSeconds.zero({ result });
+    }
     this.#endEvents = init.api.follow('', undefined, (events) => {
       this.#lead();
       for (const event of events) if (event.at > Date.now() - NEWS_MS) this.#count(event);
@@ -133,6 +148,9 @@ export class NodeMetrics {
     this.#set('skein_leader', 'Whether this node is the leader', [
       [{}, Number(leaderId === node.nodeId)],
     ]);
+    this.#set('skein_quorum', 'Whether this node is in contact with a leader that has a quorum', [
+      [{}, Number(status.quorum)],
+    ]);
     this.#set('skein_term', 'Current Raft term, which increases with each election', [[{}, term]]);
     this.#set('skein_commit_index', 'Index of the last committed Raft log entry', [
       [{}, commitIndex],
@@ -160,6 +178,10 @@ export class NodeMetrics {
       [{ cicd_worker_state: 'busy' }, busy],
       [{ cicd_worker_state: 'available' }, here - busy],
       [{ cicd_worker_state: 'offline' }, nodes.length - here],
+    ]);
+    this.#set('skein_nodes', 'Nodes in the cluster that are online or offline', [
+      [{ state: 'online' }, here],
+      [{ state: 'offline' }, nodes.length - here],
     ]);
     const { severity = 'ok', offline = [] } = status.health ?? {};
     this.#set('skein_healthy', 'Whether `skein status --check` passes on this node', [
@@ -240,7 +262,15 @@ export class NodeMetrics {
       ]);
     };
     try {
-      const { modules } = await api.queue({ consistency: 'local', signal });
+      const { modules, paused, oldest } = await api.queue({ consistency: 'local', signal });
+      this.#set('skein_queue_paused', 'Whether the queue is paused', [
+        [{}, Number(paused !== null)],
+      ]);
+      this.#set(
+        'skein_queue_wait_seconds',
+        'Longest time that a ready module has been waiting, or 0 if none is ready',
+        [[{}, oldest === null ? 0 : Math.max(0, Date.now() - oldest.since) / 1000]],
+      );
       this.#set('skein_modules', 'Modules of the unfinished runs in the cluster, by phase', [
         [{ phase: 'waiting' }, modules.waiting],
         [{ phase: 'ready' }, modules.ready],
@@ -251,6 +281,10 @@ export class NodeMetrics {
         'Unfinished runs in the cluster, by pipeline and state',
         [...(await active('pending', 'pending')), ...(await active('running', 'executing'))],
       );
+      if (this.#knowsPipelines) return;
+      const { groups } = await api.runList({ limit: PIPELINES_MAX / 2, byName: true, signal });
+      for (const { name } of groups) this.#names.of(name);
+      this.#knowsPipelines = true;
     } catch {
       // Other metrics already show that the cluster is unhealthy.
     }
@@ -272,6 +306,12 @@ export class NodeMetrics {
     for (const [labels, value] of samples) gauge.set(labels, value);
   }
 
+  #zeroPipeline(name: string): void {
+    this.#runErrors.inc({ cicd_pipeline_name: name, error_type: 'module_failed' }, 0);
+    for (const result of finalResults)
+      this.#runSeconds.zero({ cicd_pipeline_name: name, cicd_pipeline_result: result });
+  }
+
   #lead(): void {
     const now = performance.now();
     if (now - this.#leadsSince < LEADER_MS) return;
@@ -284,6 +324,7 @@ export class NodeMetrics {
     const result = results[phase];
     if (type === 'run' && result !== undefined && this.#leads)
       void this.#ended(runId, runName, at, result);
+    if (type === 'run') this.#names.of(runName);
     if (type === 'run' && phase === 'queued') this.#waits.submitted(runId, at);
     if (type === 'run' && result !== undefined) this.#waits.ended(runId);
     if (type !== 'module') return;
@@ -297,6 +338,7 @@ export class NodeMetrics {
 
   async #ended(runId: string, runName: string, at: number, result: string): Promise<void> {
     const name = this.#names.of(runName);
+    this.#runsFinished.inc({ result });
     if (result === 'failure')
       this.#runErrors.inc({ cicd_pipeline_name: name, error_type: 'module_failed' });
     // If the run has been deleted meanwhile, its duration is recorded as 0.

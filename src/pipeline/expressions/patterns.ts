@@ -15,7 +15,7 @@ const COPIES_MAX = 1000;
 let library: typeof Re2 | undefined;
 
 /** Loads the library on first use. Expressions are evaluated synchronously, so `import` will not do. */
-function re2(): typeof Re2 {
+export function re2(): typeof Re2 {
   return (library ??= (
     typeof SKEIN_BUILT === 'undefined'
       ? process.getBuiltinModule('node:module').createRequire(import.meta.url)('re2js')

@@ -35,6 +35,9 @@ test('the cluster, its runs and this node', async () => {
   for (const line of [
     'skein_leader 1',
     'skein_voters_alive 3',
+    'skein_runs_total{result="failure"} 0',
+    'skein_module_run_seconds_count{result="failure"} 0',
+    'skein_module_wait_seconds_count 0',
     'cicd_worker_count{cicd_worker_state="busy"} 1',
     'skein_build_info{version="0.1.0"} 1',
   ])
@@ -48,6 +51,8 @@ test('the cluster, its runs and this node', async () => {
   const film = String.raw`cicd_pipeline_name="a \"film\""`;
   for (const line of [
     `cicd_pipeline_run_errors_total{${film},error_type="module_failed"} 1`,
+    'skein_runs_total{result="failure"} 1',
+    'cicd_pipeline_run_errors_total{cicd_pipeline_name="waits",error_type="module_failed"} 0',
     `cicd_pipeline_run_duration_seconds_sum{${film},cicd_pipeline_result="failure"} 4`,
     'cicd_pipeline_run_active{cicd_pipeline_name="waits",cicd_pipeline_run_state="pending"} 1',
   ])
@@ -79,6 +84,9 @@ test('who does not lead counts no runs, and names come to an end', async () => {
   const counted = (await scrape(other)).filter((line) =>
     line.startsWith('cicd_pipeline_run_errors_total{'),
   );
-  assert.deepEqual(counted, []);
+  assert.deepEqual(
+    counted.map((line) => line.split(' ').at(-1)),
+    ['0'],
+  );
   await other.app.close();
 });

@@ -31,6 +31,8 @@ export interface ExecutorInit {
    * @default 64, which is also the upper bound
    */
   readonly maxLaunchers?: number;
+  /** Whether modules get `TRACEPARENT`, because the cluster sends traces. */
+  readonly isTraced?: boolean;
   /** The local blob store. Modules with files cannot run without it. */
   readonly files?: BlobFileStore;
   /**

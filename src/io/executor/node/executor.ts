@@ -35,6 +35,7 @@ import {
   outputsOf,
   variablesOf,
 } from './execution-message.ts';
+import { traceparentOf } from '../../tracing/ids.ts';
 import { secretEnvironment, withNodeSecrets } from './variable-secrets.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 import { driverTypeOf, type NodeAction } from '../../../records/actions.ts';
@@ -167,6 +168,9 @@ class NodeExecutor implements ProcessExecutor {
       const { nodeName } = this.#init;
       const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active.id) };
       const written = {
+        ...(this.#init.isTraced === true && {
+          TRACEPARENT: traceparentOf(execution.runId, execution.fence),
+        }),
         ...environmentOf(execution, this.#init.evaluate, site),
         ...secretEnvironment(execution, nodeName),
       };

@@ -65,7 +65,9 @@ const python: Language = {
 
 export const pythonDriver = pooledDriver<'python'>(python, settingsOf);
 
-function settingsOf({ env, execution }: Task): ProcessSettings {
+function settingsOf({ env: all, execution }: Task): ProcessSettings {
+  // The trace context differs for every call, so the process sets it for the call's duration.
+  const { TRACEPARENT: _perCall, ...env } = all;
   return { env, threads: Math.max(1, Math.floor(execution.spec.requires.cpu)) };
 }
 

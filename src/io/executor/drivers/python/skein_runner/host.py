@@ -60,7 +60,7 @@ class Host:
         place = head.get("place", NO_PLACE)
         cancellation = Cancellation(self._channel)
         context = Context(call_id, data, place, self._channel, cancellation)
-        shadowed = {name: os.environ.get(name) for name in place["inputs"]}
+        shadowed = {name: os.environ.get(name) for name in (*place["inputs"], "TRACEPARENT")}
         streams = sys.stdout, sys.stderr
         outputs, failure = "{}", None
         try:
@@ -99,6 +99,8 @@ class Host:
         context: Context,
         cancellation: Cancellation,
     ) -> str:
+        if "TRACEPARENT" in context.env:
+            os.environ["TRACEPARENT"] = context.env["TRACEPARENT"]
         if place["workDir"]:
             os.chdir(place["workDir"])
             os.environ.update(place["inputs"])
