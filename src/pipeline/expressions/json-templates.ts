@@ -1,4 +1,5 @@
 /** Handles JSON values whose strings are templates, such as the `with` of a module for HTTP workers. */
+import { SkeinError } from '../../errors.ts';
 import { mapStrings } from '../../records/http-workers.ts';
 import type { Json } from '../../records/json.ts';
 import { evaluateEnv, type ExpressionContext } from './expressions.ts';
@@ -29,7 +30,18 @@ export function evaluateJson(
       return [label, only === undefined ? text : `\${{ toJSON(${only}) }}`];
     }),
   );
-  const results = evaluateEnv({ ...env, ...templates }, context, Object.keys(templates));
+  let results: Readonly<Record<string, string>>;
+  try {
+    results = evaluateEnv({ ...env, ...templates }, context, Object.keys(templates));
+  } catch (error) {
+    const why = (error as Error).message.replace(/^env \(with \d+\): /, '');
+    throw new SkeinError(
+      'MODULE_SPAWN',
+      `\`with\` cannot be evaluated: ${why}`,
+      {},
+      { cause: error },
+    );
+  }
   return mapStrings(value, (text) => {
     const label = labels.get(text);
     if (label === undefined) return text;
