@@ -8,6 +8,7 @@ import { addTrigger } from './commands/automation/trigger.ts';
 import { addToken } from './commands/access/token.ts';
 import { addSecret } from './commands/automation/secret.ts';
 import { addNotify } from './commands/automation/notify.ts';
+import { addWorker } from './commands/automation/worker.ts';
 import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
 import { printError } from './errors.ts';
@@ -123,7 +124,7 @@ const commandGroups: Readonly<
     addTrigger,
     addShortCuts,
   ],
-  'Cluster commands': [addInvite, addJoin, addNode, addKey, addCluster, addLog],
+  'Cluster commands': [addInvite, addJoin, addNode, addWorker, addKey, addCluster, addLog],
   'Configuration commands': [addConfig, addDoctor, addNotify],
   'Access commands': [addToken, addSecret, addAudit],
   'Service commands': [addService, addStop],

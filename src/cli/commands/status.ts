@@ -1,6 +1,8 @@
 /** `skein status`: shows the cluster's health, its leader, and how many nodes can fail. */
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { StatusJson } from '../../io/http/views/cluster.ts';
+import type { WorkerJson, WorkerListJson } from '../../io/http/workers/schemas.ts';
+import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import {
@@ -13,7 +15,7 @@ import {
   nodeConditionText,
 } from '../output/format.ts';
 import { hasColour, type CliIo } from '../io.ts';
-import { outputOption, printOne, type Format } from '../output/output.ts';
+import { isHumanReadable, outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
 import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 
@@ -47,12 +49,33 @@ export const addStatus: AddCommand = (program, context) => {
 };
 
 async function status(io: CliIo, flags: StatusFlags): Promise<ExitCode> {
-  const found = await clientFor(io, flags).get<StatusJson>('/api/v1/status');
+  const client = clientFor(io, flags);
+  const found = await client.get<StatusJson>('/api/v1/status');
+  const workers = found.quorum && isHumanReadable(flags.output) ? await workersOf(client) : [];
   printOne(io, flags.output, found, found.node.name, () =>
-    describeStatus(found, io.now(), painter(hasColour(io, io.stdout))),
+    describeStatus(found, workers, io.now(), painter(hasColour(io, io.stdout))),
   );
   if (flags.check === true) return isHealthy(found) ? exitCodes.ok : exitCodes.runFailed;
   return found.quorum ? exitCodes.ok : exitCodes.unreachable;
+}
+
+/** The status must not wait long for the list of HTTP workers, which needs the leader. */
+const WORKERS_WAIT_MS = 1000;
+
+/** Returns no workers if the node is too old to have any, or does not respond in time. */
+function workersOf(client: Client): Promise<readonly WorkerJson[]> {
+  const signal = AbortSignal.timeout(WORKERS_WAIT_MS);
+  return client.get<WorkerListJson>('/api/v1/workers', { signal }).then(
+    ({ workers }) => workers,
+    () => [],
+  );
+}
+
+function workersText(workers: readonly WorkerJson[]): string {
+  const alive = workers.filter(({ state }) => state !== 'silent');
+  const slots = alive.reduce((sum, worker) => sum + worker.slots, 0);
+  const used = alive.reduce((sum, { claims }) => sum + claims.length, 0);
+  return `${alive.length} of ${workers.length} HTTP workers online, with ${used}/${slots} slots in use`;
 }
 
 function isHealthy(found: StatusJson): boolean {
@@ -88,7 +111,12 @@ function nodesText({ nodes, slots, health }: StatusJson): string {
     : `${health.online} of ${health.online + health.offline.length} online, ${usage}`;
 }
 
-function describeStatus(status: StatusJson, now: number, paint: Paint): string {
+function describeStatus(
+  status: StatusJson,
+  workers: readonly WorkerJson[],
+  now: number,
+  paint: Paint,
+): string {
   const rows: [string, string][] = [
     ...healthRows(status, paint),
     [
@@ -112,6 +140,7 @@ function describeStatus(status: StatusJson, now: number, paint: Paint): string {
     ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
     ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
   ];
+  if (workers.length > 0) rows.push(['Workers', workersText(workers)]);
   if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
   if (status.apart !== undefined && status.health === undefined)
     rows.push(['Partition', paint('yellow', partitionText(status.apart))]);

@@ -304,10 +304,15 @@ export class NodeBlobs implements BlobPlace {
    */
   async fetch(
     text: string,
-    options: { readonly waitMs?: number; readonly signal?: AbortSignal } = {},
+    options: {
+      readonly waitMs?: number;
+      readonly signal?: AbortSignal;
+      /** Whether the blob must be synced to disk. */
+      readonly durable?: boolean;
+    } = {},
   ): Promise<BlobProgress> {
     const { cid } = checkedCid(text);
-    const { waitMs = Infinity, signal } = options;
+    const { waitMs = Infinity, signal, durable = false } = options;
     signal?.throwIfAborted();
     await new Promise<void>((resolve, reject) => {
       let arrived = false;
@@ -317,7 +322,7 @@ export class NodeBlobs implements BlobPlace {
         clearTimeout(timer);
         this.#blobs.explain(error, end);
       };
-      const giveUp = this.#blobs.fetch(cid, fetched, { durable: false });
+      const giveUp = this.#blobs.fetch(cid, fetched, { durable });
       const end = (error?: Error): void => {
         clearTimeout(timer);
         signal?.removeEventListener('abort', aborted);

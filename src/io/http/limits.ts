@@ -21,6 +21,8 @@ export const KEEP_ALIVE_MS = 72_000;
 export const LOGIN_BODY_BYTES_MAX = 8 * 1024;
 /** An `Idempotency-Key` header; only the library accepts longer request keys. @limit http */
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 128;
+/** Open polls of HTTP workers on one node. Further polls get 429. @limit http */
+export const OPEN_POLLS_MAX = 512;
 /** Open event streams on one node. @limit http */
 export const SSE_STREAMS_MAX = 256;
 /**

@@ -50,6 +50,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Events', /^\/api\/v1\/.*events/],
   ['Queue', /^\/api\/v1\/queue/],
   ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|activity|cluster))/],
+  ['HTTP workers', /^\/api\/v1\/(?:workers|claims|nodes\/\{worker\})/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Triggers', /^\/api\/v1\/triggers/],
   ['Secrets', /^\/api\/v1\/secrets/],

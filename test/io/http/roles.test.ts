@@ -23,7 +23,14 @@ const granted = {
     GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
     GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
     GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
+    GET ~/workers ~/workers/{worker}
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
+  worker: `
+    POST ~/workers ~/nodes ~/workers/{worker}/heartbeat ~/nodes/{worker}/heartbeat ~/claims
+    POST ~/claims/{claim}:progress ~/claims/{claim}:complete ~/claims/{claim}:fail
+    GET ~/claims/{claim}/inputs/{path}
+    PUT ~/claims/{claim}/outputs/{path}
+    DELETE ~/workers/{worker}`,
   runner: `
     POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject
     POST ~/runs/{run}/events/{event}:signal
@@ -55,7 +62,7 @@ test('each role can call exactly its own routes', async () => {
     .sort();
   const expected = {
     nobody: routesOf(granted.anyone),
-    worker: routesOf(granted.anyone),
+    worker: routesOf(granted.anyone, granted.worker),
     viewer: routesOf(granted.anyone, granted.viewer),
     runner: routesOf(granted.anyone, granted.viewer, granted.runner),
     admin: all,

@@ -46,7 +46,7 @@ export const addToken: AddCommand = (program, context) => {
       .document({
         summary: 'Create a token and print it once',
         details: [
-          'A `viewer` reads runs, logs and artifacts. A `runner` also submits and controls runs, and so can run any command on the nodes. An `admin` can do everything. `worker` is reserved for HTTP workers, and can neither read nor submit runs.',
+          'A `viewer` reads runs, logs and artifacts. A `runner` also submits and controls runs, and so can run any command on the nodes. An `admin` can do everything. A `worker` can only register HTTP workers and work on their claims.',
         ],
         arguments: { name: 'Who will use the token, as shown in runs and in the audit log' },
         examples: [['Let a CI server submit runs', 'skein token create ci --role runner']],

@@ -59,6 +59,16 @@ export function namedPath(
   return plain === '.' ? '' : plain;
 }
 
+/**
+ * Returns the globs to try for a pattern, in order. The first treats brackets and parentheses
+ * literally, as in `pages/[id]/a.js`.
+ */
+export function globsOf(pieces: readonly string[]): string[] {
+  const globOf = (change: (text: string) => string): string =>
+    pieces.map((piece, at) => (at % 2 === 0 ? change(piece) : literalGlob(piece))).join('');
+  return [...new Set([globOf((text) => text.replaceAll(SIGNS, '[$&]')), globOf((text) => text)])];
+}
+
 export class OutputFinder {
   readonly #root: string;
   /**
@@ -127,12 +137,9 @@ export class OutputFinder {
 
   /** Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`. */
   async #match(found: Findings, pieces: readonly string[]): Promise<void> {
-    const globOf = (change: (text: string) => string): string =>
-      pieces.map((piece, at) => (at % 2 === 0 ? change(piece) : literalGlob(piece))).join('');
-    const pattern = globOf((text) => text);
-    const isDeep = /(?:^|\/)\*\*\/?$/.test(pattern);
-    // First treat brackets and parentheses literally, as in `pages/[id]/*.js`.
-    for (const tried of new Set([globOf((text) => text.replaceAll(SIGNS, '[$&]')), pattern])) {
+    const globs = globsOf(pieces);
+    const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
+    for (const tried of globs) {
       for await (const entry of fs.glob(tried, { cwd: this.#root, withFileTypes: true })) {
         const where = path
           .relative(this.#root, path.join(entry.parentPath, entry.name))

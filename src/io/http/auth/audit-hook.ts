@@ -59,8 +59,11 @@ function actionOf({ method, path }: DeclaredOperation): string {
  */
 function targetOf(request: FastifyRequest, { path }: DeclaredOperation, payload: unknown): string {
   const isObject = typeof payload === 'string' && payload.startsWith('{');
-  const { runId, name } = (isObject ? JSON.parse(payload) : {}) as Record<string, unknown>;
-  const named = runId ?? name;
+  const { runId, name, workerId } = (isObject ? JSON.parse(payload) : {}) as Record<
+    string,
+    unknown
+  >;
+  const named = runId ?? name ?? workerId;
   if (typeof named === 'string') return named;
   const target = Object.values(request.params as Record<string, string>).join('/');
   return path.includes(':') ? target.slice(0, Math.max(0, target.lastIndexOf(':'))) : target;

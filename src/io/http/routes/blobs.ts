@@ -258,7 +258,7 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
   );
 }
 
-async function sendContent(
+export async function sendContent(
   blobs: NodeBlobs,
   name: string,
   { headers, method }: FastifyRequest,

@@ -9,6 +9,7 @@ type Schema = Readonly<Record<string, unknown>>;
 /** The description and an example for each path parameter. */
 const pathParameters: Readonly<Record<string, Schema>> = {
   cid: { description: 'Content identifier of a blob', example: CID_EXAMPLE },
+  claim: { description: 'The `claimId` of a claim', example: 'CLAIM' },
   event: { description: 'Name of an event that a module waits for', example: 'uploaded' },
   key: { description: 'Key of a row', example: 'queue' },
   module: { description: 'Name of a module, or a unique prefix of it', example: 'encode[3]' },
@@ -16,6 +17,7 @@ const pathParameters: Readonly<Record<string, Schema>> = {
     description: 'Name or ID of a node, a unique prefix of either, or a unique suffix of the ID',
     example: 'anser',
   },
+  path: { description: 'Relative path of a file, which may contain slashes', example: 'out/a.txt' },
   receiver: { description: 'Name of a receiver of notifications', example: 'phone' },
   run: { description: 'ID of a run, a unique prefix of it, or `latest`', example: 'ab3d' },
   secret: { description: 'Name of a secret', example: 'DEPLOY_TOKEN' },
@@ -26,6 +28,7 @@ const pathParameters: Readonly<Record<string, Schema>> = {
     description: 'Name that the client gave to a resumable upload',
     example: 'film-2026-03-01',
   },
+  worker: { description: 'ID of an HTTP worker', example: 'box-1' },
 };
 
 export function openApiDocument(version: string, operations: readonly DeclaredOperation[]): Schema {

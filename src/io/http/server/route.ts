@@ -81,7 +81,9 @@ type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${infer Re
   ? Name | ParamsOf<`/${Rest}`>
   : P extends `${string}/:${infer Name}`
     ? Name
-    : never;
+    : P extends `${string}/*`
+      ? '*'
+      : never;
 
 /**
  * The validated parts of a request, as passed to a handler. Parts that the operation does not
@@ -108,7 +110,8 @@ type Handler<O extends Operation, P extends string> = (
 
 /**
  * Registers a route.
- * @param path In fastify syntax: `:name` is a parameter and `::` is a literal colon.
+ * @param path In fastify syntax: `:name` is a parameter, a final `*` is the rest of the path, and
+ * `::` is a literal colon.
  */
 export function route<const P extends string, const O extends Operation>(
   app: FastifyInstance,
@@ -193,7 +196,10 @@ function unknownVerb(known: readonly string[]): SkeinError {
 }
 
 function shown(path: string): string {
-  return path.replaceAll(/\/:([a-z]+)/g, '/{$1}').replaceAll('::', ':');
+  return path
+    .replaceAll(/\/:([a-z]+)/g, '/{$1}')
+    .replaceAll('::', ':')
+    .replace(/\*$/, '{path}');
 }
 
 function handle<O extends Operation, P extends string>(

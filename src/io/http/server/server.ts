@@ -50,6 +50,9 @@ import { rerunSubmission } from '../routes/run-origin.ts';
 import { submitRoutes, type CheckPipeline } from '../routes/submit.ts';
 import { answerRoutes } from '../automation/answers.ts';
 import type { ClusterSecrets } from '../../../runtime/secrets/cluster-secrets.ts';
+import type { HttpWorkersApi } from '../../../runtime/http-workers/api.ts';
+import { workerRoutes } from '../workers/routes.ts';
+import { acceptJsonAs } from './json-body.ts';
 import { secretRoutes } from '../automation/secrets.ts';
 
 export interface HttpInit extends NodeControls {
@@ -85,6 +88,11 @@ export interface HttpInit extends NodeControls {
    * @default their routes answer 404
    */
   readonly secrets?: ClusterSecrets;
+  /**
+   * The operations of HTTP workers.
+   * @default their routes answer 404
+   */
+  readonly httpWorkers?: HttpWorkersApi;
   /** Called with the connection of each TCP request that passes authentication. */
   readonly onAuthenticated?: (socket: Socket) => void;
   /**
@@ -162,7 +170,8 @@ export function buildServer(init: HttpInit): FastifyInstance {
   const app = newApp(init.bodyBytesMax);
   const streams = new Set<EventStream>();
   const served = collectRoutes(app);
-  acceptEmptyJson(app);
+  app.removeContentTypeParser(['application/json', 'text/plain']);
+  acceptJsonAs(app, 'application/json');
   acceptLongBodies(app);
   const guardInit = protect(app, init);
   app.addHook('onSend', async (request, reply) => {
@@ -210,6 +219,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   accessRoutes(app, init.api, init.clusterAccess);
   secretRoutes(app, init.api, init.secrets);
+  workerRoutes(app, init.httpWorkers, init.blobs);
   clientRoute(app);
   webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);
@@ -272,35 +282,6 @@ function documentRoute(app: FastifyInstance, version: string, served: Served): v
   );
 }
 
-/**
- * Accepts an empty JSON body, because users often run `curl -X POST -H 'content-type:
- * application/json'` without one.
- */
-function acceptEmptyJson(app: FastifyInstance): void {
-  const parse = app.getDefaultJsonParser('error', 'error');
-  app.removeContentTypeParser(['application/json', 'text/plain']);
-  app.addContentTypeParser('application/json', { parseAs: 'string' }, (request, body, done) => {
-    if (body === '') return done(null, undefined);
-    void parse(request, String(body), (error, value) =>
-      done(error === null ? null : invalidJson(String(body), error), value),
-    );
-  });
-}
-
-/**
- * Returns the error for a body that is not valid JSON. The text is parsed again with `JSON.parse`,
- * whose message includes the position of the syntax error.
- */
-function invalidJson(text: string, fallback: Error): SkeinError {
-  let message = fallback.message;
-  try {
-    JSON.parse(text);
-  } catch (error) {
-    if (error instanceof Error) message = error.message;
-  }
-  return new SkeinError('REQUEST_INVALID', `The body is not valid JSON: ${message.slice(0, 300)}`);
-}
-
 interface Route {
   readonly method: string;
   readonly pattern: RegExp;
@@ -321,7 +302,12 @@ function collectRoutes(app: FastifyInstance): Served {
       throw new TypeError(
         `${String(method)} ${url} declares no operation: register it with the functions in route.ts`,
       );
-    const pattern = new RegExp(`^${url.replaceAll('.', '\\.').replaceAll(/:[a-z]+/g, '[^/]+')}$`);
+    const pattern = new RegExp(
+      `^${url
+        .replaceAll('.', '\\.')
+        .replaceAll(/:[a-z]+/g, '[^/]+')
+        .replace(/\*$/, '.+')}$`,
+    );
     for (const one of [method].flat()) routes.push({ method: one, pattern });
     verbs.push(config.operations);
   });
