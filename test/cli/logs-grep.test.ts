@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { compileSearch, LineMatcher } from '../../src/cli/commands/logs/line-matcher.ts';
+import { SUMMARY_TAILS_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import { truncationMarker } from '../../src/core/lib/truncation-marker.ts';
 import { SkeinError } from '../../src/errors.ts';
 import type { LogEvent } from '../../src/runtime/api.ts';
@@ -118,4 +119,14 @@ test('--grep names what it could not search, and then exits with 2 [full]', asyn
       'Some logs could not be searched, so matches may be missing.\n',
     ].join('\n'),
   });
+});
+
+test('--grep says when a run may have dropped short logs [full]', async (t) => {
+  const { cli, api } = await setUp(t);
+  const { runId } = await api.submit(fakeSpec({ build: [], test: [] }));
+  api.module(runId, 'build', 'succeeded', { tail: 'x'.repeat(SUMMARY_TAILS_LENGTH_MAX) });
+  api.module(runId, 'test', 'succeeded');
+  const { code, stderr } = await cli.run(['logs', runId, '--grep', 'absent']);
+  assert.equal(code, 2);
+  assert.match(stderr, /more short logs than are kept/);
 });
