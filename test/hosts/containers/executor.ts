@@ -5,6 +5,7 @@ import { chmodSync, existsSync, globSync, readFileSync, statSync } from 'node:fs
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { findEngine, forgetEngine } from '../../../src/io/containers/engine.ts';
+import { traceparentOf } from '../../../src/io/tracing/ids.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
@@ -31,9 +32,9 @@ function image(name: string, ...changes: string[]): string {
 }
 
 /** Modules are written as in a pipeline. `volumes` gives them the test's directory at the same path. */
-function lab(t: TestContext) {
+function lab(t: TestContext, isTraced = false) {
   const shared = temporaryFolder(t);
-  const tools = bench(t, { evaluate: evaluateEnv });
+  const tools = bench(t, { evaluate: evaluateEnv, isTraced });
   const compile = async (module: object, options?: ExecutionOptions) => {
     const text = JSON.stringify({ modules: { a: module } });
     const [spec] = (await compileRun(await loadPipeline({ text, file: 'p.json' }))).modules;
@@ -50,6 +51,13 @@ function lab(t: TestContext) {
       assert.ok(await until(() => existsSync(join(shared, name)), 60_000), `no file ${name}`),
   };
 }
+
+test('a traced execution passes TRACEPARENT into its container', async (t) => {
+  const { compile, container, executor } = lab(t, true);
+  const traced = await compile({ container, run: 'echo "$TRACEPARENT"' });
+  const { tail } = await runOn(executor, traced);
+  assert.equal(tail, `${traceparentOf(traced.runId, traced.fence)}\n`);
+});
 
 test('variables reach the command, but not the client, the engine or the disk', async (t) => {
   process.env['OF_THE_NODE'] = process.env['http_proxy'] = 'http://localhost:1';
