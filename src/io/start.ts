@@ -210,6 +210,7 @@ async function assemble(
           secrets: new ClusterSecrets(runtime),
           isTrusted: access.isTrusted,
           userOf: access.userOf,
+          isTraced: basis.traces !== undefined,
           ...listen,
         });
   if (http !== undefined) {

@@ -93,6 +93,8 @@ export interface HttpInit extends NodeControls {
    * @default their routes answer 404
    */
   readonly httpWorkers?: HttpWorkersApi;
+  /** Whether claims have a trace context, because the cluster sends traces. */
+  readonly isTraced?: boolean;
   /** Called with the connection of each TCP request that passes authentication. */
   readonly onAuthenticated?: (socket: Socket) => void;
   /**
@@ -219,7 +221,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   accessRoutes(app, init.api, init.clusterAccess);
   secretRoutes(app, init.api, init.secrets);
-  workerRoutes(app, init.httpWorkers, init.blobs);
+  workerRoutes(app, init.httpWorkers, init.blobs, init.isTraced);
   clientRoute(app);
   webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);

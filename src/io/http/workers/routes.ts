@@ -15,6 +15,7 @@ import { keyHeader, keyOf } from '../server/writes.ts';
 import { callerApi, type ApiOf } from './caller-api.ts';
 import { inputRoute, outputRoute, type ClaimRoutesInit } from './files.ts';
 import { KnownClaims } from './known-claims.ts';
+import { traceparentOf } from '../../tracing/ids.ts';
 import { storeOutputs } from './outputs.ts';
 import { OpenPolls } from './polls.ts';
 import * as schemas from './schemas.ts';
@@ -26,6 +27,7 @@ export function workerRoutes(
   app: FastifyInstance,
   api: HttpWorkersApi | undefined,
   blobs: NodeBlobs,
+  isTraced = false,
 ): void {
   const apiOf: ApiOf = (request) => callerApi(api, request);
   const init = { apiOf, blobs, claims: new KnownClaims() };
@@ -36,7 +38,7 @@ export function workerRoutes(
     acceptJsonAs(scope, 'application/x-www-form-urlencoded');
     registrationRoutes(scope, apiOf);
     managementRoutes(scope, apiOf);
-    pollRoute(scope, init, polls);
+    pollRoute(scope, init, polls, isTraced);
     reportRoutes(scope, init);
     inputRoute(scope, init);
   });
@@ -127,6 +129,7 @@ function pollRoute(
   app: FastifyInstance,
   { apiOf, claims }: ClaimRoutesInit,
   polls: OpenPolls,
+  isTraced: boolean,
 ): void {
   route(
     app,
@@ -150,7 +153,10 @@ function pollRoute(
       if (!claim || !description) return reply.code(204).send();
       if (description.remark !== '')
         caller.api.progress(claim.id, { log: [description.remark] }, () => undefined);
-      return schemas.presentClaim(claim, description);
+      return {
+        ...schemas.presentClaim(claim, description),
+        ...(isTraced && { traceparent: traceparentOf(claim.runId, claim.execution.fence) }),
+      };
     },
   );
 }

@@ -111,6 +111,10 @@ export const claimSchema = z
     idempotencyKey: z
       .string()
       .meta({ description: 'The same for every execution of this module with these inputs' }),
+    traceparent: z
+      .string()
+      .optional()
+      .meta({ description: 'The W3C trace context of the execution, if traces are on' }),
     with: json.meta({ description: "The module's `with`, with its expressions evaluated" }),
     item: z
       .strictObject({ index: count, value: json })
