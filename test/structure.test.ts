@@ -18,6 +18,7 @@ const layers = {
     'secrets',
     'notifications',
     'waits',
+    'workers',
     'rules',
     'answers',
     'triggers',

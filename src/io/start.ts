@@ -207,6 +207,7 @@ async function assemble(
           version: VERSION,
           token: access.token,
           clusterAccess: new ClusterAccess(runtime),
+          httpWorkers: runtime.httpWorkers,
           secrets: new ClusterSecrets(runtime),
           isTrusted: access.isTrusted,
           userOf: access.userOf,

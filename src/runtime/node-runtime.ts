@@ -61,6 +61,7 @@ import { reportedConditions } from './cluster/reported-conditions.ts';
 import { Worker } from './worker/worker.ts';
 import { ConflictWatch } from './secrets/conflict-watch.ts';
 import { Resealer } from './secrets/resealer.ts';
+import { HttpWorkers } from './http-workers/http-workers.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -92,6 +93,7 @@ export class NodeRuntime {
   readonly housekeeper: Housekeeper;
   readonly logs: Logs;
   readonly notifications: Notifications;
+  readonly httpWorkers: HttpWorkers;
   readonly #pins: PinClient;
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
@@ -127,6 +129,7 @@ export class NodeRuntime {
     this.context.nameOf = (node) => this.#nameOf(node);
     this.logs = new Logs(this.context, {
       blobs: () => this.blobs,
+      readWorkerLog: (fence, offset, done) => this.httpWorkers.readLog(fence, offset, done),
       read: (query, argument, strong, done) => this.read(query, argument, strong, done),
     });
     this.#finder = new CellFinder(this.context, () => this);
@@ -156,6 +159,7 @@ export class NodeRuntime {
     this.readFloor = floor;
     this.#reads = this.#newReads(floor);
     this.#gateway = this.#newGateway(floor);
+    this.httpWorkers = this.#newHttpWorkers();
     const leaderOf = (cell: CellId) => this.discovery.leaderOf(cell);
     const mergeClient = new MergeClient(this.context, {
       leaderOf,
@@ -307,6 +311,7 @@ export class NodeRuntime {
       replica: () => this.replica,
       current: () => this.current,
       hasLeader: () => this.leaderHint().node !== '',
+      workers: () => this.host.leader?.workers,
     });
   }
 
@@ -320,6 +325,16 @@ export class NodeRuntime {
       stalled: () => this.phase === 'stalled',
       answer: (query, argument, strong, done) => this.#reads.answer(query, argument, strong, done),
       floor,
+    });
+  }
+
+  #newHttpWorkers(): HttpWorkers {
+    return new HttpWorkers({
+      context: this.context,
+      blobs: this.blobs,
+      read: (query, argument, timeoutMs, done) =>
+        this.#gateway.read(query, argument, true, timeoutMs, done),
+      others: () => this.#othersOfCell(),
     });
   }
 

@@ -391,6 +391,16 @@ export const commands: Command[] = [
   },
   { type: 'forgetFiles', now: 3, row: 'r', place: '0123abcd', digests: ['0123456789abcdef'] },
   { type: 'watcher', now: 3, name: 'scans', row: 'r', node: 'n', problem: 'gone', write: 'w' },
+  { type: 'workerClaim', now: 3, run: 5, module: 2, worker: 'encoder-1', key: 'k' },
+  { type: 'workerReturn', now: 3, claim: { run: 5, module: 2, fence: 8192 } },
+  {
+    type: 'workerLog',
+    now: 3,
+    claim: { run: 5, module: 2, fence: 8192 },
+    report: 'r',
+    bytes: 9000,
+    tail: 'done\n',
+  },
   {
     type: 'pin',
     now: 3,

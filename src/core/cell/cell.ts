@@ -40,6 +40,7 @@ import { reportWatcher } from './triggers/watchers.ts';
 import { writeTrigger } from './triggers/write.ts';
 import { advanceWaits } from './answers/advance.ts';
 import { answer } from './answers/answers.ts';
+import { workerClaim, workerLog, workerReturn } from './worker-claims.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -130,6 +131,7 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
   'trigger',
   'fire',
   'audit',
+  'workerClaim',
 ]);
 
 /**
@@ -156,6 +158,8 @@ const refusedWhenMoving: ReadonlySet<Command['type']> = new Set([
   'waits',
   'answer',
   'fire',
+  'workerClaim',
+  'workerLog',
 ]);
 
 function applyFounded(
@@ -252,6 +256,12 @@ function applyFounded(
       return answer(state, command);
     case 'pin':
       return pin(state, command);
+    case 'workerClaim':
+      return workerClaim(state, index, command);
+    case 'workerReturn':
+      return workerReturn(state, command);
+    case 'workerLog':
+      return workerLog(state, command);
     default:
       return unreachable(command);
   }

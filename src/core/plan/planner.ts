@@ -32,6 +32,9 @@ import type { Bucket, Queue } from './queues.ts';
 import { ReadyModules, type DeferredModule } from './ready.ts';
 import { Stragglers } from './stragglers.ts';
 import { Unapplied } from './unapplied.ts';
+import { WORKER_SESSION } from '../lib/worker-ids.ts';
+import { takeForWorker, type WorkerOffer } from './worker-choice.ts';
+import { isForWorkers } from '../cell/state/accessors.ts';
 
 export type { PlannableSession } from './placement.ts';
 
@@ -316,6 +319,27 @@ export class Planner {
     );
   }
 
+  /** Whether a module for HTTP workers is queued. Call it after `plan`. */
+  hasWorkerModules(state: CellState, now: number): boolean {
+    if (queueIsPaused(state)) return false;
+    for (const { requirement, queues } of this.ready.buckets(state, now))
+      if (requirement.workerType !== '' && queues.peek() !== undefined) return true;
+    return false;
+  }
+
+  /**
+   * Returns the best ready module for one poll of an HTTP worker, in the same order as for nodes.
+   * Pass it to `proposed` and later to `settled`, like any claim.
+   */
+  planForWorker(state: CellState, now: number, offer: WorkerOffer): ClaimItem | undefined {
+    const isOpen = (bucket: Bucket): boolean => !this.isFull(state, bucket);
+    const module = takeForWorker(state, now, this.ready, offer, isOpen);
+    if (module === undefined) return undefined;
+    const item = { run: module.run.number, module: module.index, session: WORKER_SESSION };
+    this.proposals.plan({ module, item, holding: this.unapplied.claim(module, WORKER_SESSION) });
+    return item;
+  }
+
   /** Confirms that these items of the last plan were proposed to the log. */
   proposed(items: readonly ClaimItem[]): void {
     this.proposals.propose(items);
@@ -405,14 +429,15 @@ export class Planner {
   private onModule(state: CellState, event: Extract<CellEvent, { type: 'module' }>): void {
     const module = moduleAt(state, event.run, event.module);
     if (module === undefined) return;
-    this.failing.onModule(state, module, event);
+    const isOnNode = module.nodeId !== '' && !isForWorkers(module);
+    if (isOnNode) this.failing.onModule(state, module, event);
     if (!mutant(state.hooks, 'foresight-kept')) this.foresight.drop(module);
     this.placer.arriving.delete(module);
     this.ready.touch(event.run);
     if (event.phase !== 'claimed') this.placer.ended(module);
     if (event.phase === 'ready') return this.ready.enqueue(state, module);
     if (event.phase !== 'claimed') return;
-    if (module.nodeId !== '') this.placer.executes(module, module.nodeId);
+    if (isOnNode) this.placer.executes(module, module.nodeId);
     this.first.end(event.run, (item) => item.module === event.module);
     this.stragglers.watch(state, module);
     const proposal = this.proposals.takeModule(module);
@@ -518,6 +543,7 @@ export class Planner {
   private fronts(state: CellState, now: number): Heap<Front> {
     const fronts: Front[] = [];
     for (const bucket of this.ready.buckets(state, now)) {
+      if (bucket.requirement.workerType !== '') continue;
       const queue = this.isFull(state, bucket) ? undefined : this.ready.head(state, bucket, now);
       if (queue !== undefined) fronts.push({ bucket, queue, choices: undefined });
     }

@@ -7,6 +7,7 @@ import { blobsOf, submittedBlobs, type BlobRef } from '../../core/cell/spec/file
 import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import type { FilesRef, LogRef, RunSpec } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
+import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
 
 /** The pseudo module index for the files that were submitted with a run. */
 export const SUBMITTED = -1;
@@ -33,13 +34,13 @@ export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
   const module = run.modules[index];
   if (module === undefined) return [];
   const { outcome, executions, checkpoint, holders, nodeId, phase } = module;
-  const executor = nodeId === '' ? [] : [nodeId];
+  const executor = nodeId === '' ? [] : isWorkerHolder(nodeId) ? holders : [nodeId];
   const blobs = Object.values(outcome?.files ?? {}).flatMap((ref) =>
     ofFiles(ref, phase === 'succeeded' ? holders : executor),
   );
   if (outcome?.log !== undefined) blobs.push(...ofLog(outcome.log, executor));
   for (const { log, nodeId: node } of executions)
-    if (log !== null) blobs.push(...ofLog(log, [node]));
+    if (log !== null) blobs.push(...ofLog(log, isWorkerHolder(node) ? [] : [node]));
   if (checkpoint !== null && isFinal(phase)) blobs.push(...ofFiles(checkpoint.files, executor));
   return blobs;
 }

@@ -12,6 +12,8 @@ import type { Gateway, GatewayDone } from './gateway.ts';
 import { answerInSlices, type QueryContext } from './queries.ts';
 import type { ReadFloor } from './read-floor.ts';
 import type { ReadAnswer } from './request-handler.ts';
+import { WORKER_QUERY } from '../http-workers/calls.ts';
+import type { WorkerDesk } from '../http-workers/desk.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 
@@ -24,6 +26,8 @@ export interface ReadsInit {
   /** Returns the replica if its state may be served, even if it is slightly stale. */
   current(): Replica | undefined;
   hasLeader(): boolean;
+  /** Returns the desk for HTTP workers if this node is the leader. */
+  workers(): Pick<WorkerDesk, 'call'> | undefined;
 }
 
 export class Reads {
@@ -71,8 +75,17 @@ export class Reads {
     }
     replica.readIndex((index) => {
       if (index === undefined) done(undefined);
+      else if (query === WORKER_QUERY) this.#callWorkers(replica, argument, done);
       else this.#answerFrom(replica, query, argument, done);
     });
+  }
+
+  #callWorkers(replica: Replica, call: Json, done: (answer: ReadAnswer | undefined) => void): void {
+    const workers = this.#init.workers();
+    if (workers === undefined) return done(undefined);
+    workers.call(call, (value) =>
+      done(value === undefined ? undefined : { index: replica.appliedIndex, value }),
+    );
   }
 
   /** Answers a query from the replica, over as many event loop turns as needed. */

@@ -104,40 +104,8 @@ export class Assigner {
     // `Infinity` marks a claim that is already in the send queue. Do not queue it twice.
     if (session.assigned.get(fence) === Infinity) return;
     session.assigned.set(fence, this.#context.now());
-    const spec = specOf(module);
-    const needs = spec.needs.map((need) => {
-      if (spec.after?.includes(need) === true) return {};
-      return module.item === -1 ? valuesOfNeed(run, need) : valuesForItem(module, need);
-    });
-    const lost = lostSources(state, module);
-    const inputs = inputsOf(module, lost);
-    const idempotencyKey = idempotencyKeyOf(state, module);
-    const secrets = spec.secrets && {
-      version: secretsVersion(state, spec.secrets),
-      list: spec.secrets.map((name) => sealedSecret(state, name)),
-    };
-    const item: AssignItem = {
-      run: run.number,
-      module: module.index,
-      fence,
-      generation: module.generation,
-      attempt: module.attempt,
-      inputsHash: inputsHashOf(state, run.number, module.index),
-      needs,
-      inputs,
-      inputHolders: holdersOf(state, module),
-      checkpoint: checkpointFor(state, module),
-      item:
-        module.item === -1
-          ? null
-          : { template: module.template, number: module.item, source: itemSource(module) },
-      ...(lost.size > 0 || mayLackNeeds(module)
-        ? { needEnds: spec.needs.map((need) => endWithout(run, need, lost)) }
-        : {}),
-      ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
-      ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
-      ...(secrets && { secrets }),
-    };
+    const item = assignItemOf(state, module, fence);
+    const { needs, inputs, secrets } = item;
     const inputBytes =
       needs.reduce((sum, values) => sum + bytesOf(values), 0) +
       inputs.flat().length * REF_BYTES +
@@ -236,6 +204,45 @@ export class Assigner {
       },
     });
   }
+}
+
+/** Describes a claim on a module whose dependencies have all ended. */
+export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fence): AssignItem {
+  const { run } = module;
+  const spec = specOf(module);
+  const needs = spec.needs.map((need) => {
+    if (spec.after?.includes(need) === true) return {};
+    return module.item === -1 ? valuesOfNeed(run, need) : valuesForItem(module, need);
+  });
+  const lost = lostSources(state, module);
+  const inputs = inputsOf(module, lost);
+  const idempotencyKey = idempotencyKeyOf(state, module);
+  const secrets = spec.secrets && {
+    version: secretsVersion(state, spec.secrets),
+    list: spec.secrets.map((name) => sealedSecret(state, name)),
+  };
+  return {
+    run: run.number,
+    module: module.index,
+    fence,
+    generation: module.generation,
+    attempt: module.attempt,
+    inputsHash: inputsHashOf(state, run.number, module.index),
+    needs,
+    inputs,
+    inputHolders: holdersOf(state, module),
+    checkpoint: checkpointFor(state, module),
+    item:
+      module.item === -1
+        ? null
+        : { template: module.template, number: module.item, source: itemSource(module) },
+    ...(lost.size > 0 || mayLackNeeds(module)
+      ? { needEnds: spec.needs.map((need) => endWithout(run, need, lost)) }
+      : {}),
+    ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
+    ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
+    ...(secrets && { secrets }),
+  };
 }
 
 /**

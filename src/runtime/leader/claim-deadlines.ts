@@ -6,7 +6,7 @@
  */
 import { Heap } from '../../core/lib/heap.ts';
 import type { Fence, RunNumber } from '../../core/lib/ids.ts';
-import { liveFences, specOf } from '../../core/cell/state/accessors.ts';
+import { isForWorkers, liveFences, specOf } from '../../core/cell/state/accessors.ts';
 import { graceMsOf } from '../../core/cell/spec/policy.ts';
 import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
 import type { RunningClaim } from '../../core/cell/spec/types.ts';
@@ -25,7 +25,7 @@ export class ClaimDeadlines {
   /** Rebuilds the deadlines for a new leader, which gives each claim its full timeout again. */
   rebuild(state: CellState, now: number): void {
     this.#heap = new Heap<Deadline>((a, b) => a.at < b.at);
-    for (const session of state.sessions.values()) {
+    for (const session of [...state.sessions.values(), state.workerSession]) {
       for (const [fence, module] of session.claims)
         this.claimed(state, module.run.number, module.index, fence, now);
     }
@@ -35,7 +35,8 @@ export class ClaimDeadlines {
     const record = moduleAt(state, run, module);
     if (record === undefined) return;
     const spec = specOf(record);
-    const endMs = spec.timeoutMs + graceMsOf(spec) + MARGIN_MS;
+    // Only the leader enforces the timeout of an HTTP worker.
+    const endMs = spec.timeoutMs + (isForWorkers(record) ? 0 : graceMsOf(spec) + MARGIN_MS);
     if (spec.timeoutMs > 0) this.#heap.push({ run, module, fence, at: now + endMs });
   }
 

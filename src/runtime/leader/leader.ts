@@ -39,6 +39,7 @@ import { Scheduler } from '../triggers/scheduler.ts';
 import { watchRevision } from '../triggers/watch-queries.ts';
 import { nextTime } from '../../core/schedule/cron.ts';
 import { WaitKeeper } from '../waits/wait-keeper.ts';
+import { WorkerDesk } from '../http-workers/desk.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -70,6 +71,7 @@ export class Leader {
   readonly #results: ResultIntake;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
+  readonly workers: WorkerDesk;
   readonly #openings: SessionOpenings;
   readonly #expiring = new Set<SessionId>();
   #tickedAt: number;
@@ -108,6 +110,19 @@ export class Leader {
       replica,
       sessions: this.sessions,
       assigner: this.#assigner,
+      dispatch: (planner, now) => this.workers.polls.dispatch(planner, now),
+    });
+    this.workers = new WorkerDesk({
+      context,
+      replica,
+      planSoon: () => this.planning.planSoon(),
+      couldKeep: (holder) => this.#copies.couldKeep(holder),
+      record: (item, done) =>
+        this.#results.add([item], ([verdict]) => {
+          this.#copies.resultsApplied([item]);
+          if (item.outcome.log !== undefined) this.#repair.changed(item.run, item.module);
+          done(verdict);
+        }),
     });
     this.#survey = new KeepaliveInfo(context, replica, this.sessions);
     this.#copies = new Copies({
@@ -181,6 +196,7 @@ export class Leader {
     this.planning.stop();
     this.#tickTimer.cancel();
     this.#results.stop();
+    this.workers.stop();
     this.#conditions.stop();
     this.#rivals.stop();
     this.#copies.stop();
@@ -246,6 +262,7 @@ export class Leader {
         this.#tellStop(event.session, [event.fence], event.why);
         return;
       case 'module':
+        this.workers.onEvent(event);
         if (event.phase === 'claimed')
           this.#deadlines.claimed(
             this.#state,
@@ -509,12 +526,15 @@ export class Leader {
       else this.#releaseOf(session);
     }
     const stamp = this.stamp();
-    const overdue = this.#deadlines.due(this.#state, now, (fence) =>
-      this.sessions.isAwaitingCopies(fence),
+    const overdue = this.#deadlines.due(
+      this.#state,
+      now,
+      (fence) => this.sessions.isAwaitingCopies(fence) || this.workers.presence.isFinishing(fence),
     );
     if (overdue.length > 0)
       this.#replica.propose({ type: 'release', now: stamp, claims: overdue, reason: 'timeout' });
     this.planning.tick(stamp);
+    this.workers.tick();
     if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);
     this.#retirement.tick(now);
     this.#rivals.tick(now);

@@ -31,6 +31,8 @@ export interface PlanningInit {
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
   readonly assigner: Assigner;
+  /** Claims modules for the polls of HTTP workers, after each plan for the nodes. */
+  dispatch(planner: Planner, now: number): void;
 }
 
 export class Planning {
@@ -141,6 +143,7 @@ export class Planning {
         this.#planner.planHedges(this.#state, now, sessions, CLAIMS_PER_ENTRY),
         now,
       );
+    this.#init.dispatch(this.#planner, now);
     this.#wakeAt = this.#planner.nextWakeAt(now);
   }
 

@@ -38,6 +38,7 @@ import {
   UNTRACKED_ATTEMPTS_MAX,
 } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
+import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
 
 export interface UntrackedCopiesInit {
   readonly context: NodeContext;
@@ -297,7 +298,7 @@ function logsOf(module: ModuleRecord): Wanted {
       ...logRefs(module),
       ...(module.phase === 'failed' ? blobsOfOutcome(module.outcome) : []),
     ],
-    first: module.nodeId,
+    first: isWorkerHolder(module.nodeId) ? '' : module.nodeId,
     tries: 0,
   };
 }

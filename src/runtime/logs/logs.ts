@@ -3,20 +3,27 @@
  * any module in the cell.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
-import type { NodeId } from '../../core/lib/ids.ts';
+import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { LogOptions } from '../api.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
-import { LogRequests } from './requests.ts';
+import { LogRequests, type LogResponse } from './requests.ts';
 import { LogFollower, type FollowerInit } from './follower.ts';
 import { LogServer } from './server.ts';
 import { serviceLogs } from './service-view.ts';
 import type { ModuleLogs } from './view.ts';
+import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
 
 export interface LogsHooks {
   blobs(): Blobs;
+  /** Reads the log of an HTTP worker's execution. Returns a function that cancels the request. */
+  readWorkerLog(
+    fence: Fence,
+    offset: number,
+    done: (answer: LogResponse | undefined) => void,
+  ): () => void;
   read(
     query: string,
     argument: Json,
@@ -66,7 +73,9 @@ export class Logs {
       context: this.#context,
       asks: {
         ask: (node, fence, offset, wait, done, indexFrom) =>
-          this.#asks.ask(node, fence, offset, wait, done, indexFrom, service),
+          isWorkerHolder(node)
+            ? this.#hooks.readWorkerLog(fence, offset, done)
+            : this.#asks.ask(node, fence, offset, wait, done, indexFrom, service),
       },
       look: (done) =>
         this.#look(run, module, (error, logs) => {

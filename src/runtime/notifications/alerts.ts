@@ -6,7 +6,7 @@
 import { hasReceivers, receiversOf } from '../../core/cell/notifications/receivers.ts';
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
-import { specOf } from '../../core/cell/state/accessors.ts';
+import { isForWorkers, specOf } from '../../core/cell/state/accessors.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { sessionFits } from '../../core/cell/state/node-capacity.ts';
@@ -25,6 +25,7 @@ import type { Discovery } from '../cluster/discovery.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { OWED_MS_MAX } from './limits.ts';
+import { unfitWorkersReason } from '../../core/plan/explain/workers.ts';
 
 type Alert = Omit<Extract<Command, { type: 'alert' }>, 'type' | 'now'>;
 
@@ -142,7 +143,9 @@ export class Alerts {
         if (!placeable.has(key))
           placeable.set(
             key,
-            sessions.some((session) => sessionFits(session, requirement)),
+            requirement.workerType === ''
+              ? sessions.some((session) => sessionFits(session, requirement))
+              : unfitWorkersReason(state, requirement) === undefined,
           );
         return placeable.get(key) === false;
       });
@@ -151,7 +154,9 @@ export class Alerts {
         event: 'unplaceable',
         run: run.number,
         module: moduleTitle(module),
-        reason: whyUnplaceable(module, sessions),
+        reason: isForWorkers(module)
+          ? (unfitWorkersReason(state, module.requirement)?.text ?? '')
+          : whyUnplaceable(module, sessions),
       });
       yield { key: run.runId, alert };
     }

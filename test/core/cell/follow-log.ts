@@ -149,6 +149,9 @@ function compare(
     case 'forgetFiles':
     case 'watcher':
     case 'pin':
+    case 'workerClaim':
+    case 'workerReturn':
+    case 'workerLog':
     case 'put':
     case 'delete':
   }

@@ -24,6 +24,7 @@ export function nodeServer(node: SimNode, init: Partial<HttpInit> = {}): TestSer
   return testServer({
     api: new RuntimeNodeApi(node.runtime!),
     clusterAccess: new ClusterAccess(node.runtime!),
+    httpWorkers: node.runtime!.httpWorkers,
     secrets: new ClusterSecrets(node.runtime!),
     token: OWNER,
     ...init,

@@ -27,6 +27,8 @@ import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, waitsOf } from '../waits/status.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
+import { requeueClaim } from '../rules/attempts.ts';
+import { fallbackName } from '../../lib/worker-ids.ts';
 
 export function takeResults(
   state: CellState,
@@ -61,6 +63,7 @@ export function takeResults(
     if (isSettled) takeItems(state, own.modules[template]!, other, events);
     for (const [module, theirs] of pairs(own, other, template)) {
       if (isFinal(module.phase)) noteModuleRanTwice(state, module, theirs);
+      else if (hasWorkerLeft(module, theirs)) requeueLeft(state, module, events);
       else if (wasRunning(theirs)) takeClaim(state, module, theirs, events);
       else take(state, module, theirs, isSettled, events);
     }
@@ -239,9 +242,35 @@ function takeClaim(
   const { fence, nodeId, startedAt, attempt, generation } = theirs;
   if (module.session !== 0 || module.fence > fence || module.generation !== generation) return;
   if (module.countedFence === fence) return;
-  Object.assign(editModule(state, module), { fence, nodeId, startedAt, attempt });
+  Object.assign(editModule(state, module), {
+    fence,
+    nodeId,
+    startedAt,
+    attempt,
+    workerClaim: theirs.workerClaim,
+  });
   reserveForNode(state, module);
   events.push(moduleEvent(state, module));
+}
+
+/**
+ * Whether the claim of an HTTP worker, which this cell still counts on, has failed or was released
+ * in the other cell. Unlike a node, the worker will not report that again.
+ */
+function hasWorkerLeft(module: ModuleRecord, theirs: ModuleRecord): boolean {
+  const { workerClaim, fence, countedFence } = module;
+  if (workerClaim === null || countedFence === fence || theirs.phase === 'succeeded') return false;
+  if (wasRunning(theirs) && theirs.fence !== fence) return false;
+  return (
+    theirs.countedFence === fence ||
+    theirs.past.some((one) => one.fence === fence && one.end !== 'lost')
+  );
+}
+
+function requeueLeft(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
+  dropClaim(state, module, module.fence, true);
+  Object.assign(editModule(state, module), { countedFence: module.fence, notBefore: 0 });
+  requeueClaim(state, module, '', events);
 }
 
 const elsewhere = sentence('ranElsewhere');
@@ -257,6 +286,6 @@ export function noteModuleRanTwice(
   if (module.phase !== 'succeeded' || theirs.phase !== 'succeeded') return;
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
   if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;
-  const name = state.nodeNames.get(theirs.nodeId as NodeId) ?? theirs.nodeId.slice(-8);
+  const name = state.nodeNames.get(theirs.nodeId as NodeId) ?? fallbackName(theirs.nodeId);
   editModule(state, module).note = sentence('ranTwice', { node: name });
 }

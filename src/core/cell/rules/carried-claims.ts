@@ -13,6 +13,9 @@ import { hasFreePermit } from '../state/permits.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { workerIdOf } from '../../lib/worker-ids.ts';
+import { WORKER_SILENCE_MS } from '../../../records/http-workers.ts';
+import { workerOf } from '../workers/registrations.ts';
 
 /**
  * How long a module that was running during a merge stays reserved, so that its node can open a
@@ -75,8 +78,14 @@ export function wasRunning(module: ModuleRecord): boolean {
  */
 export function reserveForNode(state: CellState, module: ModuleRecord): void {
   const writable = editModule(state, module);
-  writable.notBefore = state.now + CARRIED_WAIT_MS;
-  writable.note = sentence('awaitingMergedNode');
+  const worker = workerIdOf(module.nodeId);
+  if (worker === undefined) {
+    writable.notBefore = state.now + CARRIED_WAIT_MS;
+    writable.note = sentence('awaitingMergedNode');
+  } else if (module.past.every(({ fence, end }) => fence !== module.fence || end === 'lost')) {
+    writable.notBefore = state.now + (workerOf(state, worker)?.silenceMs ?? WORKER_SILENCE_MS);
+    writable.note = sentence('awaitingWorker', { worker });
+  }
 }
 
 /**
@@ -88,9 +97,15 @@ export function mayTake(state: CellState, module: ModuleRecord): boolean {
   return limits.every((limit) => hasFreePermit(state, limit)) && !isFenceTaken(state, module.fence);
 }
 
-function isFenceTaken({ lineage, sessions, ending }: CellState, fence: Fence): boolean {
+function isFenceTaken(
+  { lineage, sessions, workerSession, ending }: CellState,
+  fence: Fence,
+): boolean {
   // Fences are unique within one cell's history, so only a cell that has merged or has a
   // predecessor can have a collision.
   if (lineage.origins.size === 0 && lineage.former.length === 0) return false;
-  return ending.has(fence) || [...sessions.values()].some(({ claims }) => claims.has(fence));
+  return (
+    ending.has(fence) ||
+    [...sessions.values(), workerSession].some(({ claims }) => claims.has(fence))
+  );
 }

@@ -23,6 +23,8 @@ import { endingIsOver } from '../state/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem, Command, ModuleSpec, ReleaseReason } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { workerIdOf } from '../../lib/worker-ids.ts';
+import { workerTail } from '../state/execution-log.ts';
 
 /** Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner share this rule. */
 export function claimProblem(
@@ -86,14 +88,16 @@ export function claimBatch(
   return { reply: { type: 'claims', fences }, events };
 }
 
-function grant(
+/** @param holder What the module records as its `nodeId`. */
+export function grant(
   state: CellState,
   module: ModuleRecord,
   session: SessionRecord,
   fence: Fence,
   events: CellEvent[],
+  holder = session.nodeId,
 ): void {
-  setClaim(state, module, session, fence, '');
+  setClaim(state, module, session, fence, '', holder);
   const writable = editModule(state, module);
   writable.attempt = module.failures + 1;
   writable.startedAt = state.now;
@@ -181,6 +185,7 @@ function releaseOne(
   const spec = specOf(module);
   if (reason === 'lost' && !isFreeWhenLost(state, spec)) return;
   const { fence } = module;
+  const worker = workerIdOf(module.nodeId);
   const session = dropClaim(state, module, fence, reason !== 'timeout');
   switch (reason) {
     case 'declined':
@@ -194,9 +199,19 @@ function releaseOne(
         session,
         why: 'released',
       });
-      return requeueClaim(state, module, sentence('released'), events);
+      return requeueClaim(
+        state,
+        module,
+        worker === undefined ? sentence('released') : sentence('workerReleased', { worker }),
+        events,
+      );
     case 'lost':
-      return loseClaim(state, module, sentence('contactLost'), events);
+      return loseClaim(
+        state,
+        module,
+        worker === undefined ? sentence('contactLost') : sentence('workerLost', { worker }),
+        events,
+      );
     case 'timeout':
       events.push({
         type: 'claimEnded',
@@ -211,7 +226,10 @@ function releaseOne(
         state,
         module,
         fence,
-        ownFailure('MODULE_TIMEOUT', sentence('timedOut', { timeoutMs: spec.timeoutMs })),
+        {
+          ...ownFailure('MODULE_TIMEOUT', sentence('timedOut', { timeoutMs: spec.timeoutMs })),
+          tail: workerTail(module),
+        },
         0,
         spec.effectful,
         events,

@@ -31,6 +31,7 @@ import {
 import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { fallbackName } from '../../lib/worker-ids.ts';
 
 /**
  * The code that marks a successful execution in a module's history when a different result was
@@ -129,7 +130,7 @@ function record(state: CellState, run: RunRecord, result: ForeignResult): Module
   const module = moduleFor(run, result);
   if (module === undefined || module.phase === 'succeeded') return undefined;
   const { outcome, fence, holders, nodeId, attempt, startedAt, finishedAt } = result;
-  const node = state.nodeNames.get(nodeId as NodeId) ?? nodeId.slice(-8);
+  const node = state.nodeNames.get(nodeId as NodeId) ?? fallbackName(nodeId);
   const { phase } = module;
   const note =
     node === ''

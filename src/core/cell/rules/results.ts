@@ -6,7 +6,7 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { foreignImage, isMixed, recordUse, REUSE_REQUESTED } from '../images/pins.ts';
-import { liveFences, sessionOf, specOf } from '../state/accessors.ts';
+import { isForWorkers, liveFences, sessionOf, specOf } from '../state/accessors.ts';
 import {
   declineClaim,
   failAttempt,
@@ -240,6 +240,9 @@ function failed(
   // The values of a success that was rejected are invalid or outdated.
   const values = item.outcome.ok ? {} : item.outcome.values;
   failAttempt(state, module, item.fence, kept.outcome, jitter, false, events, values);
+  // The files of a worker's failure are on the node that received them.
+  if (isForWorkers(module) && module.phase === 'failed' && module.outcome?.files !== undefined)
+    keepHolders(state, module, item.holders ?? []);
 }
 
 /** Ends a claim that never started, because the leader found a result for the module's images. */
@@ -270,7 +273,7 @@ function underEarlierFence(
   const claim = module.earlier.find((earlier) => earlier.fence === item.fence);
   const once = specOf(module).effectful && !mutant(state.hooks, 'effectful-late-result');
   if (claim !== undefined && !item.outcome.ok) keepLateLog(state, module, item.fence, item.outcome);
-  if (claim === undefined || !item.outcome.ok || once) return 'stale';
+  if (claim === undefined || !item.outcome.ok || once || isForWorkers(module)) return 'stale';
   if (item.inputsHash !== inputsHashOfModule(state, module)) return 'stale';
   if (foreignImage(state, module, item.outcome.images) !== undefined) return 'stale';
   const kept = keptOutcome(module, item.outcome);

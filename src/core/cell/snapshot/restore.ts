@@ -31,7 +31,7 @@ import {
   SNAPSHOT_FORMAT_MIN,
   ALL_STATUSES_MASK,
 } from '../spec/limits.ts';
-import { tailsOf } from '../state/mutate.ts';
+import { indexWorkerClaim, tailsOf } from '../state/mutate.ts';
 import { readMergeFields } from './merge-fields.ts';
 import { readBeginning, readMemory, readOutcome } from '../spec/outcome-encoding.ts';
 import { requestEntry } from '../state/requests.ts';
@@ -62,6 +62,7 @@ import {
   type Pause,
   type RunRecord,
   type Waves,
+  type WorkerClaim,
   type Writable,
 } from '../state/state.ts';
 import { addAuditEntry, readAuditEntries } from '../state/audit.ts';
@@ -69,6 +70,8 @@ import { readTables } from '../tables/snapshot.ts';
 import type { Capabilities, EarlierExecution, ModulePhase } from '../spec/types.ts';
 import { readWrites } from '../state/writes.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
+import { isWorkerHolder } from '../../lib/worker-ids.ts';
+import { sessionById } from '../state/accessors.ts';
 
 /**
  * Restores a cell from a snapshot.
@@ -568,8 +571,23 @@ function readModule(
     writable.readyAt = reader.count();
     writable.past = Array.from(each(reader.list(), 'past execution'), readPast);
   }
-  if (reader.remaining > 0) raiseMemory(module, reader.count());
+  const memoryRaised = reader.remaining > 0 ? reader.count() : 0;
+  if (memoryRaised > 0) raiseMemory(module, memoryRaised);
+  if (reader.remaining > 0)
+    writable.workerClaim = readWorkerClaim(new EncodedReader(reader.list(), 'claim of a worker'));
   reader.end();
+}
+
+function readWorkerClaim(reader: EncodedReader): WorkerClaim {
+  const claim = {
+    key: reader.text(),
+    inputsHash: reader.text(),
+    logBytes: reader.count(),
+    logTail: reader.text(),
+    logReport: reader.text(),
+  };
+  reader.end();
+  return claim;
 }
 
 function readPast(reader: EncodedReader): PastExecution {
@@ -732,12 +750,15 @@ function deriveClaim(
   node: NodeId | '',
   where: string,
 ): void {
-  const session = state.sessions.get(id);
-  if (session === undefined || session.nodeId !== node || session.claims.has(fence))
+  const session = sessionById(state, id);
+  const isWorker = session === state.workerSession;
+  const isOwn = isWorker ? isWorkerHolder(node) : session?.nodeId === node;
+  if (session === undefined || !isOwn || session.claims.has(fence))
     throw damaged(`${where} has a claim without a matching session`);
   if (state.ending.has(fence)) throw damaged(`${where} has a claim that is both live and stopping`);
   const holder = session as Writable<typeof session>;
   session.claims.set(fence, module);
+  if (isWorker) indexWorkerClaim(state, module, true);
   if (state.awaitingCopies.has(fence)) {
     (module.run as Writable<RunRecord>).awaitingCopies++;
     return;

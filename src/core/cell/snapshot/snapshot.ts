@@ -257,7 +257,12 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
  * Encodes the optional trailing fields of a module. They are all absent below level 2, and
  * `memoryRaised` is absent below level 3, so that older versions can read the snapshot.
  */
-function restPlain({ readyAt, past, memoryRaised }: ModuleRecord): EncodedValue[] {
+function restPlain({ readyAt, past, memoryRaised, workerClaim }: ModuleRecord): EncodedValue[] {
+  if (workerClaim !== null) {
+    const { key, inputsHash, logBytes, logTail, logReport } = workerClaim;
+    const claim = [key, inputsHash, logBytes, logTail, logReport];
+    return [readyAt, past.map(pastPlain), memoryRaised, claim];
+  }
   if (readyAt === 0 && past.length === 0 && memoryRaised === 0) return [];
   return [readyAt, past.map(pastPlain), ...(memoryRaised === 0 ? [] : [memoryRaised])];
 }

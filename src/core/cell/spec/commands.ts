@@ -370,5 +370,11 @@ export function commandShape(parts: CommandParts) {
     answer: struct({ now: time, run, ...answerFields, write }),
     /** Binds image names to images for the rest of a run. The first pin of a name wins. */
     pin: struct({ now: time, run, images: imagePins }),
+    /** Assigns a module to an HTTP worker, for its poll with this key. */
+    workerClaim: struct({ now: time, run, module: count, worker: name, key: name }),
+    /** Gives an HTTP worker back a claim that it is still running. */
+    workerReturn: struct({ now: time, claim }),
+    /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */
+    workerLog: struct({ now: time, claim, report: name, bytes: count, tail: reason }),
   });
 }

@@ -7,7 +7,7 @@ import { sizeText } from '../../lib/size-text.ts';
 import { versionFits } from '../../lib/version-range.ts';
 import { ENGINE_TOOL, isOwnTool, SANDBOX_TOOL } from './builtin-tools.ts';
 import type { Capabilities, ModuleSpec, Requires } from './types.ts';
-import { kindOf } from '../../../records/actions.ts';
+import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 
 /** CPU is counted in thousandths of a slot, so that sums of fractions are exact in any order. */
 export const MILLI = 1_000;
@@ -24,6 +24,8 @@ export interface Requirement {
   readonly requires: Requires;
   /** The function that the embedding program must have registered, or ''. */
   readonly function: string;
+  /** The type of work that an HTTP worker must take, or '' if a node runs the module. */
+  readonly workerType: string;
   /** Whether any node with enough CPU and memory can run the module. */
   readonly anywhere: boolean;
   /** Whether the module may be assigned GPUs. `gpusOn` gives their number for one node. */
@@ -35,9 +37,11 @@ export const anyRequires: Requires = { cpu: 1, memory: 0, labels: [], tools: {},
 export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): Requirement {
   const { requires, action } = module;
   const registered = kindOf(action).requiredFunction?.(action) ?? '';
+  const workerType = workerTypeOf(action) ?? '';
   const tools = Object.entries(requires.tools).sort(([a], [b]) => (a < b ? -1 : 1));
   const anywhere =
     registered === '' &&
+    workerType === '' &&
     requires.gpu === undefined &&
     requires.labels.length === 0 &&
     tools.length === 0 &&
@@ -50,11 +54,12 @@ export function requirementOf(module: Pick<ModuleSpec, 'requires' | 'action'>): 
     ? sizes
     : `${sizes}/${JSON.stringify([registered, [...requires.labels].sort(), tools, [...requires.os].sort(), [...requires.arch].sort()])}`;
   return {
-    key: shorten(key),
+    key: shorten(workerType === '' ? key : `${workerType} ${key}`),
     milliCpu,
     memory: requires.memory,
     requires,
     function: registered,
+    workerType,
     anywhere,
     usesGpus: gpu !== undefined || requires.labels.some((label) => /^gpu(?:=|$)/.test(label)),
   };
@@ -82,7 +87,10 @@ export function totalMilliCpu(capabilities: Capabilities): number {
   return Math.round(capabilities.slots * MILLI);
 }
 
-export function hasLabel(capabilities: Capabilities, label: string): boolean {
+export function hasLabel(
+  capabilities: Pick<Capabilities, 'gpus' | 'labels'>,
+  label: string,
+): boolean {
   const equals = label.indexOf('=');
   const name = equals === -1 ? label : label.slice(0, equals);
   if (name === 'gpu' && equals === -1 && capabilities.gpus.length > 0) return true;
@@ -95,6 +103,7 @@ export function hasLabel(capabilities: Capabilities, label: string): boolean {
  * node can run the module.
  */
 export function lacking(requirement: Requirement, capabilities: Capabilities): string[] {
+  if (requirement.workerType !== '') return ['an HTTP worker'];
   const { requires } = requirement;
   const lacks: string[] = [];
   let isOld = false;

@@ -295,5 +295,8 @@ export const errors = {
       'its result from run {run} cannot be reused, and it is effectful; name it in `--rerun` to repeat it',
   },
   unanswered: { stored: 'nobody answered within the timeout of {timeoutMs} ms' },
+  workerReleased: { stored: 'requeued because worker {worker} did not receive it or was removed' },
+  workerLost: { stored: 'worker {worker} went silent or dropped it' },
+  awaitingWorker: { stored: 'waiting for worker {worker}, which may still be running it' },
   rejectedFor: { stored: 'rejected by {by}: {comment}' },
 } as const;

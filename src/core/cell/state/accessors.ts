@@ -1,5 +1,5 @@
 /** Read-only helpers for views, the planner and the leader's timers. */
-import type { Fence, NodeId } from '../../lib/ids.ts';
+import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { namesOf, numberOf } from './lineage.ts';
 import { parseRunId, runNumberOfShort } from '../spec/run-id.ts';
 import {
@@ -10,6 +10,7 @@ import {
   type SessionRecord,
 } from './state.ts';
 import type { ModuleSpec } from '../spec/types.ts';
+import { WORKER_SESSION } from '../../lib/worker-ids.ts';
 
 /** Yields the live and finished runs, newest first. */
 export function* runsNewestFirst(state: CellState): Generator<RunRecord> {
@@ -117,4 +118,13 @@ export function hasEffects(run: RunRecord, { modules }: RunRecord['spec'] = run.
 export function childrenOf(run: RunRecord, template: number): ModuleRecord[] {
   const positions = run.childList.subarray(run.childStart[template], run.childStart[template + 1]);
   return Array.from(positions, (position) => run.modules[position]!);
+}
+
+/** Returns the session that holds a claim, which may be that of the HTTP workers. */
+export function sessionById(state: CellState, id: SessionId): SessionRecord | undefined {
+  return id === WORKER_SESSION ? state.workerSession : state.sessions.get(id);
+}
+
+export function isForWorkers({ requirement }: ModuleRecord): boolean {
+  return requirement.workerType !== '';
 }

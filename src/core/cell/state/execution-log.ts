@@ -1,6 +1,9 @@
 /** The parts of an outcome that make up its log: the tail, the blob and the index. */
 import type { Cid } from '../../lib/ids.ts';
 import type { EarlierExecution, LogRef, Outcome } from '../spec/types.ts';
+import { utf8Length } from '../../lib/json-text.ts';
+import { TAIL_LENGTH_MAX } from '../spec/limits.ts';
+import type { ModuleRecord } from './state.ts';
 
 type Printed = Pick<Outcome, 'tail' | 'logIndex'>;
 
@@ -31,4 +34,22 @@ export function blobsOfLog(
   if (log === null || log === undefined) return [];
   const services = (log.services ?? []).flatMap((service) => blobsOfLog(service.log));
   return [log, ...(log.index === undefined ? [] : [log.index]), ...services];
+}
+
+/** Returns the end of a text, without half of a surrogate pair at its start. */
+export function lastCharacters(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : text.slice(-lengthMax).replace(/^[\uDC00-\uDFFF]/, '');
+}
+
+/** Returns the `tail` of an outcome for a log of `bytes` bytes that ends with `text`. */
+export function tailOfLog(text: string, bytes: number): string {
+  if (text.length <= TAIL_LENGTH_MAX && utf8Length(text) >= bytes) return text;
+  const marker = (cut: number): string => `[${cut} bytes cut]\n`;
+  const kept = lastCharacters(text, TAIL_LENGTH_MAX - marker(bytes).length);
+  return marker(Math.max(0, bytes - utf8Length(kept))) + kept;
+}
+
+/** Returns the `tail` for a worker's execution that ends without a result, or ''. */
+export function workerTail({ workerClaim }: ModuleRecord): string {
+  return workerClaim === null ? '' : tailOfLog(workerClaim.logTail, workerClaim.logBytes);
 }

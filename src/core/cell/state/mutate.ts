@@ -2,9 +2,9 @@
  * Mutates runs, modules and sessions. The `edit…` functions return the writable view of a record
  * and mark its run as changed, so that the next snapshot encodes it again.
  */
-import { storedLength, withoutTail } from './execution-log.ts';
+import { storedLength, withoutTail, workerTail } from './execution-log.ts';
 import { assert } from '../../lib/assert.ts';
-import type { Fence, SessionId } from '../../lib/ids.ts';
+import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import {
   EARLIER_CLAIMS_MAX,
@@ -17,6 +17,7 @@ import { keepsTimes, historyWith } from './execution-history.ts';
 import { lowerMemory } from './raised-memory.ts';
 import { releasePermits, takePermits } from './permits.ts';
 import {
+  isFinal,
   phaseOrdinal,
   type CellState,
   type EarlierClaim,
@@ -28,6 +29,7 @@ import {
   type Writable,
 } from './state.ts';
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
+import { sessionById } from './accessors.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
@@ -68,8 +70,25 @@ export function setPhase(
   const writable = editModule(state, module);
   if (phase === 'ready' || phase === 'waiting') lowerMemory(state, module);
   if (phase === 'ready' && keepsTimes(state)) writable.readyAt = state.now;
+  if (module.workerClaim !== null && isFinal(phase)) endWorkerClaim(state, module, phase);
   writable.phase = phase;
   writable.note = clip(note, NOTE_LENGTH_MAX);
+}
+
+/** Drops the record of a worker's claim, but keeps the log of an execution that is cancelled. */
+function endWorkerClaim(state: CellState, module: ModuleRecord, phase: ModulePhase): void {
+  const { fence, attempt, nodeId } = module;
+  const tail = workerTail(module);
+  if (module.phase === 'claimed' && phase === 'cancelled' && nodeId !== '' && tail !== '')
+    keepExecution(state, module, {
+      fence,
+      attempt,
+      nodeId,
+      code: 'MODULE_CANCELLED',
+      tail,
+      log: null,
+    });
+  editModule(state, module).workerClaim = null;
 }
 
 /** Adds an ended execution to its module's history of execution times. */
@@ -101,6 +120,7 @@ function reserve(
 function hold(state: CellState, module: ModuleRecord, session: SessionRecord, fence: Fence): void {
   reserve(state, module, session, 1);
   session.claims.set(fence, module);
+  if (session === state.workerSession) indexWorkerClaim(state, module, true);
   takePermits(state, module, session.id, fence);
 }
 
@@ -131,13 +151,18 @@ function releaseClaim(
   fence: Fence,
   over: boolean,
 ): void {
-  const session = state.sessions.get(id);
+  const session = sessionById(state, id);
   assert(session !== undefined, 'a live claim must have a session');
   assert(session.claims.delete(fence), 'a live claim must be listed in its session');
+  const isWorker = session === state.workerSession;
+  if (isWorker) indexWorkerClaim(state, module, false);
   if (state.awaitingCopies.delete(fence)) {
     editRun(state, module.run).awaitingCopies--;
     if (!mutant(state.hooks, 'room-freed-twice')) return;
-  } else releasePermits(state, module, id, fence, over);
+  } else {
+    // Nothing can stop an HTTP worker, so nothing waits until it has stopped.
+    releasePermits(state, module, id, fence, over || isWorker);
+  }
   reserve(state, module, session, -1);
 }
 
@@ -161,6 +186,7 @@ export function setClaim(
   session: SessionRecord,
   fence: Fence,
   note: string,
+  holder = session.nodeId,
 ): void {
   assert(module.session === 0 && module.hedge === null, 'the module must not be claimed already');
   assert(fence >= module.fence, 'fences must not decrease');
@@ -172,7 +198,7 @@ export function setClaim(
     writable.fence = fence;
   } else takeBackEnd(writable, fence);
   writable.session = session.id;
-  writable.nodeId = session.nodeId;
+  writable.nodeId = holder;
   hold(state, module, session, fence);
 }
 
@@ -325,4 +351,14 @@ function setExecutions(
 
 export function tailsOf(executions: readonly EarlierExecution[]): number {
   return executions.reduce((sum, execution) => sum + storedLength(execution), 0);
+}
+
+/** Adds a module to the claims of its worker (`isHeld`), or removes it. */
+export function indexWorkerClaim(state: CellState, module: ModuleRecord, isHeld: boolean): void {
+  const holder = module.nodeId as NodeId;
+  const held = state.claimsByWorker.get(holder) ?? new Set();
+  if (isHeld) held.add(module);
+  else held.delete(module);
+  if (held.size === 0) state.claimsByWorker.delete(holder);
+  else state.claimsByWorker.set(holder, held);
 }

@@ -173,6 +173,7 @@ export function newModule(
     session: 0,
     nodeId: '',
     hedge: null,
+    workerClaim: null,
     hedged: false,
     earlier: noEarlier,
     executions: noExecutions,

@@ -40,6 +40,7 @@ import type {
 } from '../spec/types.ts';
 import type { Table } from '../tables/table.ts';
 import type { Reply } from '../spec/reply.ts';
+import { holderOf, WORKER_SESSION } from '../../lib/worker-ids.ts';
 
 /** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {
@@ -83,6 +84,20 @@ export interface Checkpoint {
    * inputs.
    */
   readonly inputsHash: string;
+}
+
+/** What the state keeps about the last claim of an HTTP worker on an unfinished module. */
+export interface WorkerClaim {
+  /** The key of the poll that got the claim. */
+  readonly key: string;
+  /** The hash of the module's inputs when the claim was granted. */
+  readonly inputsHash: string;
+  /** The size of the execution's whole log. */
+  readonly logBytes: number;
+  /** The end of that log. */
+  readonly logTail: string;
+  /** Identifies the last report that was appended to the log, so that a resent one is ignored. */
+  readonly logReport: string;
 }
 
 /** The second live claim of a module, on a different node than the first. */
@@ -201,6 +216,8 @@ export interface ModuleRecord {
   readonly nodeId: NodeId | '';
   /** The claim of a second, concurrent execution, or null. */
   readonly hedge: HedgeClaim | null;
+  /** Set if the last claim is that of an HTTP worker, until the module ends. */
+  readonly workerClaim: WorkerClaim | null;
   /** Whether the last claim has been hedged. Each claim is hedged at most once. */
   readonly hedged: boolean;
   /** The superseded claims that may still deliver a result, oldest first. */
@@ -513,6 +530,10 @@ export interface CellState {
   readonly sessions: Map<SessionId, SessionRecord>;
   /** Derived: the open session of each node. */
   readonly sessionOfNode: Map<NodeId, SessionId>;
+  /** Derived: the pseudo session that holds the claims of all HTTP workers. */
+  readonly workerSession: SessionRecord;
+  /** Derived: the modules that HTTP workers have claimed, by their `nodeId`. */
+  readonly claimsByWorker: Map<NodeId, Set<ModuleRecord>>;
   /** The replicated tables. They are empty below `TABLES_LEVEL`. */
   readonly tables: Tables;
   /** The replies to the latest commands that had a write id. */
@@ -682,6 +703,8 @@ export function createCell(hooks: CellHooks): CellState {
     lineage: emptyLineage(),
     sessions: new Map(),
     sessionOfNode: new Map(),
+    workerSession: newWorkerSession(),
+    claimsByWorker: new Map(),
     tables: emptyTables(),
     writes: new Map(),
     audit: emptyAuditLog(),
@@ -707,6 +730,23 @@ export function createCell(hooks: CellHooks): CellState {
     finishedModules: 0,
     finishedBytes: 0,
     runHashes: new WeakMap(),
+  };
+}
+
+function newWorkerSession(): SessionRecord {
+  const nothing = { gpus: [], tools: {}, labels: {}, functions: [] };
+  return {
+    id: WORKER_SESSION,
+    nodeId: holderOf(''),
+    member: '',
+    bootId: '',
+    name: '',
+    capabilities: { os: '', arch: '', slots: 0, memory: 0, ...nothing },
+    openedAt: 0,
+    milliCpuUsed: 0,
+    memoryUsed: 0,
+    claims: new Map(),
+    fitsMemo: new Map(),
   };
 }
 

@@ -119,7 +119,8 @@ export function endsAt(module: ModuleRecord): number {
 
 /** Whether every live run only waits for answers without a time limit, so no timer is running. */
 export function areAllRunsParked(state: CellState): boolean {
-  for (const { claims } of state.sessions.values()) if (claims.size > 0) return false;
+  for (const { claims } of [...state.sessions.values(), state.workerSession])
+    if (claims.size > 0) return false;
   for (const run of state.runs.values()) {
     if (isRunFinal(run.phase)) continue;
     const waits = waitsOf(run).filter(({ phase, startedAt }) => !isFinal(phase) && startedAt !== 0);

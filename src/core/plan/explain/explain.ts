@@ -4,7 +4,7 @@
  * is not in the log.
  */
 import { usesImages } from '../../cell/images/pins.ts';
-import { moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
+import { isForWorkers, moduleName, openNeeds, specOf } from '../../cell/state/accessors.ts';
 import { isFault } from '../../cell/state/conditions.ts';
 import { itemsText } from '../../cell/state/foreach.ts';
 import { titlesField } from '../../cell/state/item-names.ts';
@@ -56,6 +56,7 @@ import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '
 import { gpuListText } from '../../lib/gpus/text.ts';
 import { triedNodes } from '../tried.ts';
 import { openWaitsOf } from '../../cell/waits/status.ts';
+import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -106,6 +107,8 @@ export interface ExplainInit {
    * @default not available
    */
   readonly keptSpec?: (module: ModuleRecord) => ModuleSpec | undefined;
+  /** The leader's view of the HTTP workers, or undefined if only the log is available. */
+  readonly workers?: WorkerOutlook | undefined;
 }
 
 /** Grouping one module costs 50 steps of the `Slice` work budget. */
@@ -129,12 +132,14 @@ export class Explainer {
   #competition: Competition | undefined;
   readonly #placements: PlacementSource | undefined;
   readonly #progress: ExplainInit['progress'];
+  readonly #workers: WorkerReasons;
   readonly #keptSpec: ExplainInit['keptSpec'];
 
   constructor(
     state: CellState,
-    { now, outlook, placements, progress, keptSpec }: ExplainInit = {},
+    { now, outlook, placements, progress, keptSpec, workers }: ExplainInit = {},
   ) {
+    this.#workers = new WorkerReasons(state, workers);
     this.#progress = progress;
     this.#keptSpec = keptSpec;
     this.#state = state;
@@ -176,7 +181,9 @@ export class Explainer {
       phase === 'waiting'
         ? waitingReasons(this.#state, module, this.#now)
         : admissionReasons(this.#state, module, this.#now);
-    const { placement } = this.#view(module);
+    const placement = isForWorkers(module)
+      ? this.#workers.of(module, this.#now)
+      : this.#view(module).placement;
     const files = [...fileReasons(this.#state, module), ...memoryReason(module)];
     const isHeld = kept.length > 0 || files.some(({ code }) => code === 'inputs');
     // Do not report full nodes for a module that is blocked anyway and could not use the capacity.
@@ -194,6 +201,7 @@ export class Explainer {
 
   #placement(module: ModuleRecord): PlacementView | null {
     if (module.phase !== 'ready' && module.phase !== 'claimed') return null;
+    if (isForWorkers(module)) return null;
     const placement = this.#placements?.of(module);
     return placement === undefined ? null : placementView(placement);
   }
@@ -201,6 +209,7 @@ export class Explainer {
   #nodes(module: ModuleRecord): readonly NodeExplanation[] {
     const { phase } = module;
     if (isFinal(phase) || phase === 'expanded' || specOf(module).wait !== undefined) return [];
+    if (isForWorkers(module)) return [];
     if (phase !== 'claimed') {
       const places = openNeeds(module) > 0 ? undefined : inputLocations(module);
       return this.#view(module).stands.map(({ node, nodeId, verdict, text }) => ({

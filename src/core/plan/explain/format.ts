@@ -3,6 +3,7 @@ import { moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
+import { fallbackName } from '../../lib/worker-ids.ts';
 
 /** Formats a list of names as `a`, `a and b` or `a, b, c, d and 12 more`. */
 export function formatList(names: readonly string[]): string {
@@ -28,7 +29,7 @@ export function formatCount(amount: number, noun: string): string {
 }
 
 export function nodeName(state: CellState, node: NodeId | ''): string {
-  return node === '' ? 'a node' : (state.nodeNames.get(node) ?? node.slice(-8));
+  return node === '' ? 'a node' : (state.nodeNames.get(node) ?? fallbackName(node));
 }
 
 /** Formats a module with its short run ID: `ab3d/encode`, `ab3d/test (linux, 22)`. */

@@ -5,6 +5,7 @@ import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { placementReason, type NodeAssessment } from './nodes.ts';
 import { EXPLAIN_GROUPS_MAX } from '../limits.ts';
+import { workerTypeOf } from '../../../records/actions.ts';
 
 export interface OfferedNode {
   readonly nodeId: NodeId;
@@ -30,7 +31,7 @@ export function unplaceable(
 ): Unplaceable[] {
   const kinds = new Map<string, { readonly requirement: Requirement; readonly at: number[] }>();
   for (const [position, module] of modules.entries()) {
-    if (module.wait !== undefined) continue;
+    if (module.wait !== undefined || workerTypeOf(module.action) !== undefined) continue;
     for (const requires of requiresOf(module)) {
       const requirement = requirementOf({ action: module.action, requires });
       const kind = kinds.get(requirement.key);

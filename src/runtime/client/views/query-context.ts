@@ -45,7 +45,11 @@ export function queryContext(
     ...time,
     outlook: outlookOf(leader.sessions, context.now()),
     placements: leader.planning.placements(),
-    progress: (fence) => (awaitingCopies.has(fence) ? COPIED : progress.of(fence)),
+    progress: (fence) =>
+      awaitingCopies.has(fence)
+        ? COPIED
+        : (progress.of(fence) ?? leader.workers.presence.progressOf(fence)),
+    workers: leader.workers.polledAgoMs,
   };
 }
 

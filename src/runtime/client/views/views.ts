@@ -33,6 +33,7 @@ import type {
 import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
 import { waitsForField } from '../../waits/views.ts';
+import { fallbackName } from '../../../core/lib/worker-ids.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -142,7 +143,7 @@ function reasonOf(state: CellState, run: RunRecord): string {
 }
 
 export function nodeName(state: CellState, node: NodeId | ''): string {
-  return node === '' ? '' : (state.nodeNames.get(node) ?? node.slice(-8));
+  return node === '' ? '' : (state.nodeNames.get(node) ?? fallbackName(node));
 }
 
 /**

@@ -1,0 +1,121 @@
+/**
+ * The commands `workerClaim`, `workerReturn` and `workerLog`. The claims of HTTP workers end like
+ * any others, with `results` or `release`. See docs/internals/http-workers.md.
+ */
+import type { Fence, LogIndex } from '../lib/ids.ts';
+import { holderOf, workerIdOf } from '../lib/worker-ids.ts';
+import { TABLES_LEVEL } from './spec/level.ts';
+import { ok, type Applied } from './spec/reply.ts';
+import type { CellEvent, Command } from './spec/types.ts';
+import { isForWorkers, openNeeds } from './state/accessors.ts';
+import { admissionProblem } from './state/admission.ts';
+import { aheadOf } from './state/groups.ts';
+import { inputsHashOfModule } from './state/inputs.ts';
+import { fenceAt } from './state/lineage.ts';
+import { editModule, setClaim } from './state/mutate.ts';
+import { moduleAt, type CellState, type ModuleRecord } from './state/state.ts';
+import { undoLoss } from './rules/attempts.ts';
+import { isLeftOpen, mayTake } from './rules/carried-claims.ts';
+import { grant } from './rules/claims.ts';
+import { moduleEvent } from './rules/finish.ts';
+import { takeCached } from './rules/reuse.ts';
+import {
+  answerDueUntil,
+  claimsOfWorker,
+  workerHasRoom,
+  workerLacks,
+  workerOf,
+} from './workers/registrations.ts';
+import { lastCharacters } from './state/execution-log.ts';
+
+/** The most characters of a worker's log that the state keeps. The leader keeps more. */
+export const WORKER_LOG_TAIL_LENGTH_MAX = 4096;
+
+type CommandOf<Type> = Extract<Command, { type: Type }>;
+
+function mayClaim(state: CellState, module: ModuleRecord, id: string, key: string): boolean {
+  const worker = workerOf(state, id);
+  if (worker === undefined || state.level < TABLES_LEVEL || !isForWorkers(module)) return false;
+  const held = claimsOfWorker(state, id);
+  return (
+    module.phase === 'ready' &&
+    openNeeds(module) === 0 &&
+    Math.max(module.notBefore, answerDueUntil(module, id, worker)) <= state.now &&
+    admissionProblem(state, module) === '' &&
+    workerLacks(worker, module.requirement).length === 0 &&
+    workerHasRoom(worker, held, module.requirement) &&
+    !held.some(({ workerClaim: claim }) => claim?.key === key)
+  );
+}
+
+/** Grants a module to a worker. The reply has one fence, which is 0 if the claim is refused. */
+export function workerClaim(
+  state: CellState,
+  index: LogIndex,
+  { run, module: position, worker, key }: CommandOf<'workerClaim'>,
+): Applied {
+  const events: CellEvent[] = [];
+  const module = moduleAt(state, run, position);
+  let fence: Fence = 0;
+  if (
+    module !== undefined &&
+    key.isWellFormed() &&
+    mayClaim(state, module, worker, key) &&
+    !takeCached(state, module, state.workerSession, events)
+  ) {
+    fence = fenceAt(state, index, 0);
+    const inputsHash = inputsHashOfModule(state, module);
+    editModule(state, module).workerClaim = { key, inputsHash, ...emptyLog };
+    grant(state, module, state.workerSession, fence, events, holderOf(worker));
+  }
+  return { reply: { type: 'claims', fences: [fence] }, events };
+}
+
+const emptyLog = { logBytes: 0, logTail: '', logReport: '' };
+
+/**
+ * Whether a worker gets back the last claim of a module, which it lost by silence or which was
+ * running during a merge.
+ */
+export function mayReturn(state: CellState, module: ModuleRecord): boolean {
+  const { fence, past, nodeId, run } = module;
+  return (
+    module.workerClaim !== null &&
+    isLeftOpen(module) &&
+    fence > module.staleFence &&
+    past.every((one) => one.fence !== fence || one.end === 'lost') &&
+    workerOf(state, workerIdOf(nodeId) ?? '') !== undefined &&
+    aheadOf(state, run) === undefined &&
+    mayTake(state, module)
+  );
+}
+
+/** Reinstates a claim with its fence. Like a returning node, the worker may exceed its slots. */
+export function workerReturn(state: CellState, { claim }: CommandOf<'workerReturn'>): Applied {
+  const module = moduleAt(state, claim.run, claim.module);
+  if (module?.fence !== claim.fence || module.nodeId === '' || !mayReturn(state, module))
+    return { reply: ok, events: [] };
+  undoLoss(state, module);
+  setClaim(state, module, state.workerSession, claim.fence, '', module.nodeId);
+  editModule(state, module).notBefore = 0;
+  return { reply: ok, events: [moduleEvent(state, module)] };
+}
+
+/** Appends to the log of a module's last claim. The reply has fence 0 if nothing was appended. */
+export function workerLog(
+  state: CellState,
+  { claim, report, bytes, tail }: CommandOf<'workerLog'>,
+): Applied {
+  const module = moduleAt(state, claim.run, claim.module);
+  const before = module?.fence === claim.fence ? module.workerClaim : null;
+  if (before === null || before.logReport === report)
+    return { reply: { type: 'claims', fences: [0] }, events: [] };
+  const text = before.logTail + tail.toWellFormed();
+  editModule(state, module!).workerClaim = {
+    ...before,
+    logBytes: Math.min(before.logBytes + bytes, Number.MAX_SAFE_INTEGER),
+    logTail: lastCharacters(text, WORKER_LOG_TAIL_LENGTH_MAX),
+    logReport: report.toWellFormed(),
+  };
+  return { reply: { type: 'claims', fences: [claim.fence] }, events: [] };
+}

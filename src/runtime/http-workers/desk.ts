@@ -1,0 +1,229 @@
+/**
+ * The leader's side of HTTP workers. It answers the calls of all nodes, and ends the claims of
+ * workers that have gone silent. See docs/internals/http-workers.md.
+ */
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
+import type { CellEvent, Command, Json } from '../../core/cell/spec/types.ts';
+import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
+import { moduleAt, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
+import { encodeValue } from '../../core/cell/tables/values.ts';
+import { mayReturn } from '../../core/cell/worker-claims.ts';
+import {
+  claimsOfWorker,
+  registeredWorkers,
+  workerOf,
+} from '../../core/cell/workers/registrations.ts';
+import { holderOf } from '../../core/lib/worker-ids.ts';
+import { SkeinError, type ErrorCode } from '../../errors.ts';
+import { WORKER_NAME, type WorkerValue } from '../../records/http-workers.ts';
+import type { NodeContext } from '../context.ts';
+import { run, wait, type Flow } from '../flow.ts';
+import type { Replica } from '../member/replica.ts';
+import type { WorkerView } from './api.ts';
+import { readCall, type Call, type CallOf, type Replies } from './calls.ts';
+import { ClaimCalls, claimOf, ownerProblem, type ClaimCallsInit } from './claim-calls.ts';
+import { Polls } from './polls.ts';
+import { Presence } from './presence.ts';
+import { workerView } from './views.ts';
+
+const REVIEW_EVERY_MS = 500;
+
+/** Undefined makes the caller repeat its call, possibly at another leader. */
+type Answer<Op extends Call['op'] = Call['op']> = Replies[Op] | SkeinError | undefined;
+
+export interface WorkerDeskInit extends Pick<ClaimCallsInit, 'record' | 'couldKeep'> {
+  readonly context: NodeContext;
+  readonly replica: Replica;
+  planSoon(): void;
+}
+
+export class WorkerDesk {
+  readonly presence: Presence;
+  readonly polls: Polls;
+  readonly #context: NodeContext;
+  readonly #replica: Replica;
+  readonly #claims: ClaimCalls;
+  /** The modules that were running on a worker when their run was imported from another cell. */
+  readonly #carried = new Set<ModuleRecord>();
+  /** The workers whose registration is being written. */
+  readonly #registering = new Set<string>();
+  #reviewedAt: number;
+
+  constructor(init: WorkerDeskInit) {
+    const { context, replica } = init;
+    this.#context = context;
+    this.#replica = replica;
+    this.#reviewedAt = context.now();
+    const presence = new Presence(() => context.now());
+    this.presence = presence;
+    this.polls = new Polls({
+      ...init,
+      presence,
+      release: (modules, reason) => this.#release(modules, reason),
+    });
+    this.#claims = new ClaimCalls({ ...init, presence });
+    for (const { shared, summary, modules } of replica.state.runs.values())
+      if (shared && !summary) for (const module of modules) this.#noteCarried(module);
+  }
+
+  get #state(): CellState {
+    return this.#replica.state;
+  }
+
+  onEvent(event: Extract<CellEvent, { type: 'module' }>): void {
+    const module = moduleAt(this.#state, event.run, event.module);
+    if (module !== undefined) this.#noteCarried(module);
+  }
+
+  #noteCarried(module: ModuleRecord): void {
+    if (module.run.shared && module.notBefore !== 0 && mayReturn(this.#state, module))
+      this.#carried.add(module);
+  }
+
+  /** Returns how long ago a worker last polled, for explanations. */
+  readonly polledAgoMs = (worker: string): number =>
+    this.polls.has(worker) ? 0 : this.presence.polledAgoMs(worker);
+
+  /** Answers a call. The caller has confirmed that this node's state is current. */
+  call(argument: Json, done: (answer: Json | SkeinError | undefined) => void): void {
+    const call = readCall(argument);
+    if (typeof call === 'string') return done(new SkeinError('REQUEST_INVALID', call));
+    if (this.#state.closedFor !== '') return done(undefined);
+    if (this.#state.level < TABLES_LEVEL) return done(needsNewer('an HTTP worker'));
+    run(this.#perform(call), { done: (answer) => done(answer as Json | SkeinError | undefined) });
+  }
+
+  *#perform(call: Call): Flow<Answer> {
+    switch (call.op) {
+      case 'register':
+        return yield* this.#register(call);
+      case 'list':
+        return [...registeredWorkers(this.#state)]
+          .filter(([, worker]) => call.owner === '' || worker.owner === call.owner)
+          .sort(([a], [b]) => (a < b ? -1 : 1))
+          .map(([id, worker]) => this.#view(id, worker));
+      case 'get':
+      case 'heartbeat':
+      case 'remove':
+      case 'poll':
+      case 'abandon':
+        return yield* this.#ofWorker(call);
+      default:
+        return yield* this.#claims.perform(call);
+    }
+  }
+
+  *#ofWorker(call: CallOf<'get' | 'heartbeat' | 'remove' | 'poll' | 'abandon'>): Flow<Answer> {
+    const { worker: id } = call;
+    const worker = workerOf(this.#state, id);
+    if (worker === undefined)
+      return new SkeinError('WORKER_NOT_FOUND', `no worker has the ID ${JSON.stringify(id)}`);
+    const problem = ownerProblem(id, worker, call.owner);
+    if (problem !== undefined) return problem;
+    switch (call.op) {
+      case 'get':
+        return this.#view(id, worker);
+      case 'heartbeat':
+        this.presence.heard(id);
+        yield* this.#returnCarried(id);
+        return this.#view(id, worker);
+      case 'remove':
+        this.#release(claimsOfWorker(this.#state, id), 'released');
+        return yield* this.#write({ type: 'delete', ...this.#row(id), row: '' });
+      case 'poll':
+        this.presence.polled(id);
+        yield* this.#returnCarried(id);
+        if (workerOf(this.#state, id) === undefined) return undefined;
+        return yield* wait<Answer<'poll'>>((done) => this.polls.add(call, done));
+      case 'abandon':
+        this.polls.abandon(call);
+        return null;
+    }
+  }
+
+  *#register({ worker: id, owner, value }: CallOf<'register'>): Flow<Answer<'register'>> {
+    if (!WORKER_NAME.test(id))
+      return new SkeinError(
+        'REQUEST_INVALID',
+        `a worker's ID must have 1 to 100 letters, digits or characters of _.:@-, and begin with a letter, a digit or _`,
+      );
+    if (this.#registering.has(id)) return undefined;
+    const before = workerOf(this.#state, id);
+    const problem = before && ownerProblem(id, before, owner);
+    if (problem !== undefined) return problem;
+    const text = encodeValue('workers', {
+      ...value,
+      owner: owner || (before?.owner ?? ''),
+      registeredAt: before?.registeredAt ?? Math.floor(this.#replica.stamp()),
+    });
+    const [first, ...others] = this.#state.tables.workers.rows.get(id) ?? [];
+    for (const other of others)
+      this.#replica.propose({ type: 'delete', ...this.#row(id), row: other.id });
+    if (first?.versions[0].value !== text) {
+      this.#registering.add(id);
+      const put = { type: 'put', ...this.#row(id), row: first?.id ?? '', value: text } as const;
+      const written = yield* this.#write(put);
+      this.#registering.delete(id);
+      if (written !== null) return written;
+    }
+    this.presence.heard(id);
+    const worker = workerOf(this.#state, id);
+    return worker && this.#view(id, worker);
+  }
+
+  #row(key: string): { readonly now: number; readonly table: string; readonly key: string } {
+    return { now: this.#replica.stamp(), table: 'workers', key };
+  }
+
+  *#write(command: Command): Flow<null | SkeinError | undefined> {
+    const reply = yield* this.#claims.propose(command);
+    if (reply?.type !== 'error') return reply && null;
+    return new SkeinError(reply.code as ErrorCode, reply.message);
+  }
+
+  /** Gives a worker back the claims that it had in a cell that has merged into this one. */
+  *#returnCarried(worker: string): Flow {
+    for (const module of this.#carried)
+      if (module.nodeId === holderOf(worker)) {
+        this.#carried.delete(module);
+        yield* this.#claims.reinstate(module);
+      }
+  }
+
+  #view(id: string, worker: WorkerValue): WorkerView {
+    const agoMs = this.presence.heardAgoMs(id);
+    return workerView(this.#state, id, worker, {
+      isAlive: this.presence.isAlive(id, worker),
+      lastSeenAt: agoMs === Infinity ? null : Math.round(this.#replica.logNow - agoMs),
+      isPolling: this.polls.has(id),
+    });
+  }
+
+  #release(modules: readonly ModuleRecord[], reason: 'lost' | 'released'): void {
+    for (let from = 0; from < modules.length; from += ITEMS_PER_ENTRY_MAX) {
+      const claims = modules.slice(from, from + ITEMS_PER_ENTRY_MAX).map(claimOf);
+      this.#replica.propose({ type: 'release', now: this.#replica.stamp(), claims, reason });
+    }
+  }
+
+  /** Call this only while the leader's lease is valid. */
+  tick(): void {
+    this.polls.tick();
+    const sinceMs = this.#context.now() - this.#reviewedAt;
+    if (sinceMs < REVIEW_EVERY_MS) return;
+    this.#reviewedAt += sinceMs;
+    // The process was paused or had no quorum, so it has not heard the workers' calls.
+    if (sinceMs > 4 * REVIEW_EVERY_MS) this.presence.restart();
+    const { lost, released } = this.presence.review(this.#state);
+    this.#release(lost, 'lost');
+    this.#release(released, 'released');
+    this.#claims.logs.forgetEnded(this.#state);
+    for (const module of this.#carried)
+      if (!mayReturn(this.#state, module)) this.#carried.delete(module);
+  }
+
+  stop(): void {
+    this.polls.stop();
+  }
+}
