@@ -1,0 +1,36 @@
+# A GitHub Actions workflow that lends four runners to a cluster. Copy it to .github/workflows.
+# See docs/operations/temporary-nodes.md for the secret and the variables.
+name: Lend runners to Skein
+
+# Never add `pull_request` or `pull_request_target`: the cluster key gives full control of the cluster.
+on: workflow_dispatch
+
+permissions: {}
+
+jobs:
+  node:
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    strategy:
+      # The failure of one node must not cancel the others.
+      fail-fast: false
+      matrix:
+        runner: [1, 2, 3, 4]
+    steps:
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install Skein
+        env:
+          PACKAGE_URL: ${{ vars.SKEIN_PACKAGE_URL }}
+        run: npm install --global "${PACKAGE_URL:?set the variable SKEIN_PACKAGE_URL}"
+      - name: Work until idle
+        env:
+          SKEIN_KEY: ${{ secrets.SKEIN_KEY }}
+          SKEIN_BOOTSTRAP: ${{ vars.SKEIN_BOOTSTRAP }}
+          SKEIN_NAME: ci-${{ github.run_id }}-${{ matrix.runner }}
+          SKEIN_EXIT_WHEN_IDLE: ${{ vars.SKEIN_EXIT_WHEN_IDLE || '5m' }}
+        # With `exec`, the signal of a cancelled job reaches the node.
+        run: |
+          : "${SKEIN_KEY:?set the secret SKEIN_KEY}" "${SKEIN_BOOTSTRAP:?set the variable SKEIN_BOOTSTRAP}"
+          exec skein up --label ci --no-mdns --data-dir "$RUNNER_TEMP/skein" --log-format pretty
