@@ -101,12 +101,16 @@ class Witness {
 
 const channels: readonly Channel[] = ['raft', 'work', 'bulk'];
 
-export function transportConformance(name: string, factory: () => Promise<ConformanceWorld>): void {
+export function transportConformance(
+  name: string,
+  factory: () => Promise<ConformanceWorld>,
+  tier: '' | ' [full]' = '',
+): void {
   const check = (
     title: string,
     body: (world: ConformanceWorld, start: Start) => Promise<void>,
   ): void => {
-    test(`${name}: ${title}`, async (t: TestContext) => {
+    test(`${name}: ${title}${tier}`, async (t: TestContext) => {
       const world = await factory();
       const witnesses: Witness[] = [];
       t.after(() => world.close());

@@ -34,6 +34,8 @@ export function socketAddress(address: string): HostPort | undefined {
 interface Place extends HostPort {
   /** The IPv6 zone (a local network interface), or '' if there is none. */
   readonly zone: string;
+  /** Set for a WebSocket address. The path is '' or begins with a slash. */
+  readonly webSocket?: { readonly isSecure: boolean; readonly path: string };
 }
 
 function placeOf(address: string): Place | undefined {
@@ -43,10 +45,40 @@ function placeOf(address: string): Place | undefined {
     const [first, ...rest] = components;
     const port = Number(rest.find((component) => component.name === 'tcp')?.value);
     if (first?.value === undefined || !Number.isInteger(port) || port < 1) return undefined;
-    return { host: first.value, port, zone };
+    const find = (...names: string[]): (typeof rest)[number] | undefined =>
+      rest.find(({ name }) => names.includes(name));
+    if (find('ws', 'wss') === undefined) return { host: first.value, port, zone };
+    const webSocket = {
+      isSecure: find('tls', 'wss') !== undefined,
+      path: find('http-path')?.value ?? '',
+    };
+    return { host: first.value, port, zone, webSocket };
   } catch {
     return undefined;
   }
+}
+
+/** Returns the `ws://` or `wss://` URL of a WebSocket multiaddr, or undefined for any other. */
+export function webSocketUrl(address: string): string | undefined {
+  const place = placeOf(address);
+  if (place?.webSocket === undefined) return undefined;
+  const { isSecure, path } = place.webSocket;
+  const port = place.port === (isSecure ? 443 : 80) ? '' : `:${place.port}`;
+  return `${isSecure ? 'wss' : 'ws'}://${bracketed(place.host)}${port}${path}`;
+}
+
+/**
+ * Returns whether an address is certainly that of a proxy, because nodes serve neither TLS nor
+ * paths on their p2p port. What happens at such an address says nothing about the node's process.
+ */
+export function isProxied(address: string): boolean {
+  const webSocket = placeOf(address)?.webSocket;
+  return webSocket !== undefined && (webSocket.isSecure || webSocket.path !== '');
+}
+
+/** Returns the WebSocket form of a TCP multiaddr. A URL cannot hold a link-local address. */
+export function asWebSocket(address: string): string {
+  return isLinkLocalIp6(address) ? address : address.replace(/\/tcp\/\d+/, '$&/ws');
 }
 
 /** Returns the peer ID at the end of a multiaddr, or ''. */
@@ -59,11 +91,17 @@ export function peerOf(address: string): string {
 }
 
 /**
- * Returns `/ip4/…/tcp/…` without the peer ID, or undefined if this node cannot dial the address.
+ * Returns `/ip4/…/tcp/…` and any WebSocket part without the peer ID, or undefined if this node
+ * cannot dial the address.
  */
 export function bareAddress(address: string): string | undefined {
-  const place = socketAddress(address);
-  return place === undefined ? undefined : addressAt(place);
+  const place = placeOf(address);
+  if (place === undefined) return undefined;
+  const tcp = withZone(addressAt(place), place.zone);
+  if (place.webSocket === undefined) return tcp;
+  const { isSecure, path } = place.webSocket;
+  const at = path.length > 1 ? `/http-path/${encodeURIComponent(path.slice(1))}` : '';
+  return `${tcp}${isSecure ? '/tls' : ''}/ws${at}`;
 }
 
 /** Returns the multiaddr for a host and port. The host may include a zone, as in fe80::1%eth0. */
@@ -153,20 +191,28 @@ export function dialOrder(
 }
 
 /**
- * Returns the `host:port` addresses for join commands, with routable IPv4 first and loopback last.
+ * Returns the addresses for join commands as `host:port` or as WebSocket URLs, with proxies and
+ * routable IPv4 first and loopback last.
  */
 export function joinAddresses(addresses: readonly string[]): string[] {
-  const rank = (host: string): number =>
-    isLoopback(host) ? 4 : isLinkLocal(host) ? 3 : isIP(host) === 4 ? 0 : isIP(host) === 6 ? 2 : 1;
-  const places = addresses.map(hostPort).filter((place) => place !== undefined);
-  places.sort((a, b) => rank(a.host) - rank(b.host));
-  return [
-    ...new Set(
-      places.map((place) =>
-        isIP(place.host) === 6 ? `[${place.host}]:${place.port}` : `${place.host}:${place.port}`,
-      ),
-    ),
-  ];
+  const rank = (address: string): number => {
+    const host = hostOf(address);
+    if (isProxied(address)) return -1;
+    if (isLoopback(host)) return 4;
+    return isLinkLocal(host) ? 3 : isIP(host) === 4 ? 0 : isIP(host) === 6 ? 2 : 1;
+  };
+  const texts = addresses
+    .toSorted((a, b) => rank(a) - rank(b))
+    .flatMap((address) => {
+      const place = hostPort(address);
+      if (place === undefined) return [];
+      return webSocketUrl(address) ?? `${bracketed(place.host)}:${place.port}`;
+    });
+  return [...new Set(texts)];
+}
+
+function bracketed(host: string): string {
+  return isIP(host) === 6 ? `[${host}]` : host;
 }
 
 export function isLoopback(host: string): boolean {

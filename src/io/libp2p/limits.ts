@@ -79,6 +79,8 @@ export const PORT_TRIES_MAX = 100;
 
 /** The timeout of one connection attempt, including the handshake. */
 export const DIAL_TIMEOUT_MS = 3000;
+/** A closing WebSocket is destroyed if the peer does not confirm the close within this time. */
+export const WEBSOCKET_CLOSE_MS = 500;
 /** A connection is closed if no hello arrives within this time. */
 export const HELLO_TIMEOUT_MS = 5000;
 /**

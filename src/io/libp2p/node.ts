@@ -13,6 +13,7 @@ import { SkeinError } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
 import {
   addressAt,
+  asWebSocket,
   hostPort,
   isLoopback,
   linkLocalAddresses,
@@ -42,6 +43,7 @@ import { PrivateNetwork } from './protector.ts';
 import { withFastPath } from './channels/fast-path.ts';
 import { linkLocalTcp } from './link-local-tcp.ts';
 import { avoidDecoderExceptions } from './tuning.ts';
+import { webSocketDialer } from './websocket/dial.ts';
 
 export type SkeinLibp2p = Libp2p<{
   identify: Identify;
@@ -74,6 +76,11 @@ export interface ListenOptions {
   readonly port: number;
   /** Whether a port in use is an error. If false, the next free port is used. */
   readonly fixed: boolean;
+  /**
+   * Whether the port also accepts WebSocket connections, and is advertised as a WebSocket address.
+   * @default false
+   */
+  readonly webSocket?: boolean;
 }
 
 export interface NodeInit {
@@ -128,6 +135,14 @@ async function createNode(
   const { hosts, port } = listening;
   const muxer = yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } });
   const encrypter = noise({ crypto: noiseCipher });
+  const tcp = linkLocalTcp({
+    outboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
+    inboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
+  });
+  const webSocket =
+    init.listen.webSocket === true ? await import('./websocket/listen.ts') : undefined;
+  const advertised = (address: Multiaddr): Multiaddr =>
+    webSocket === undefined ? address : multiaddr(asWebSocket(address.toString()));
   return await createLibp2p({
     start: false,
     privateKey: init.privateKey,
@@ -137,13 +152,12 @@ async function createNode(
       listen: hosts.map((host) => addressAt({ host, port })),
       announce: [...init.announce],
       announceFilter: (addresses) =>
-        init.announce.length === 0 ? reachable(addresses, listening) : addresses,
+        init.announce.length === 0 ? reachable(addresses, listening).map(advertised) : addresses,
     },
     transports: [
-      linkLocalTcp({
-        outboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
-        inboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
-      }),
+      (components) =>
+        webSocket?.withWebSocketListener(tcp(components), components) ?? tcp(components),
+      webSocketDialer,
     ],
     connectionProtector: () => network,
     connectionEncrypters: [

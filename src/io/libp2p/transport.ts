@@ -1,25 +1,34 @@
 /**
- * Implements the `Transport` port on libp2p: TCP, the pre-shared cluster key, Noise and yamux, with
- * gossipsub for beacons, and mDNS and a bootstrap list for discovery. This file wires together the
- * components in this directory.
+ * Implements the `Transport` port on libp2p: TCP or WebSocket, the pre-shared cluster key, Noise and
+ * yamux, with gossipsub for beacons, and mDNS and a bootstrap list for discovery. This file wires
+ * together the components in this directory.
  */
 import type { Connection, IdentifyResult, PrivateKey } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
+import { SkeinError } from '../../errors.ts';
 import { parseAddress } from '../../options/values.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Observer } from '../../ports/observer.ts';
-import type { Channel, RedialOutcome, Transport, TransportEvents } from '../../ports/transport.ts';
+import type {
+  Channel,
+  LinkKind,
+  RedialOutcome,
+  Transport,
+  TransportEvents,
+} from '../../ports/transport.ts';
 import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 import {
   bareAddress,
   dialOrder,
   hostPort,
   inZones,
+  isProxied,
   joinAddresses,
   linkLocalAddresses,
+  webSocketUrl,
   withoutZone,
   type Listening,
 } from './addresses.ts';
@@ -99,7 +108,7 @@ export interface Libp2pTransport extends Transport {
    * second instead of every 10 seconds. This has no effect without mDNS.
    */
   setSeeking(on: boolean): void;
-  /** Returns the `host:port` addresses for join commands, best first. */
+  /** Returns the addresses for join commands, best first. */
   joinAddresses(): string[];
   /** Resolves when a stopped transport has closed its sockets and timers. */
   stopped(): Promise<void>;
@@ -113,6 +122,13 @@ export interface Libp2pTransport extends Transport {
 export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<Libp2pTransport> {
   const bootstrap = init.bootstrap.map((text) => parseAddress(text, 'bootstrap'));
   const announce = (init.announce ?? []).map((text) => withoutZone(parseAddress(text, 'announce')));
+  const url = announce.map(webSocketUrl).find((one) => one !== undefined);
+  if (url !== undefined && init.listen.webSocket !== true)
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `--announce ${url} needs --transport websocket, or this node would not accept connections there`,
+      { option: 'announce' },
+    );
   const gate = Promise.withResolvers<(channel: Channel, ...stream: InboundStream) => void>();
   const { node, listening, network } = await startLibp2p({
     ...init,
@@ -307,6 +323,12 @@ class TransportOnLibp2p implements Libp2pTransport {
     return this.#running?.table.primary(peer)?.hello?.level ?? 0;
   }
 
+  linkKindOf(peer: NodeId): LinkKind | undefined {
+    const address = this.#running?.table.linkAddress(peer) ?? '';
+    if (address === '') return undefined;
+    return webSocketUrl(address) === undefined ? 'tcp' : 'websocket';
+  }
+
   learn(peer: NodeId, addresses: readonly string[]): void {
     if (peer === this.self) {
       if (this.#running !== undefined) this.#clones.reported(addresses);
@@ -391,7 +413,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       this.isConnected(other) &&
       dialer.lastHostOf(other) === dialer.lastHostOf(peer);
     const places = this.#lastPlaces(peer).filter(
-      (address) => dialer.knownAt(address, isThere) === undefined,
+      (address) => !isProxied(address) && dialer.knownAt(address, isThere) === undefined,
     );
     void listensAt(places).then((listens) => {
       if (this.#running === running) done(listens);

@@ -76,7 +76,9 @@ interface Identity {
  * Runs several real transports in this process. A crash is modelled as a stop, and lost contact as
  * a port that accepts but never responds.
  */
-export async function libp2pWorld(): Promise<ConformanceWorld> {
+export async function libp2pWorld(
+  usesWebSocket: (name: string) => boolean = () => false,
+): Promise<ConformanceWorld> {
   const identities = new Map<string, Identity>();
   const transports: Libp2pTransport[] = [];
   const mute: Server[] = [];
@@ -85,7 +87,12 @@ export async function libp2pWorld(): Promise<ConformanceWorld> {
     const privateKey = known?.privateKey ?? (await generateKeyPair('Ed25519'));
     const transport = await makeTransport({
       privateKey,
-      listen: { hosts: ['127.0.0.1'], port: known?.port ?? 0, fixed: true },
+      listen: {
+        hosts: ['127.0.0.1'],
+        port: known?.port ?? 0,
+        fixed: true,
+        webSocket: usesWebSocket(name),
+      },
       ...(level === undefined ? {} : { level }),
     });
     identities.set(name, { privateKey, port: transport.port });

@@ -7,7 +7,7 @@ import { lookup } from 'node:dns/promises';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { shellQuote } from '../../../core/lib/shell-quote.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
-import { bareAddress, hostPort, joinAddresses, peerOf } from '../addresses.ts';
+import { bareAddress, hostPort, joinAddresses, peerOf, webSocketUrl } from '../addresses.ts';
 import { backoffMs } from '../backoff.ts';
 import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from '../limits.ts';
 import type { TransportLog } from '../transport-log.ts';
@@ -122,7 +122,8 @@ export class Bootstrap {
     const place = hostPort(entry.text);
     if (place === undefined) return [];
     const own = bareAddress(entry.text)!;
-    if (!own.startsWith('/dns/')) return [own];
+    // A WebSocket is dialled by name, which the certificate and the proxy's routing depend on.
+    if (!own.startsWith('/dns/') || webSocketUrl(own) !== undefined) return [own];
     try {
       const answers = await lookup(place.host, { all: true });
       const addresses = answers

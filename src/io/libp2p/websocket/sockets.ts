@@ -1,0 +1,72 @@
+/**
+ * Opens and accepts WebSockets for @libp2p/websockets. The sockets that the package creates itself
+ * accept messages of any size, have no error handler, stay open after an abort, and do not report
+ * why a connection failed.
+ */
+import { once } from 'node:events';
+import { createServer, globalAgent, type IncomingMessage } from 'node:http';
+import { globalAgent as secureAgent } from 'node:https';
+import type { Socket } from 'node:net';
+import { WebSocket, WebSocketServer } from 'ws';
+import { CIPHER_CHUNK_BYTES, WEBSOCKET_CLOSE_MS } from '../limits.ts';
+
+export { webSockets } from '@libp2p/websockets';
+export type { WebSocket };
+
+/** A larger message would overflow the memory of the cluster key's cipher (protector.ts). */
+const OPTIONS = { maxPayload: CIPHER_CHUNK_BYTES, perMessageDeflate: false };
+/** libp2p aborts a connection with this close code, which the protocol does not allow to be sent. */
+const ABNORMAL_CLOSURE = 1006;
+
+/**
+ * Opens a WebSocket. The global agents verify certificates, and use a forward proxy if
+ * NODE_USE_ENV_PROXY is set.
+ * @throws The error of the socket, with the HTTP `status` if the server refused the upgrade.
+ */
+export async function openWebSocket(url: string, signal?: AbortSignal): Promise<WebSocket> {
+  signal?.throwIfAborted();
+  const agent = url.startsWith('wss:') ? secureAgent : globalAgent;
+  const socket = guarded(new WebSocket(url, { ...OPTIONS, agent }));
+  socket.once('unexpected-response', (_request: unknown, { statusCode: status }: IncomingMessage) =>
+    socket.emit('error', Object.assign(new Error(`HTTP status ${status}`), { status })),
+  );
+  // The first message can arrive with the response, before libp2p has added its listener.
+  socket.once('open', () => {
+    socket.pause();
+    setImmediate(() => socket.resume());
+  });
+  try {
+    await once(socket, 'open', { signal });
+    return socket;
+  } catch (error) {
+    socket.terminate();
+    throw error;
+  }
+}
+
+/** Returns a function that upgrades TCP connections on which an HTTP request has begun. */
+export function webSocketAcceptor(
+  accepted: (socket: WebSocket, request: IncomingMessage) => void,
+): (socket: Socket) => void {
+  const upgrades = new WebSocketServer({ ...OPTIONS, noServer: true, clientTracking: false });
+  const http = createServer((_request, response) => {
+    response.writeHead(426, { connection: 'close', 'content-type': 'text/plain' });
+    response.end('This port accepts only WebSocket connections from Skein nodes.\n');
+  });
+  http.on('upgrade', (request, socket, head) =>
+    upgrades.handleUpgrade(request, socket, head, (opened) => accepted(guarded(opened), request)),
+  );
+  return (socket) => http.emit('connection', socket);
+}
+
+function guarded(socket: WebSocket): WebSocket {
+  const close = socket.close.bind(socket);
+  socket.binaryType = 'arraybuffer';
+  socket.on('error', () => socket.terminate());
+  socket.close = (code) => {
+    if (code === ABNORMAL_CLOSURE) return socket.terminate();
+    close(code);
+    setTimeout(() => socket.terminate(), WEBSOCKET_CLOSE_MS).unref();
+  };
+  return socket;
+}
