@@ -212,6 +212,11 @@ export interface NodeOptions {
    */
   readonly announce: readonly string[];
   /**
+   * How other nodes connect to this one. With `websocket`, the p2p port still accepts TCP.
+   * @default 'tcp'
+   */
+  readonly transport?: 'tcp' | 'websocket';
+  /**
    * How long a blob is kept after its last use and after the last run that refers to it has
    * finished.
    * @default 7 days
@@ -283,6 +288,7 @@ export function defaultOptions(): NodeOptions {
     profile: 'default',
     timing: timingProfiles.default,
     announce: [],
+    transport: 'tcp',
     blobRetentionMs: BLOB_RETENTION_MS,
     blobQuota: BLOB_QUOTA,
     cacheQuotaBytes: CACHE_QUOTA_BYTES,
@@ -370,6 +376,11 @@ export function resolveOptions(
     profile,
     timing: timingProfiles[profile],
     announce: [...new Set(many('announce', parseAddress))],
+    transport: one(
+      'transport',
+      (text, origin) => oneOf(text, origin, ['tcp', 'websocket'] as const),
+      'tcp',
+    ),
     blobRetentionMs: one('blob-retention', parseRetention, fallback.blobRetentionMs),
     blobQuota: one('blob-quota', parseQuota, fallback.blobQuota),
     cacheQuotaBytes: one('cache-quota', parseBytes, fallback.cacheQuotaBytes),

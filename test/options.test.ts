@@ -133,7 +133,11 @@ test('a bad value is quoted with where it came from and what is allowed', () => 
     [{ label: ['=x'] }, {}, /--label is "=x", but must be a label such as gpu or disk=ssd/],
     [{ label: ['ok', 'a=b c'] }, {}, /--label is "a=b c"/],
     [{ tool: ['/bin/sh'] }, {}, /--tool is "\/bin\/sh", but must be the name of a program/],
-    [{ bootstrap: ['http://x:8080'] }, {}, /--bootstrap is "http:\/\/x:8080".*a URL does not work/],
+    [
+      { bootstrap: ['http://x:8080'] },
+      {},
+      /--bootstrap is "http:\/\/x:8080".*a URL must begin with wss/,
+    ],
     [{ bootstrap: ['a:b:c'] }, {}, /--bootstrap is "a:b:c", but must be a multiaddr/],
     [{ bootstrap: ['/ip4/1.2.3.4'] }, {}, /no tcp port/],
     [{ bootstrap: ['/ip4/999.2.3.4/tcp/1'] }, {}, /--bootstrap is/],
@@ -237,6 +241,7 @@ test('any text as a value gives options or OPTION_INVALID', () => {
     'tool',
     'profile',
     'announce',
+    'transport',
     'log-level',
     'log-format',
   );

@@ -363,6 +363,7 @@ async function openPorts(
     version: VERSION,
     listen: {
       ...options.p2pPort,
+      webSocket: options.transport === 'websocket',
       ...(options.p2pHost.length === 0 ? {} : { hosts: options.p2pHost }),
     },
     bootstrap: options.bootstrap,

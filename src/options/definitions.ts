@@ -98,7 +98,7 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'none',
     meaning:
-      'Join the cluster through the node at this address: a multiaddr, host:port, or a DNS name (port 9000). Required where mDNS is not available.',
+      'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), or a wss:// or ws:// URL. Required where mDNS is not available.',
   },
   {
     flag: 'p2p-host',
@@ -127,7 +127,16 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'the addresses of the network interfaces',
     meaning:
-      "Advertise this address to other nodes instead of the detected ones, for example the address of a container's host.",
+      "Advertise this address to other nodes instead of the detected ones, for example the address of a container's host, or the wss:// URL of a proxy.",
+  },
+  {
+    flag: 'transport',
+    env: 'SKEIN_TRANSPORT',
+    value: 'NAME',
+    group: 'Network',
+    fallback: 'tcp',
+    meaning:
+      'Have other nodes connect to this one by `tcp` or `websocket`. With `websocket`, the p2p port can be behind an HTTPS proxy or tunnel, and still accepts TCP. Every node can dial both.',
   },
   {
     flag: 'no-mdns',

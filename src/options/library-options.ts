@@ -71,6 +71,7 @@ const kinds = {
   profile: word('default', 'wired', 'wifi', 'test'),
   timing: any,
   announce: texts,
+  transport: word('tcp', 'websocket'),
   blobRetentionMs: amount,
   blobQuota: [
     '{ share: 0 to 1 } or { bytes: NUMBER }',

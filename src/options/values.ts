@@ -133,20 +133,21 @@ export function parseTool(text: string, origin: string): string {
 }
 
 /**
- * Converts a peer address into a multiaddr. It accepts a multiaddr, `host:port`, `[ip6]:port`, or a
- * host with the default p2p port. DNS names are resolved later, at each dial, because their address
- * can change.
+ * Converts a peer address into a multiaddr. It accepts a multiaddr, `host:port`, `[ip6]:port`, a
+ * host with the default p2p port, or a WebSocket URL. DNS names are resolved later, at each dial,
+ * because their address can change.
  */
 export function parseAddress(text: string, origin: string): string {
   const expected = 'a multiaddr (/ip4/192.168.1.5/tcp/9000), host:port, or a DNS name';
   if (text.length > ADDRESS_LENGTH_MAX) throw invalid(origin, text, expected);
   const trimmed = text.trim();
   if (trimmed.startsWith('/')) return checkedMultiaddr(trimmed, origin, expected);
+  if (/^wss?:\/\//i.test(trimmed)) return parseWebSocketUrl(trimmed, origin);
   if (trimmed.includes('://'))
     throw invalid(
       origin,
       text,
-      `${expected}; a URL does not work, because nodes connect to each other's p2p port, not over HTTP`,
+      `${expected}; a URL must begin with wss:// or ws://, because nodes connect to each other's p2p port, not to the HTTP API`,
     );
   const bracketed = /^\[([^\]]+)\](?::(\d+))?$/.exec(trimmed);
   const plain =
@@ -163,6 +164,17 @@ export function parseAddress(text: string, origin: string): string {
   const [address, card] = host.split('%');
   const by = card === undefined ? '' : `/ip6zone/${card}`;
   return checkedMultiaddr(`${by}/${kind}/${address}/tcp/${port}`, origin, expected);
+}
+
+function parseWebSocketUrl(text: string, origin: string): string {
+  const expected = 'wss://HOST[:PORT][/PATH] or ws://…, without a user, query or fragment';
+  if (!/^wss?:\/\/[^\s/?#@\\]+(\/[\w.~%/-]*)?$/i.test(text) || !URL.canParse(text))
+    throw invalid(origin, text.replace(/\/\/.*@/, '//…@'), expected);
+  const { protocol, hostname, port, pathname } = new URL(text);
+  const isSecure = protocol === 'wss:';
+  const tcp = parseAddress(`${hostname}:${port || (isSecure ? 443 : 80)}`, origin);
+  const path = pathname === '/' ? '' : `/http-path/${encodeURIComponent(pathname.slice(1))}`;
+  return `${tcp}${isSecure ? '/tls' : ''}/ws${path}`;
 }
 
 /** Validates a host name as it appears in a Host header, without the port. */

@@ -41,6 +41,9 @@ export interface TransportEvents {
  */
 export type RedialOutcome = 'connected' | 'refused' | 'rebooted' | 'unreachable';
 
+/** How a connection reaches a peer. A `relay` connection passes through a third node. */
+export type LinkKind = 'tcp' | 'websocket' | 'relay';
+
 export interface Transport {
   readonly self: NodeId;
   /** Identifies this process. A node gets a new boot ID on every start. */
@@ -65,6 +68,8 @@ export interface Transport {
    * connected.
    */
   levelOf(peer: NodeId): number;
+  /** Returns how the peer is connected, or undefined if it is not. */
+  linkKindOf?(peer: NodeId): LinkKind | undefined;
   /**
    * Records a peer's addresses and dials it with increasing backoff until `forget` is called.
    * Addresses given for this node's own ID are only checked for a clone.

@@ -32,6 +32,8 @@ export interface NodeView {
   /** Whether this is the responding node. */
   readonly self: boolean;
   readonly addresses: readonly string[];
+  /** How the responding node is connected to this one. It is absent if they are not connected. */
+  readonly transport?: 'tcp' | 'websocket' | 'relay';
   readonly capabilities: Capabilities;
   /** The CPU slots reserved by modules on the node. */
   readonly slotsUsed: number;

@@ -30,6 +30,10 @@ export const nodeViewSchema = z
     role: z.enum(['leader', 'voter', 'standby', 'worker']),
     self: z.boolean(),
     addresses: z.array(z.string()),
+    transport: z.enum(['tcp', 'websocket', 'relay']).exactOptional().meta({
+      description:
+        'How the responding node is connected to this one; absent if it is not, and for itself',
+    }),
     capabilities: schemaOf(nodeCapabilities, json) as z.ZodType<Capabilities>,
     slotsUsed: z.number(),
     gpusUsed: z.array(count).readonly().exactOptional().meta({

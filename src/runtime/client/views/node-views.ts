@@ -22,6 +22,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
     const state = stateOf(runtime, beacon.node, lastSeenMs, beacon.stopping);
     const isGone = state === 'dead' || state === 'suspect';
     if (isGone && isForgotten(runtime, beacon.node, lastSeenMs, beacon.stopping)) continue;
+    const transport = context.ports.transport.linkKindOf?.(beacon.node);
     views.push({
       nodeId: beacon.node,
       name: beacon.name,
@@ -30,6 +31,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       role: roleOf(runtime, beacon.node),
       self: false,
       addresses: beacon.addresses,
+      ...(transport && { transport }),
       capabilities: beacon.capabilities,
       slotsUsed: slotsUsed(runtime, beacon.node) ?? beacon.slotsUsed,
       ...(!isGone && beacon.gpusUsed && { gpusUsed: beacon.gpusUsed }),
