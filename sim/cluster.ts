@@ -264,8 +264,12 @@ export class Cluster {
       name: node.name,
       clusterName: 'simulated',
       version: '0.1.0',
-      capabilities: { ...capabilitiesOf(this.init.slots), ...node.capabilities },
-      vote: true,
+      capabilities: {
+        ...capabilitiesOf(this.init.slots),
+        ...node.capabilities,
+        ...(node.exitWhenIdleMs !== undefined && { temporary: true }),
+      },
+      vote: node.exitWhenIdleMs === undefined,
       takeover: this.init.takeover ?? 'never',
       level: node.level,
       timing: mutants === undefined ? this.init.timing : mutatedTiming(this.init.timing, mutants),
@@ -290,6 +294,23 @@ export class Cluster {
     this.line(node.name, `starts (boot ${node.boot})`);
     process.run(() => runtime.start());
     if (mutants !== undefined) raiseLevelEarly(runtime, process, mutants);
+    if (node.exitWhenIdleMs !== undefined) this.#exitWhenIdle(node, node.exitWhenIdleMs);
+  }
+
+  #exitWhenIdle(node: SimNode, idleMs: number): void {
+    const { process, runtime } = node.incarnation!;
+    node.exit = undefined;
+    const gone = (exit: string): void => {
+      if (node.runtime !== runtime) return;
+      node.exit = exit;
+      this.line(node.name, `exits by itself: ${exit}`);
+      this.crashNode(node, 'process');
+    };
+    process.run(() =>
+      runtime.exitWhenIdle(idleMs, (error) => {
+        this.kernel.defer(undefined, () => gone(error?.code ?? 'ok'));
+      }),
+    );
   }
 
   /**

@@ -44,6 +44,10 @@ export class SimNode implements NodeView {
   leaving = false;
   /** Capabilities that override the cluster's defaults. Read at boot. */
   capabilities: Partial<Capabilities> = {};
+  /** Makes the node temporary, like `--exit-when-idle`. Read at boot. */
+  exitWhenIdleMs: number | undefined;
+  /** How a temporary node last exited by itself: `ok` or an error code. */
+  exit: string | undefined;
   /** Whether the node's Node.js supports zstd. Read at boot. */
   compresses = true;
   /** Factor by which other CPU load slows down compression. */

@@ -11,6 +11,8 @@ const hints: { readonly [code in ErrorCode]?: string } = {
     'Pass parameters as `-p name=value`. The pipeline file declares them under `params`.',
   OPTION_INVALID: 'See `skein --help`, or docs/reference/options.md.',
   RUN_NOT_FOUND: 'List the runs with `skein runs list`. A unique prefix of the ID is enough.',
+  HAND_OVER_FAILED:
+    'Check the disk space of the other nodes, then start this node again with the same data directory.',
   NODE_ONLINE: 'Stop the node, wait until `skein node list` shows it as offline, and try again.',
   NODE_NOT_FOUND: 'List the nodes with `skein node list`.',
   MODULE_NOT_FOUND: 'List the modules with `skein module list RUN`.',

@@ -15,6 +15,7 @@ export const errorCodes = {
   // Requests
   RUN_NOT_FOUND: 'No run has this ID, or the prefix matches more than one run.',
   NODE_NOT_FOUND: 'No node has this name or peer ID.',
+  HAND_OVER_FAILED: 'A temporary node left with artifacts that no other node has.',
   NODE_ONLINE: 'The node is online; only offline nodes can be removed.',
   MODULE_NOT_FOUND:
     'The run has no module with this name, or the prefix matches more than one module.',

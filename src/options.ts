@@ -40,6 +40,7 @@ import {
   parseQuota,
   parseRetention,
   parseSwitch,
+  parseTimeout,
   parseTool,
 } from './options/values.ts';
 
@@ -158,6 +159,11 @@ export interface NodeOptions {
    * @default true
    */
   readonly vote: boolean;
+  /**
+   * Makes the node temporary: it never votes, and stops once it has had no work for this long.
+   * @default none
+   */
+  readonly exitWhenIdleMs?: number;
   /**
    * Whether the node takes over the runs when a majority of the voters is unreachable. See
    * `--takeover`.
@@ -344,6 +350,7 @@ export function resolveOptions(
     throw new SkeinError('OPTION_INVALID', '--hook-host needs --hook-port', {
       option: 'hook-host',
     });
+  const exitWhenIdleMs = one<number | undefined>('exit-when-idle', parseTimeout, undefined);
   const options: NodeOptions = {
     bootstrap: [...new Set(many('bootstrap', parseAddress))],
     name: one('name', parseName, fallback.name),
@@ -366,6 +373,7 @@ export function resolveOptions(
     tlsSelfSigned: one('tls-self-signed', parseSwitch, false),
     mdns: !one('no-mdns', parseSwitch, !fallback.mdns),
     vote: !one('no-vote', parseSwitch, !fallback.vote),
+    ...(exitWhenIdleMs === undefined ? {} : { exitWhenIdleMs }),
     takeover: one('takeover', (text, origin) => oneOf(text, origin, takeovers), fallback.takeover),
     fence: one('fence', (text) => text, fallback.fence),
     notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
@@ -437,10 +445,10 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
         { option: 'p2p-host' },
       );
   }
-  if (!options.vote && options.slots === 0) {
+  if ((!options.vote || options.exitWhenIdleMs !== undefined) && options.slots === 0) {
     throw new SkeinError(
       'OPTION_INVALID',
-      '--no-vote with --slots 0 leaves the node nothing to do: it would neither store the Raft log nor run modules',
+      `${options.vote ? '--exit-when-idle' : '--no-vote'} with --slots 0 leaves the node nothing to do: it would neither store the Raft log nor run modules`,
       { option: 'slots' },
     );
   }

@@ -43,6 +43,7 @@ import { publishedApart } from './published-apart.ts';
 import { groupApart } from './group-apart.ts';
 import { overtakenApart } from './overtaken-apart.ts';
 import { duplicateApart } from './duplicate-apart.ts';
+import { temporaryNodes } from './temporary-nodes.ts';
 import { takeoverKeepsId } from './takeover-keeps-id.ts';
 import { heldUpStandby } from './held-up-standby.ts';
 import { lateNetwork } from './late-network.ts';
@@ -147,6 +148,7 @@ export const scenarios: readonly Scenario[] = [
   skippedApart,
   longApproval,
   takeoverKeepsId,
+  temporaryNodes,
   minorityWorks,
   lostIdentity,
   wipedVoter,

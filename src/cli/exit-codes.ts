@@ -63,6 +63,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   LIMIT_EXCEEDED: conflict,
   DATA_DIR_LOCKED: conflict,
   NODE_CLONED: conflict,
+  HAND_OVER_FAILED: conflict,
   NODE_ONLINE: conflict,
   SECRET_UNAVAILABLE: usage,
   BACKUP_INVALID: usage,

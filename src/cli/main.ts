@@ -9,6 +9,7 @@ import { addToken } from './commands/access/token.ts';
 import { addSecret } from './commands/automation/secret.ts';
 import { addNotify } from './commands/automation/notify.ts';
 import { addWorker } from './commands/automation/worker.ts';
+import { addBench } from './commands/bench/bench.ts';
 import { addBlob } from './commands/blob.ts';
 import { addCache } from './commands/cache.ts';
 import { printError } from './errors.ts';
@@ -124,7 +125,16 @@ const commandGroups: Readonly<
     addTrigger,
     addShortCuts,
   ],
-  'Cluster commands': [addInvite, addJoin, addNode, addWorker, addKey, addCluster, addLog],
+  'Cluster commands': [
+    addInvite,
+    addJoin,
+    addNode,
+    addWorker,
+    addKey,
+    addCluster,
+    addLog,
+    addBench,
+  ],
   'Configuration commands': [addConfig, addDoctor, addNotify],
   'Access commands': [addToken, addSecret, addAudit],
   'Service commands': [addService, addStop],

@@ -184,6 +184,7 @@ async function assemble(
           observer,
           compile: compileTextWith(place),
           stop: extras.onStopRequest,
+          measureLink: (request) => transport.links.measure(request),
           backup: (signal) => createBackup({ runtime, api, blobs }, signal),
           readElsewhere: (body) => submissions.read(body),
           check: (body, nodes) => submissions.check(body, nodes),
@@ -241,6 +242,11 @@ async function assemble(
       setInterval(() => void missing.check(), MISSING_FILES_EVERY_MS).unref(),
     ],
   };
+  if (options.exitWhenIdleMs !== undefined)
+    runtime.exitWhenIdle(options.exitWhenIdleMs, (error) => {
+      const result = error === undefined ? { code: 0 } : { code: 1, error };
+      void closeAll(parts).then(() => exit.resolve(result));
+    });
   const closed = exit.promise.then(() => closeAll(parts));
   return {
     api,
@@ -320,6 +326,7 @@ async function settle(
   const capabilities: Capabilities = {
     ...probed,
     functions: Object.keys(extras.modules ?? {}).sort(),
+    ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
   };
   return {
     options,
@@ -445,7 +452,7 @@ function createRuntime(
     dataDir: dataDir.path,
     version: VERSION,
     capabilities,
-    vote: options.vote,
+    vote: options.vote && options.exitWhenIdleMs === undefined,
     takeover: options.takeover,
     ...(options.notifyStalled && { stallTarget: parseStallTarget(options.notifyStalled) }),
     timing: options.timing,

@@ -247,6 +247,15 @@ const optionDefinitions = [
     meaning: 'Run as a worker only, which never votes or stores the Raft log.',
   },
   {
+    flag: 'exit-when-idle',
+    env: 'SKEIN_EXIT_WHEN_IDLE',
+    value: 'DURATION',
+    group: 'Cluster',
+    fallback: 'none',
+    meaning:
+      'Run as a temporary node, which hands over its artifacts and exits once it has had no work for this long, such as 5m. It implies `--no-vote`, and is never reported as offline.',
+  },
+  {
     flag: 'takeover',
     env: 'SKEIN_TAKEOVER',
     value: 'WHEN',

@@ -39,6 +39,8 @@ export const nodeCapabilities = struct({
   hidesGpus: added(5, flag),
   /** The URLs of the node's HTTP API, so that clients can fail over to it. */
   httpUrls: added(5, values(name, HTTP_URLS_MAX)),
+  /** Whether the node is not expected to return once it has gone (`--exit-when-idle`). */
+  temporary: added(5, flag),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

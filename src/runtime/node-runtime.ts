@@ -38,7 +38,8 @@ import { Gateway, type GatewayDone } from './client/gateway.ts';
 import { ClusterImages } from './images/cluster-images.ts';
 import { Inbox } from './inbox.ts';
 import type { NodeRuntimeInit } from './init.ts';
-import { Leaver } from './cluster/leaver.ts';
+import { exitWhenIdle, type IdleExitParts } from './cluster/idle-exit.ts';
+import { Leaver, type Departure } from './cluster/leaver.ts';
 import { Logs } from './logs/logs.ts';
 import type { Replica } from './member/replica.ts';
 import { Notifications } from './notifications/notifications.ts';
@@ -396,14 +397,31 @@ export class NodeRuntime {
    * gracefully and stops.
    */
   leave(now: boolean, done: () => void): void {
+    this.#leave(now, false, () => done());
+  }
+
+  /** Leaves and stops once the node has had no work for `idleMs`. The node must not vote. */
+  exitWhenIdle(idleMs: number, done: (error: SkeinError | undefined) => void): void {
+    const isConnected = (): boolean => this.worker.sessionId !== 0 && this.hasQuorum;
+    const parts: IdleExitParts = {
+      worker: this.worker,
+      isConnected,
+      isStopping: () => this.#finder.stopping,
+      leave: (left) => this.#leave(false, isConnected(), left),
+    };
+    exitWhenIdle(this.context, parts, idleMs, done);
+  }
+
+  #leave(now: boolean, isPatient: boolean, done: (departure: Departure) => void): void {
     this.#finder.stop();
-    this.#leaver.leave(now, () => {
+    const left = (departure: Departure): void => {
       this.discovery.publish();
       this.context.after(50, () => {
         this.stop();
-        done();
+        done(departure);
       });
-    });
+    };
+    this.#leaver.leave(now, left, isPatient);
   }
 
   get replica(): Replica | undefined {
@@ -619,12 +637,14 @@ export class NodeRuntime {
     );
   }
 
+  /** Returns the first choices for a copy. The leader names temporary nodes if none can take it. */
   #othersOfCell(): NodeId[] {
     const { transport } = this.context.ports;
     const found: NodeId[] = [];
     for (const known of this.discovery.nodes())
       if (
         known.beacon.cell?.id === this.cell &&
+        known.beacon.capabilities.temporary !== true &&
         this.discovery.isFresh(known) &&
         transport.isConnected(known.beacon.node)
       )

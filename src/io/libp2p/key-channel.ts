@@ -32,7 +32,7 @@ export interface KeyChannel {
   disconnectAllBut(nodes: readonly string[]): void;
 }
 
-interface KeyChannelInit {
+export interface KeyChannelInit {
   readonly node: SkeinLibp2p;
   readonly network: PrivateNetwork;
   readonly clusterName: string;

@@ -55,8 +55,14 @@ import { channels, protocolOf, versionsFromIdentify } from './channels/link.ts';
 import { startLibp2p, type ListenOptions, type SkeinLibp2p } from './node.ts';
 import type { Family } from './discovery/multicast.ts';
 import { TransportLog } from './transport-log.ts';
-import { KEY_CHANNEL_LEVEL, Libp2pKeyChannel, type KeyChannel } from './key-channel.ts';
+import {
+  KEY_CHANNEL_LEVEL,
+  Libp2pKeyChannel,
+  type KeyChannel,
+  type KeyChannelInit,
+} from './key-channel.ts';
 import type { PrivateNetwork } from './protector.ts';
+import { LinkMeter } from './bench/link-meter.ts';
 import { PeerTable } from './peer-table.ts';
 import { listensAt } from './port-probe.ts';
 import { redial } from './redial.ts';
@@ -103,6 +109,8 @@ export interface Libp2pTransport extends Transport {
   readonly port: number;
   /** The means to rotate the cluster key. */
   readonly keys: KeyChannel;
+  /** Measures the links between nodes, for `skein bench`. */
+  readonly links: LinkMeter;
   /**
    * Sets whether the node is still looking for a cluster. If so, it sends an mDNS query every
    * second instead of every 10 seconds. This has no effect without mDNS.
@@ -152,6 +160,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   const settings = { ...init, bootstrap, announce };
   const transport = new TransportOnLibp2p(settings, node, network, listening, gate.resolve);
   if ((init.level ?? LEVEL) >= KEY_CHANNEL_LEVEL) await transport.keys.listen();
+  await transport.links.listen();
   return transport;
 }
 
@@ -191,6 +200,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly bootId: string;
   readonly port: number;
   readonly keys: Libp2pKeyChannel;
+  readonly links: LinkMeter;
   readonly #listening: Listening;
   readonly #init: Libp2pTransportInit;
   readonly #node: SkeinLibp2p;
@@ -232,7 +242,7 @@ class TransportOnLibp2p implements Libp2pTransport {
       dial: (address) => void quiet.dialAny(inZones([address], zonesToTry()), ''),
     });
     this.#gossip = new Gossip(node.services.gossip, init.clusterName, this.#notes);
-    this.keys = new Libp2pKeyChannel({
+    const requests: KeyChannelInit = {
       node,
       network,
       clusterName: init.clusterName,
@@ -244,7 +254,9 @@ class TransportOnLibp2p implements Libp2pTransport {
         const result = await quiet.dialAny(this.#order(peer, [...new Set(known)]), peer);
         return 'connection' in result ? result.connection : undefined;
       },
-    });
+    };
+    this.keys = new Libp2pKeyChannel(requests);
+    this.links = new LinkMeter(requests);
   }
 
   start(events: TransportEvents): void {

@@ -2,6 +2,8 @@
  * Orders the candidate nodes for a copy. The order depends only on the run and the module, so a new
  * leader chooses the same nodes.
  */
+import { isTemporary } from '../../core/cell/rules/joined-nodes.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
 
@@ -15,4 +17,10 @@ export function rankedNodes(nodes: readonly NodeId[], run: RunNumber, module: nu
     rank: new Hasher().number(run).word(module).text(node).hex(),
   }));
   return ranked.toSorted((a, b) => (a.rank < b.rank ? -1 : 1)).map(({ node }) => node);
+}
+
+/** Moves temporary nodes to the end, because they would only have to pass their copies on. */
+export function temporaryLast(state: CellState, nodes: readonly NodeId[]): NodeId[] {
+  const rank = (node: NodeId): number => Number(isTemporary(state, node));
+  return nodes.toSorted((a, b) => rank(a) - rank(b));
 }

@@ -20,8 +20,25 @@ const FINISH_MS = 30_000;
 const TELL_MS = 3_000;
 /** How long the node waits for the leader to release it, or to respond at all. */
 const DEPART_MS = 10_000;
+/**
+ * How long a node with `--exit-when-idle` waits for an unreachable leader, at least.
+ * @limit cluster
+ */
+export const TEMPORARY_PATIENCE_MS = 60_000;
+/**
+ * How long a node with `--exit-when-idle` stays to hand over the files that only it has.
+ * @limit cluster
+ */
+export const TEMPORARY_HAND_OVER_MS = 15 * 60_000;
 const POLL_MS = 50;
 const ASK_EVERY_MS = 100;
+
+export interface Departure {
+  /** Whether the leader confirmed that the node has left. */
+  readonly isReleased: boolean;
+  /** The number of modules whose artifacts exist only on this node. */
+  readonly lastCopies: number;
+}
 
 export interface LeaverParts {
   readonly host: CellHost;
@@ -54,8 +71,12 @@ export class Leaver {
    * Starts leaving the cluster.
    * @param now Whether to requeue running modules immediately. Passing true also speeds up a
    * departure that is already in progress.
+   * @param isPatient Whether to wait much longer for the leader and the hand-over, because the
+   * node will not return and nobody is waiting for it to exit.
    */
-  leave(now: boolean, done: () => void): void {
+  leave(now: boolean, done: (departure: Departure) => void, isPatient = false): void {
+    const handOverMs = isPatient ? TEMPORARY_HAND_OVER_MS : HAND_OVER_MS;
+    const unansweredMs = isPatient ? TEMPORARY_PATIENCE_MS : DEPART_MS;
     const { worker } = this.#parts;
     const started = this.#context.now();
     worker.drain(now);
@@ -84,12 +105,12 @@ export class Leaver {
             worker.kill();
           }
           if (!worker.idle && at < handBackAt + handBackMs) return;
-          handOverUntil = at + (this.#handedBack ? HAND_OVER_NOW_MS : HAND_OVER_MS);
+          handOverUntil = at + (this.#handedBack ? HAND_OVER_NOW_MS : handOverMs);
           departAt = handOverUntil + DEPART_MS;
           askingSince = at;
         }
         // Only a leader can hand over files, so without one there is nothing to wait for.
-        const isUnanswered = at - Math.max(askingSince, this.#repliedAt) >= DEPART_MS;
+        const isUnanswered = at - Math.max(askingSince, this.#repliedAt) >= unansweredMs;
         if (this.#gone || isUnanswered || at >= departAt || this.#parts.target().cell === '') {
           timer.cancel();
           if (this.#lastCopies > 0)
@@ -99,7 +120,7 @@ export class Leaver {
               `this node is leaving with the only copies of the artifacts of ${this.#lastCopies === 1 ? 'one module' : `${this.#lastCopies} modules`}: no other node could copy them in time`,
               { modules: this.#lastCopies },
             );
-          done();
+          done({ isReleased: this.#gone, lastCopies: this.#lastCopies });
           return;
         }
         if (at - lastAsked < ASK_EVERY_MS) return;

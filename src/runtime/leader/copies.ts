@@ -48,7 +48,7 @@ import {
   LOSS_GRACE_MIN_MS,
 } from '../blobs/limits.ts';
 import { UntrackedCopies } from './untracked-copies.ts';
-import { rankedNodes } from '../blobs/ranked-nodes.ts';
+import { rankedNodes, temporaryLast } from '../blobs/ranked-nodes.ts';
 
 /** A module whose artifacts are under-replicated. */
 interface Short {
@@ -282,7 +282,10 @@ export class Copies {
    */
   couldKeep(node: NodeId, order = (nodes: NodeId[]): NodeId[] => nodes): NodeId[] {
     const now = this.#init.context.now();
-    const others = order([...this.staying()].filter((other) => other !== node));
+    const others = temporaryLast(
+      this.#init.state(),
+      order([...this.staying()].filter((other) => other !== node)),
+    );
     const isFull = (other: NodeId): number => ((this.#fullUntil.get(other) ?? 0) > now ? 1 : 0);
     return others.toSorted((a, b) => isFull(a) - isFull(b)).slice(0, UNABLE_MAX);
   }
@@ -448,7 +451,10 @@ export class Copies {
     const nodes = stay.filter(
       (node) => !module.holders.includes(node) && (restUntil.get(node) ?? 0) <= now,
     );
-    const ranked = rankedNodes(nodes, module.run.number, module.index);
+    const ranked = temporaryLast(
+      this.#init.state(),
+      rankedNodes(nodes, module.run.number, module.index),
+    );
     const any = ranked.find((node) => (this.#fullUntil.get(node) ?? 0) <= now);
     // If no holder is online, ask even a node with a full disk, because its search may find the
     // files elsewhere.

@@ -37,7 +37,7 @@ import {
   UNTRACKED_QUEUE_MAX,
   UNTRACKED_ATTEMPTS_MAX,
 } from '../blobs/limits.ts';
-import { rankedNodes } from '../blobs/ranked-nodes.ts';
+import { rankedNodes, temporaryLast } from '../blobs/ranked-nodes.ts';
 import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
 
 export interface UntrackedCopiesInit {
@@ -201,7 +201,7 @@ export class UntrackedCopies {
    */
   #nodesFor({ run, module, first }: Wanted, more: Iterable<NodeId> = []): NodeId[] {
     const nodes = new Set([...this.#init.state().sessionOfNode.keys(), ...more]);
-    return rankedNodes([...nodes], run, module)
+    return temporaryLast(this.#init.state(), rankedNodes([...nodes], run, module))
       .toSorted((a, b) => Number(b === first) - Number(a === first))
       .slice(0, COPIES);
   }

@@ -112,6 +112,8 @@ export class Executions {
   #supervisorLostNow = false;
   /** Whether the node is shutting down and accepts no more work. */
   stopping = false;
+  /** Counts the claims that were assigned to this node, including those that it declined. */
+  claimsReceived = 0;
 
   constructor(init: ExecutionsInit) {
     this.#init = init;
@@ -313,6 +315,7 @@ export class Executions {
       this.#init.results.has(fence)
     )
       return;
+    this.claimsReceived += 1;
     if (this.stopping || this.#declined.has(fence)) return this.#decline([claimOf(item)], false);
     const known = this.#init.hooks.specOf(item.run) ?? this.#specs.get(item.run);
     if (known === undefined) {

@@ -155,6 +155,10 @@ export class Worker {
     return this.#executions.idle;
   }
 
+  get claimsReceived(): number {
+    return this.#executions.claimsReceived;
+  }
+
   get graceMs(): number {
     return this.#executions.graceMs;
   }

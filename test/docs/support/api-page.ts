@@ -49,7 +49,7 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Logs', /^\/api\/v1\/runs\/.*\/log/],
   ['Events', /^\/api\/v1\/.*events/],
   ['Queue', /^\/api\/v1\/queue/],
-  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|activity|cluster))/],
+  ['Cluster and nodes', /^\/api\/(?:workers|v1\/(?:status|join|key|node|links|activity|cluster))/],
   ['HTTP workers', /^\/api\/v1\/(?:workers|claims|nodes\/\{worker\})/],
   ['Blobs and caches', /^\/api\/v1\/(?:blobs|uploads|caches)/],
   ['Triggers', /^\/api\/v1\/triggers/],

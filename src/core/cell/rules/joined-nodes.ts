@@ -1,6 +1,6 @@
 /**
  * Maintains the `nodes` table, which lists every node that has joined and has not been removed. A
- * listed node without a session is offline.
+ * listed node without a session is offline. A temporary node has no row, so it is never offline.
  *
  * The rows are written when sessions open and close, so they cost no log entries. They do not make
  * a cell established: a new cell that only knows its own nodes still closes without a merge.
@@ -40,6 +40,11 @@ export function offlineNodes(state: CellState): JoinedNode[] {
   return found.sort((a, b) => b.seenAt - a.seenAt);
 }
 
+/** Whether the node has a session, and runs with `--exit-when-idle`. */
+export function isTemporary(state: CellState, node: NodeId): boolean {
+  return state.sessions.get(state.sessionOfNode.get(node) ?? 0)?.capabilities.temporary === true;
+}
+
 /** Whether the cell lists its nodes, and this one is not among them. */
 export function isUnlisted(state: CellState, node: NodeId): boolean {
   return (
@@ -56,9 +61,10 @@ export function isUnlisted(state: CellState, node: NodeId): boolean {
 export function recordArrival(state: CellState, session: SessionRecord): void {
   if (state.level < TABLES_LEVEL) return;
   const table = state.tables.nodes;
+  if (session.capabilities.temporary === true) return deleteRows(table, session.nodeId);
   const [first] = table.rows.get(session.nodeId) ?? [];
   // A new identity with the name of a stopped node replaces it, as when a container is recreated.
-  if (first === undefined && table.rows.size >= state.sessions.size)
+  if (first === undefined)
     for (const { nodeId, name, stopped } of offlineNodes(state))
       if (stopped && name === session.name) deleteRows(table, nodeId);
   create(state, session, false, first?.at ?? state.now);
@@ -77,7 +83,11 @@ export function recordDeparture(state: CellState, session: SessionRecord, stoppe
   const joinedAt = rows[0]?.at ?? session.openedAt;
   const isGuest = member === '' || capabilities.functions.length > 0;
   const isShortLived = stopped && isGuest && state.now - joinedAt < SHORT_LIVED_MS;
-  if (isShortLived || mutant(state.hooks, 'offline-nodes-forgotten'))
+  if (
+    isShortLived ||
+    capabilities.temporary === true ||
+    mutant(state.hooks, 'offline-nodes-forgotten')
+  )
     return deleteRows(table, nodeId);
   if (rows.length === 0) create(state, session, stopped, joinedAt);
   for (const row of rows)

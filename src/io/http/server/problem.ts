@@ -40,6 +40,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   REQUEST_INVALID: 400,
   RUN_NOT_FOUND: 404,
   NODE_NOT_FOUND: 404,
+  HAND_OVER_FAILED: 409,
   NODE_ONLINE: 409,
   SECRET_UNAVAILABLE: 409,
   BLOB_INVALID: 400,

@@ -32,6 +32,7 @@ import { sessionRoute } from '../routes/session.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
 import { route, type DeclaredOperation } from './route.ts';
 import { clusterRoutes } from '../routes/cluster.ts';
+import { linkRoutes, type MeasureLink } from '../routes/links.ts';
 import { nodeRoutes, type NodeControls } from '../routes/node.ts';
 import { queueRoutes } from '../routes/queue.ts';
 import { fileRoutes } from '../routes/files.ts';
@@ -71,6 +72,11 @@ export interface HttpInit extends NodeControls {
    * @default validate on this thread
    */
   readonly check?: CheckPipeline;
+  /**
+   * Measures a link between two nodes.
+   * @default such requests are refused
+   */
+  readonly measureLink?: MeasureLink;
   /** The Skein version, for the OpenAPI document. */
   readonly version: string;
   /**
@@ -214,6 +220,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   queueRoutes(app, init.api);
   triggerRoutes(app, init);
   nodeRoutes(app, init);
+  linkRoutes(app, init);
   tableRoutes(app, init.api);
   keyRoutes(app, init.keys, guardInit.isLocalSocket);
   metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });

@@ -7,7 +7,7 @@ import { INVENTORY_BLOBS_MAX } from '../../../protocol/limits.ts';
 import { keyOf, type InventoryBlob, type NodeInventory } from '../../blobs/inventory-requests.ts';
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, REPAIR_BATCH_BYTES } from '../../blobs/limits.ts';
 import { isWithinRetention } from '../../blobs/quota.ts';
-import { rankedNodes } from '../../blobs/ranked-nodes.ts';
+import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { all, wait, type Flow } from '../../flow.ts';
 import { ageOfOwner, type AuditInit } from './audit.ts';
 import type { ShortBlob } from './shortfall.ts';
@@ -85,7 +85,7 @@ export class CopyRound {
     }
     if (able.every((node) => blob.failed?.includes(node) === true)) blob.failed = [];
     const untried = able.filter((node) => blob.failed?.includes(node) !== true);
-    const target = rankedNodes(untried, blob.run, blob.module)[0]!;
+    const target = temporaryLast(state(), rankedNodes(untried, blob.run, blob.module))[0]!;
     const batch = this.#batches.get(`${target} ${source}`) ?? {
       target,
       source,

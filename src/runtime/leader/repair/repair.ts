@@ -4,6 +4,7 @@
  * copy round repairs them. None of this state is in the log, so a new leader starts with a full
  * audit.
  */
+import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
@@ -83,6 +84,8 @@ export class Repair {
   #hasRunEnded = false;
   /** The blobs of the triggers at the last tick. */
   #triggerBlobs: ReturnType<typeof triggerBlobs>;
+  /** For each leaving temporary node, the value of `#upsets` that an audit must reach. */
+  readonly #lastAudits = new Map<NodeId, number>();
   #stopped = false;
 
   constructor(init: RepairInit) {
@@ -139,6 +142,7 @@ export class Repair {
           this.#graceUntil = now + REPAIR_GRACE_MS;
         this.#audit.forget(event.node);
         this.#lostBlobs.delete(event.node);
+        this.#lastAudits.delete(event.node);
         this.#disconnected.delete(event.node);
         return this.#upset();
       }
@@ -189,10 +193,24 @@ export class Repair {
    * @returns How many blobs the node should wait for; 0 if they cannot be copied anywhere.
    */
   handOver(node: NodeId): number {
+    if (this.#awaitsAudit(node)) return 1;
     const isHopeless = this.#init.targets().size === 0 || (this.#lastRound?.left ?? 0) > 0;
     const count = isHopeless ? 0 : this.#shortfall.countOn(node);
     if (count > 0) this.#roundAt = this.#graceUntil = 0;
     return count;
+  }
+
+  /**
+   * Whether a leaving node must wait for a fresh audit. A temporary node must, because it will not
+   * return with the blobs that the last audit missed or the last round could not copy.
+   */
+  #awaitsAudit(node: NodeId): boolean {
+    if (!this.#isActive || !isTemporary(this.#init.state(), node)) return false;
+    if (!this.#lastAudits.has(node)) {
+      this.#upset();
+      this.#lastAudits.set(node, this.#upsets);
+    }
+    return this.#upsetsAudited < this.#lastAudits.get(node)!;
   }
 
   /** Starts the work that is due. */
