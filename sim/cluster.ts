@@ -125,6 +125,8 @@ export class Cluster {
   onClient: ((event: HistoryEvent) => void) | undefined;
   /** Optional listener for node log events, used by faults that wait for a specific moment. */
   onNote: ((node: SimNode, note: Note) => void) | undefined;
+  /** Optional listener for Wake-on-LAN packets. */
+  onWakePacket: ((from: SimNode, mac: string) => void) | undefined;
   readonly #byId: ReadonlyMap<NodeId, SimNode>;
   readonly #beacons = new Map<string, Beacon>();
 
@@ -250,6 +252,10 @@ export class Cluster {
         imageNames: literalImageNames,
         notifier: this.receivers.notifier(node.name, process),
         nextTime: simulatedNextTime,
+        sendWakePacket: ({ mac }, done) => {
+          this.onWakePacket?.(node, mac);
+          done('');
+        },
         blobs: new SimBlobStore(node.blobs, process),
         imageEngine: new SimImageEngine(node.images, node.blobs, process, (cid, size) =>
           node.runtime?.blobs.added(cid, size),
@@ -274,6 +280,7 @@ export class Cluster {
       level: node.level,
       timing: mutants === undefined ? this.init.timing : mutatedTiming(this.init.timing, mutants),
       probe,
+      ...(node.elastic && { elastic: node.elastic }),
       ...(this.init.storage === undefined ? {} : { storage: this.init.storage }),
       ...(this.init.blobRetentionMs === undefined
         ? {}

@@ -15,6 +15,7 @@ import type { Process } from './kernel/kernel.ts';
 import { MachineClock } from './kernel/machine-clock.ts';
 import { SyncedLog } from './synced-log.ts';
 import type { SimTransport } from './ports/transport.ts';
+import type { ElasticInit } from '../src/ports/elastic.ts';
 
 export type NodeState = 'up' | 'paused' | 'down';
 
@@ -48,6 +49,8 @@ export class SimNode implements NodeView {
   exitWhenIdleMs: number | undefined;
   /** How a temporary node last exited by itself: `ok` or an error code. */
   exit: string | undefined;
+  /** The options for elastic capacity. Read at boot. */
+  elastic: ElasticInit | undefined;
   /** Whether the node's Node.js supports zstd. Read at boot. */
   compresses = true;
   /** Factor by which other CPU load slows down compression. */

@@ -43,11 +43,12 @@ import {
   parseTimeout,
   parseTool,
 } from './options/values.ts';
+import { resolveElastic, type ElasticOptions } from './options/elastic.ts';
 
 type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 type LogFormat = 'pretty' | 'json';
 
-export interface NodeOptions {
+export interface NodeOptions extends ElasticOptions {
   /**
    * Multiaddrs of nodes to connect to at startup. They are retried indefinitely.
    * @default []
@@ -377,6 +378,7 @@ export function resolveOptions(
     takeover: one('takeover', (text, origin) => oneOf(text, origin, takeovers), fallback.takeover),
     fence: one('fence', (text) => text, fallback.fence),
     notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
+    ...resolveElastic(one),
     clusterName: one('cluster-name', parseName, fallback.clusterName),
     key: env['SKEIN_KEY']?.trim() ?? '',
     keyFile: one('key-file', parsePath, fallback.keyFile),
@@ -445,6 +447,12 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
         { option: 'p2p-host' },
       );
   }
+  if (options.exitWhenIdleMs !== undefined && (options.onIdle ?? options.wakeOnLan) !== undefined)
+    throw new SkeinError(
+      'OPTION_INVALID',
+      '--exit-when-idle cannot be combined with --on-idle or --wake-on-lan, because the node leaves for good',
+      { option: 'exit-when-idle' },
+    );
   if ((!options.vote || options.exitWhenIdleMs !== undefined) && options.slots === 0) {
     throw new SkeinError(
       'OPTION_INVALID',

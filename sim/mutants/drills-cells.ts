@@ -37,6 +37,8 @@ import { duplicateApart } from '../scenarios/duplicate-apart.ts';
 import { takeoverKeepsId } from '../scenarios/takeover-keeps-id.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Drill } from './drill.ts';
+import { nodesSleep } from '../scenarios/nodes-sleep.ts';
+import { sleepApart } from '../scenarios/sleep-apart.ts';
 
 /** Two nodes are partitioned while one of them runs exclusive modules. */
 const cable: Drill = {
@@ -96,6 +98,8 @@ export const cellDrills = {
   offlineListed,
   notifiedAgain,
   notifiedApart,
+  nodesSleep,
+  sleepApart,
   cancelResent,
   publishedApart,
   groupApart,

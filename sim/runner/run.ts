@@ -20,6 +20,7 @@ import { drawNodeGpus } from '../workload/gpus.ts';
 import { Notifying } from '../workload/notifying.ts';
 import { Triggering } from '../workload/triggering.ts';
 import { Workload } from '../workload/workload.ts';
+import { randomSleeping } from '../workload/sleeping.ts';
 
 /**
  * A fault phase of this length is enough for every enabled fault to happen. Disk losses take the
@@ -112,6 +113,7 @@ export class Simulation {
   readonly #injector: FaultInjector;
   readonly #workload: Workload;
   readonly #notifying: Notifying;
+  readonly #sleeping: ReturnType<typeof randomSleeping>;
   #recoveryMs = 0;
   #core: readonly SimNode[] = [];
   #cells = 1;
@@ -145,6 +147,7 @@ export class Simulation {
     this.#injector = new FaultInjector(this.#cluster, faults, this.#cluster.random.fork('faults'));
     this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
     this.#notifying = new Notifying(this.#cluster, this.#cluster.random.fork('notifying'));
+    this.#sleeping = randomSleeping(this.#cluster, this.#cluster.random.fork('sleeping'));
     this.#workload.adapt = (spec) => this.#notifying.withReceiver(spec);
   }
 
@@ -157,6 +160,7 @@ export class Simulation {
     if (!this.#form()) return;
     this.#workload.start();
     this.#notifying.start();
+    this.#sleeping.start();
     this.#safety();
     if (this.#cluster.violation !== undefined) return;
     this.#calm();
@@ -213,6 +217,7 @@ export class Simulation {
     this.#injector.stop();
     this.#workload.stop();
     this.#notifying.stop();
+    this.#sleeping.stop();
     if (cluster.violation === undefined) this.#faultsFired();
   }
 

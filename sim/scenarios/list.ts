@@ -29,6 +29,8 @@ import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
 import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
+import { nodesSleep } from './nodes-sleep.ts';
+import { sleepApart } from './sleep-apart.ts';
 import { notifiedAgain } from './notified-again.ts';
 import { notifiedApart } from './notified-apart.ts';
 import { pinsApart } from './pins-apart.ts';
@@ -137,6 +139,8 @@ export const scenarios: readonly Scenario[] = [
   imagesApart,
   schedulesApart,
   offlineListed,
+  nodesSleep,
+  sleepApart,
   notifiedAgain,
   notifiedApart,
   cancelResent,

@@ -65,6 +65,9 @@ import { traceSettings, type TraceSettings } from './tracing/settings.ts';
 import type { Tracer } from './tracing/tracer.ts';
 import { Watches } from './watch/watches.ts';
 import { parseStallTarget } from '../options/stall-target.ts';
+import { elasticInit } from './elastic/elastic-init.ts';
+import { sendWakePacket } from './elastic/wake-on-lan.ts';
+import type { ElasticInit } from '../ports/elastic.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -128,6 +131,7 @@ interface Basis {
   readonly capabilities: Capabilities;
   /** Where to send traces. It is undefined if tracing is off. */
   readonly traces: TraceSettings | undefined;
+  readonly elastic: ElasticInit | undefined;
   /** The cleanup functions for everything opened so far, in opening order. */
   readonly opened: Array<() => unknown>;
 }
@@ -295,6 +299,7 @@ async function settle(
   opened: Array<() => unknown>,
 ): Promise<Basis> {
   const { observer } = extras;
+  const elastic = await elasticInit(options);
   const dataDir = await acquireDataDir(options.dataDir === '' ? {} : { dataDir: options.dataDir });
   opened.push(() => dataDir.release());
   if (dataDir.slot === undefined && extras.isPrivate !== true) rememberDataDir(dataDir.path);
@@ -343,6 +348,7 @@ async function settle(
     slots,
     capabilities,
     traces: traceSettings(process.env, observer),
+    elastic,
     opened,
   };
 }
@@ -410,7 +416,17 @@ async function openPorts(
 
 /** @param exited Called when the node has to stop by itself. */
 function createRuntime(
-  { options, extras: { observer }, keyring, dataDir, name, clock, troubles, capabilities }: Basis,
+  {
+    options,
+    extras: { observer },
+    keyring,
+    dataDir,
+    name,
+    clock,
+    troubles,
+    capabilities,
+    elastic,
+  }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
 ): NodeRuntime {
@@ -438,6 +454,7 @@ function createRuntime(
       sealer: new KeyringSealer(keyring),
       compressor: zstdCompressor(),
       notifier: realNotifier,
+      sendWakePacket,
       toolFinder: new PathToolFinder({
         path: () => process.env['PATH'] ?? '',
         named: options.tools,
@@ -455,6 +472,7 @@ function createRuntime(
     vote: options.vote && options.exitWhenIdleMs === undefined,
     takeover: options.takeover,
     ...(options.notifyStalled && { stallTarget: parseStallTarget(options.notifyStalled) }),
+    ...(elastic && { elastic }),
     timing: options.timing,
     troubles,
     blobBytesPerSecond: options.blobBytesPerSecond,

@@ -17,7 +17,14 @@ export interface OptionDefinition {
    */
   readonly repeatable?: boolean;
   /** The heading under which the help lists the option. */
-  readonly group: 'Node' | 'Network' | 'HTTP' | 'Cluster' | 'Storage' | 'Logging';
+  readonly group:
+    | 'Node'
+    | 'Network'
+    | 'HTTP'
+    | 'Cluster'
+    | 'Elastic capacity'
+    | 'Storage'
+    | 'Logging';
   /** The help text, which begins with a verb. */
   readonly meaning: string;
   /** The default value, as described in the help text. */
@@ -292,6 +299,81 @@ const optionDefinitions = [
       'Select the timing profile: `wired`, `default`, `wifi` or `test`. Use the same profile on all nodes.',
   },
   {
+    flag: 'hours',
+    env: 'SKEIN_HOURS',
+    value: 'FROM-TO',
+    group: 'Elastic capacity',
+    fallback: 'always',
+    meaning:
+      'Take new work only during these hours of local time, such as `19-07` or `18:30-06:00`. Running modules finish.',
+  },
+  {
+    flag: 'not-on-battery',
+    env: 'SKEIN_NOT_ON_BATTERY',
+    group: 'Elastic capacity',
+    fallback: 'off',
+    meaning: 'Take no new work while the host runs on battery. Running modules finish.',
+  },
+  {
+    flag: 'on-backlog',
+    env: 'SKEIN_ON_BACKLOG',
+    value: 'COMMAND',
+    group: 'Elastic capacity',
+    fallback: 'none',
+    meaning:
+      'Run this command when modules wait for capacity, to add nodes. One node of the cluster runs it, with $SKEIN_BACKLOG_MODULES and the requirements as JSON on standard input.',
+  },
+  {
+    flag: 'backlog-after',
+    env: 'SKEIN_BACKLOG_AFTER',
+    value: 'DURATION',
+    group: 'Elastic capacity',
+    fallback: '30s',
+    meaning: 'Run `--on-backlog` once modules have waited this long.',
+  },
+  {
+    flag: 'on-idle',
+    env: 'SKEIN_ON_IDLE',
+    value: 'COMMAND',
+    group: 'Elastic capacity',
+    fallback: 'none',
+    meaning:
+      'Run this command on this node when it is idle and the cluster can do without it, such as `systemctl suspend`.',
+  },
+  {
+    flag: 'idle-after',
+    env: 'SKEIN_IDLE_AFTER',
+    value: 'DURATION',
+    group: 'Elastic capacity',
+    fallback: '10m',
+    meaning: 'Run `--on-idle` once the node has had no work for this long.',
+  },
+  {
+    flag: 'scale-cooldown',
+    env: 'SKEIN_SCALE_COOLDOWN',
+    value: 'DURATION',
+    group: 'Elastic capacity',
+    fallback: '5m',
+    meaning: 'Wait this long before running `--on-backlog` or `--on-idle` again.',
+  },
+  {
+    flag: 'scale-timeout',
+    env: 'SKEIN_SCALE_TIMEOUT',
+    value: 'DURATION',
+    group: 'Elastic capacity',
+    fallback: '2m',
+    meaning: 'Kill an `--on-backlog` or `--on-idle` command after this time.',
+  },
+  {
+    flag: 'wake-on-lan',
+    env: 'SKEIN_WAKE_ON_LAN',
+    value: 'INTERFACE',
+    group: 'Elastic capacity',
+    fallback: 'never woken',
+    meaning:
+      'Let other nodes wake this one through this network interface when waiting work fits it. `auto` uses the only interface.',
+  },
+  {
     flag: 'data-dir',
     env: 'SKEIN_DATA_DIR',
     value: 'DIR',
@@ -389,6 +471,12 @@ export const otherVariables: readonly string[] = [
   'SKEIN_MODULE',
   'SKEIN_ATTEMPT',
   'SKEIN_FENCE',
+  'SKEIN_BACKLOG_MODULES',
+  'SKEIN_BACKLOG_CPU',
+  'SKEIN_BACKLOG_SECONDS',
+  'SKEIN_IDLE_NODE',
+  'SKEIN_IDLE_ID',
+  'SKEIN_IDLE_SECONDS',
   'SKEIN_TRIGGER',
   'SKEIN_SCHEDULED_TIME',
   'SKEIN_NODE',

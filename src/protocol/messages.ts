@@ -55,6 +55,12 @@ import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 import { deliveryProblem, PROBLEMS_SENT_MAX } from '../records/automation/notifications.ts';
 import { answerFields } from '../records/automation/wait.ts';
+import {
+  backlogFacts,
+  elasticReport,
+  sleepAnswer,
+  wakeAddress,
+} from '../records/automation/elastic.ts';
 
 export type { AssignItem } from './assign-codec.ts';
 
@@ -227,6 +233,8 @@ export const workMessage = union({
     lostBlobs: added(5, count),
     /** The GPUs in use. Absent if the node has no GPUs. */
     gpuHolders: added(5, list(gpuHolder, GPUS_MAX)),
+    /** Absent if the node has none of the options for elastic capacity. */
+    elastic: added(5, elasticReport),
   }),
   keepaliveReply: struct({
     cell,
@@ -276,7 +284,11 @@ export const workMessage = union({
     offline: added(
       5,
       list(
-        struct({ nodeId: text<NodeId>(TEXT_LENGTH_MAX), ...tables.nodes.value.fields }),
+        struct({
+          nodeId: text<NodeId>(TEXT_LENGTH_MAX),
+          ...tables.nodes.value.fields,
+          asleep: added(5, flag),
+        }),
         OFFLINE_NODES_SENT_MAX,
       ),
     ),
@@ -284,6 +296,8 @@ export const workMessage = union({
     watchRevision: added(5, name),
     /** The oldest delivery problems, if any. Only nodes without a log receive it. */
     undelivered: added(5, list(deliveryProblem, PROBLEMS_SENT_MAX)),
+    /** Absent unless the leader has decided on the node's request to sleep. */
+    sleep: added(5, sleepAnswer),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for
@@ -406,6 +420,10 @@ export const workMessage = union({
     /** The requested images, with '' as the ID of those that are not pinned yet. */
     images: imagePins,
   }),
+  /** Makes the recipient run its `--on-backlog` command. There is no reply. */
+  backlog: struct({ cell, facts: backlogFacts }),
+  /** Makes the recipient send a Wake-on-LAN packet to the named node. There is no reply. */
+  wake: struct({ name, address: wakeAddress }),
 });
 
 /** Encodes the snapshot's index, term and configuration as one flat list. */

@@ -3,6 +3,7 @@
  * (`core/cell/tables`). A new kind of cluster-wide object is one entry in `tables`.
  */
 import { tokenValue } from './access.ts';
+import { sleeperValue } from './automation/elastic.ts';
 import { seenFiles, watcherProblem } from './automation/files.ts';
 import { SECRETS_MAX, secretValue } from './automation/secret.ts';
 import { WORKERS_MAX, workerValue } from './http-workers.ts';
@@ -58,6 +59,9 @@ const TOKENS_MAX = 1000;
 
 /** The only key in the `pauses` table. Its row exists while the queue is paused. */
 export const PAUSE_KEY = 'queue';
+
+/** The only key in the `backlogs` table. */
+export const BACKLOG_KEY = 'backlog';
 
 export const tables = {
   drains: { kind: 'flag', key: 'node id', value: struct({}), keysMax: DRAINED_NODES_MAX },
@@ -166,6 +170,22 @@ export const tables = {
     key: 'worker id',
     value: workerValue,
     keysMax: WORKERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the leader writes the next two tables (`runtime/elastic`). */
+  sleepers: {
+    kind: 'object',
+    key: 'node id',
+    value: sleeperValue,
+    keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
+    isPrivate: true,
+  },
+  /** When `--on-backlog` last ran, on the log's clock. */
+  backlogs: {
+    kind: 'object',
+    key: `the word "${BACKLOG_KEY}"`,
+    value: struct({ at: whole(0, Number.MAX_SAFE_INTEGER) }),
+    keysMax: 1,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -276,6 +276,13 @@ export interface NodeApi {
    * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, VERSION_MISMATCH
    */
   removeNode?(node: string, options?: WriteOptions): Promise<void>;
+  /**
+   * Sends a Wake-on-LAN packet to a node that was started with `--wake-on-lan`.
+   * @param node A node name, a peer ID or a unique prefix.
+   * @returns The name of the node that sends the packet.
+   * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, REQUEST_INVALID
+   */
+  wakeNode?(node: string): Promise<string>;
   /** Declares the unreachable nodes permanently lost and continues all runs without them. */
   recoverCluster(options?: WriteOptions): Promise<void>;
   /** Returns the warning that applies to a write accepted now, or undefined if there is no partition. */

@@ -21,11 +21,13 @@ import type { Logs } from './logs/logs.ts';
 import type { PinClient } from './pins/pin-client.ts';
 import type { ProgressBoard } from './progress/board.ts';
 import type { Worker } from './worker/worker.ts';
+import type { Elastic } from './elastic/elastic.ts';
 
 export interface InboxParts {
   readonly blobs: Blobs;
   readonly caches: Caches;
   readonly discovery: Discovery;
+  readonly elastic: Elastic;
   readonly mergeClient: MergeClient;
   readonly gateway: Gateway;
   readonly host: CellHost;
@@ -119,6 +121,10 @@ export class Inbox {
       case 'checkpoint':
       case 'pin':
         this.#toLeader(from, message);
+        return;
+      case 'backlog':
+      case 'wake':
+        parts.elastic.receive(message);
         return;
       case 'pinReply':
         parts.pins.receive(message);

@@ -39,6 +39,7 @@ import type { Proposals } from './member/proposals.ts';
 import type { RuntimeMutant } from './mutants.ts';
 import type { NodeConditions } from './node-conditions.ts';
 import type { nextTime } from '../core/schedule/cron.ts';
+import type { ElasticInit, SendWakePacket } from '../ports/elastic.ts';
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -72,6 +73,8 @@ export interface NodePorts {
   readonly notifier?: Notifier;
   /** The image store of the container engine. If it is undefined, the node has no images. */
   readonly imageEngine?: ImageEngine;
+  /** If it is undefined, this node cannot wake others. */
+  readonly sendWakePacket?: SendWakePacket;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as
@@ -160,6 +163,8 @@ export interface NodeRuntimeInit {
   readonly cacheQuotaBytes?: number;
   /** Where this node reports a stalled cluster, besides the receivers in its copy of the log. */
   readonly stallTarget?: NotifyTarget;
+  /** Absent if the node has none of the options for elastic capacity. */
+  readonly elastic?: ElasticInit;
   /** Observation points for the simulator's checkers; absent in production. */
   readonly probe?: Probe;
   /**

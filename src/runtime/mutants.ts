@@ -211,6 +211,21 @@ export const runtimeMutants = [
     rule: 'claims: repair',
     breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',
   },
+  {
+    name: 'voter-sleeps',
+    rule: 'elastic capacity',
+    breaks: 'A node is told to sleep before another has taken over its vote.',
+  },
+  {
+    name: 'sole-copy-sleeps',
+    rule: 'elastic capacity',
+    breaks: 'A node is told to sleep although no other node has copied its files.',
+  },
+  {
+    name: 'works-while-resting',
+    rule: 'elastic capacity',
+    breaks: 'A node starts modules after it has been told to sleep.',
+  },
 ] as const;
 
 export type RuntimeMutant = (typeof runtimeMutants)[number]['name'];

@@ -71,6 +71,8 @@ import { writeId } from './client/write-ids.ts';
 import { RuntimeTriggerApi } from './triggers/trigger-api.ts';
 import { checkedAnswer } from './waits/answer-request.ts';
 import type { AnswerRequest, AnswerResult, RecordedAnswer } from './waits/api.ts';
+import { requestWake } from './elastic/wake-request.ts';
+import type { WakeAddress } from '../records/automation/elastic.ts';
 
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
@@ -762,6 +764,15 @@ export class RuntimeNodeApi implements NodeApi {
     });
   }
 
+  async wakeNode(node: string): Promise<string> {
+    const id = this.#findNode(node);
+    const nodes = this.nodes();
+    // A local read also works while the cluster has no quorum, which is when it is needed most.
+    const address = await this.#read('wakeAddress', id, { consistency: 'local' });
+    const target = nodes.find(({ nodeId }) => nodeId === id)!;
+    return requestWake(this.#runtime.context, target, address as WakeAddress | null, nodes);
+  }
+
   #findAbsentNode(text: string): NodeId {
     const state = this.#runtime.replica?.state;
     const absent = (state === undefined ? [] : absentNodes(state)).map((nodeId) => ({
@@ -936,7 +947,7 @@ export class RuntimeNodeApi implements NodeApi {
       alive: alive(voters),
       standbys: alive(standbys),
       machines: online.length,
-      offline: nodes.length - online.length,
+      offline: nodes.filter(({ asleep }) => !asleep).length - online.length,
       hasNonVoter: online.some(({ nodeId, self }) =>
         self ? !context.init.vote : discovery.node(nodeId)?.beacon.votes === false,
       ),

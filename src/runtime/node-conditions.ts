@@ -14,7 +14,7 @@
  * In `src/io`, the same object is `troubles` in `start.ts`. To add a condition, extend
  * `ConditionCode` and document it in the manual.
  */
-import type { NodeCondition } from '../core/lib/node-condition.ts';
+import { isNotice, type NodeCondition } from '../core/lib/node-condition.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Observer } from '../ports/observer.ts';
 import { CONDITION_TEXT_LENGTH_MAX } from './limits.ts';
@@ -43,7 +43,20 @@ export type ConditionCode =
   /** Other nodes run a version that is incompatible with this one. */
   | 'version-mismatch'
   /** The node's version is too old to read the cluster's log, so it stores no copy. */
-  | 'version-too-old';
+  | 'version-too-old'
+  /** `--hours` or `--not-on-battery` keeps the node from taking work. */
+  | 'off-hours'
+  | 'on-battery'
+  | 'power-unknown'
+  /** The leader has refused or granted the node's request to run `--on-idle`. */
+  | 'kept-awake'
+  | 'going-to-sleep'
+  | 'on-idle-failed'
+  | 'on-backlog-failed'
+  /** This node could not send a Wake-on-LAN packet. */
+  | 'wake-failed'
+  /** A node did not start after the last Wake-on-LAN attempt. The leader reports it. */
+  | 'wake-ignored';
 
 interface Entry {
   text: string;
@@ -80,7 +93,11 @@ export class NodeConditions {
       return;
     }
     this.#entries.set(code, { text: shown, since: now, until });
-    this.#observer.notify({ level: 'error', event: code, message: text });
+    this.#observer.notify({
+      level: isNotice({ code }) ? 'info' : 'error',
+      event: code,
+      message: text,
+    });
   }
 
   /** Ends a condition, if it is active. */

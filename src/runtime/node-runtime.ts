@@ -63,6 +63,7 @@ import { Worker } from './worker/worker.ts';
 import { ConflictWatch } from './secrets/conflict-watch.ts';
 import { Resealer } from './secrets/resealer.ts';
 import { HttpWorkers } from './http-workers/http-workers.ts';
+import { Elastic } from './elastic/elastic.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -95,6 +96,7 @@ export class NodeRuntime {
   readonly logs: Logs;
   readonly notifications: Notifications;
   readonly httpWorkers: HttpWorkers;
+  readonly #elastic: Elastic;
   readonly #pins: PinClient;
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
@@ -148,6 +150,7 @@ export class NodeRuntime {
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);
     this.#pins = new PinClient(this.context, () => this.#sessionTarget());
+    this.#elastic = new Elastic(this);
     this.worker = this.#newWorker();
     this.notifications = new Notifications(this);
     this.#room = new DiskSpaceWatch(this.context, {
@@ -200,6 +203,7 @@ export class NodeRuntime {
       caches: this.caches,
       images: this.images,
       discovery: this.discovery,
+      elastic: this.#elastic,
       mergeClient,
       gateway: this.#gateway,
       host: this.host,
@@ -294,10 +298,13 @@ export class NodeRuntime {
         this.leaderReport.update(answer, this.context.now());
         finder.contacts(answer.contacts);
         this.onWatchRevision?.(answer.watchRevision ?? '');
+        if (answer.sleep !== undefined && !finder.stopping)
+          this.#elastic.idle.answered(answer.sleep);
       },
       member: () => this.host.memberToOffer,
       checkSuspended: () => this.#suspend.check(),
-      hasRoom: () => !this.#room.short,
+      hasRoom: () => !this.#room.short && this.#elastic.isOpen,
+      elastic: () => this.#elastic.report(),
       refused: (code) => finder.refused(code),
     });
   }
@@ -616,6 +623,7 @@ export class NodeRuntime {
     this.discovery.forgetOld();
     this.host.tick();
     this.notifications.tick();
+    this.#elastic.tick();
     this.mergeSource.tick();
     this.resealer.check();
     this.#secretConflicts.check(this.host.leader && this.replica?.state);
@@ -624,6 +632,8 @@ export class NodeRuntime {
   #suspended(sleptMs: number): void {
     this.replica?.slept(sleptMs);
     this.host.resign();
+    if (this.#elastic.idle.isResting) this.#finder.wokeUp();
+    this.#elastic.suspended();
     this.worker.suspended();
   }
 

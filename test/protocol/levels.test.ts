@@ -80,7 +80,9 @@ for (const { commit, level, said } of releases) {
     }
     // These concern only the claims of containers, which an older node neither grants nor holds.
     const aboutImages = ['pin', 'pinReply'];
-    for (const message of workMessages.filter(({ type }) => !aboutImages.includes(type))) {
+    // These are sent only to nodes of level 5.
+    const newer = [...aboutImages, 'backlog', 'wake'];
+    for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);
     }

@@ -1,10 +1,11 @@
-/** `skein node list|view|drain|undrain|vouch|remove`: inspects and manages nodes. */
+/** `skein node list|view|drain|undrain|vouch|remove|wake`: inspects and manages nodes. */
 import type { Command } from 'commander';
 import type {
   NodeJson,
   NodeListJson,
   NodeWorkJson,
   StatusJson,
+  WakeJson,
 } from '../../io/http/views/cluster.ts';
 import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -89,7 +90,23 @@ export const addNode: AddCommand = (program, context) => {
       .addOption(outputOption()),
   ).action(action(context, (name: string, flags: VouchFlags) => vouch(context.io, name, flags)));
   addRemove(node, context);
+  addWake(node, context);
 };
+
+function addWake(node: Parameters<AddCommand>[0], context: CommandContext): void {
+  withNode(
+    node
+      .command('wake <node>')
+      .document({
+        summary: 'Wake a node by Wake-on-LAN',
+        details: [
+          'The node must have been started with `--wake-on-lan`, and another node in its subnet must be online. It is woken even outside its `--hours`, but then takes no work.',
+        ],
+        examples: [['Wake the node anser', 'skein node wake anser']],
+      })
+      .addOption(outputOption()),
+  ).action(action(context, (name: string, flags: NodeFlags) => wake(context.io, name, flags)));
+}
 
 function addRemove(node: Parameters<AddCommand>[0], context: CommandContext): void {
   withWrite(
@@ -147,7 +164,8 @@ const columns: Column<NodeJson>[] = [
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
 ];
 
-function stateText({ state, stopped }: NodeJson): string {
+function stateText({ state, stopped, asleep }: NodeJson): string {
+  if (asleep) return 'asleep';
   return state !== 'dead' ? state : stopped ? 'offline (shut down)' : 'offline';
 }
 
@@ -155,7 +173,7 @@ function stateText({ state, stopped }: NodeJson): string {
 function redIfOffline(column: Column<NodeJson>, paint: Paint): Column<NodeJson> {
   if (column.head !== 'NAME' && column.head !== 'STATE') return column;
   const cell = (node: NodeJson): string =>
-    node.state === 'dead' || node.state === 'suspect'
+    !node.asleep && (node.state === 'dead' || node.state === 'suspect')
       ? paint('red', column.cell(node))
       : column.cell(node);
   return { ...column, cell };
@@ -304,6 +322,14 @@ async function remove(io: CliIo, name: string, flags: NodeFlags): Promise<ExitCo
     name,
     () => `${shown} was removed; it is listed again if it returns${isAwaited ? `\n${next}` : ''}`,
   );
+  return exitCodes.ok;
+}
+
+async function wake(io: CliIo, name: string, flags: NodeFlags): Promise<ExitCode> {
+  const path = `/api/v1/nodes/${encodeURIComponent(name)}:wake`;
+  const sent = await clientFor(io, flags).post<WakeJson>(path);
+  const text = `${oneLine(sent.sentBy)} is sending a Wake-on-LAN packet to ${oneLine(name)}`;
+  printOne(io, flags.output, sent, name, () => text);
   return exitCodes.ok;
 }
 

@@ -96,6 +96,7 @@ function healthRows({ health }: StatusJson, paint: Paint): [string, string][] {
   const offline = health.offline.map(({ name, nodeId, stopped }) =>
     paint('red', `${nodeLabel(oneLine(name), nodeId)}${stopped ? ', shut down' : ''}`),
   );
+  if (health.asleep !== undefined) rows.push(['Asleep', oneLine(health.asleep.join(', '))]);
   return offline.length === 0 ? rows : [...rows, ['Offline', lines(...offline)]];
 }
 

@@ -181,7 +181,7 @@ export class NodeMetrics {
     ]);
     this.#set('skein_nodes', 'Nodes in the cluster that are online or offline', [
       [{ state: 'online' }, here],
-      [{ state: 'offline' }, nodes.length - here],
+      [{ state: 'offline' }, nodes.filter(({ asleep }) => !asleep).length - here],
     ]);
     const { severity = 'ok', offline = [] } = status.health ?? {};
     this.#set('skein_healthy', 'Whether `skein status --check` passes on this node', [

@@ -28,6 +28,8 @@ export interface NodeView {
   readonly state: NodeState;
   /** Set if the node is offline because it was shut down. */
   readonly stopped?: true;
+  /** Set if the node is offline because its `--on-idle` command has put it to sleep. */
+  readonly asleep?: true;
   readonly role: VoteRole;
   /** Whether this is the responding node. */
   readonly self: boolean;
@@ -121,6 +123,8 @@ export type CellPhase =
 export interface ClusterHealth extends Health {
   /** The number of reachable nodes. */
   readonly online: number;
+  /** The names of the nodes that sleep on purpose, if any. They are not in `offline`. */
+  readonly asleep?: readonly string[];
   /** The unreachable nodes. `stopped` is true for those that were shut down. */
   readonly offline: readonly {
     readonly nodeId: NodeId;

@@ -16,7 +16,7 @@ export function partitionWarning(
   const members = new Set([...status.voters, ...status.standbys].map(({ nodeId }) => nodeId));
   for (const view of views) {
     if (view.self || runtime.discovery.node(view.nodeId) !== undefined) members.delete(view.nodeId);
-    if (mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
+    if (!view.asleep && mayContinueAlone(runtime, view)) names.set(view.nodeId, view.name);
   }
   // Some members have no beacon, because this node started during the partition and never received
   // one. Take their names from the log.

@@ -48,6 +48,7 @@ import { fileAdmission, listSeenFiles, watchedTriggers } from '../triggers/watch
 import { recordedAnswer } from '../waits/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
+import { sleeperOf } from '../../core/cell/tables/sleepers.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -207,6 +208,8 @@ function answerAtOnce(
       const rows = listRows(state, argument);
       return rows instanceof SkeinError ? rows : plain(rows);
     }
+    case 'wakeAddress':
+      return plain(sleeperOf(state, argument as NodeId)?.wakeable?.address ?? null);
     case 'receivers': {
       const receivers = listReceivers(state);
       return receivers instanceof SkeinError ? receivers : plain(receivers);

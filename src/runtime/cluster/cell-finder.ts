@@ -110,6 +110,11 @@ export class CellFinder {
     this.#parts().discovery.publishIfChanged();
   }
 
+  /** Treats the node as freshly started, because it gave up its place in the cell to sleep. */
+  wokeUp(): void {
+    this.#hasHeardLeader = false;
+  }
+
   // ── Leader tracking ──
 
   target(): { readonly cell: CellId | ''; readonly node: NodeId | '' } {

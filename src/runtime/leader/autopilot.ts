@@ -11,6 +11,8 @@ import type { NodeContext } from '../context.ts';
 import type { KnownNode } from '../cluster/discovery.ts';
 import type { Leader } from './leader.ts';
 import type { Replica } from '../member/replica.ts';
+import { isResting } from '../../core/cell/tables/sleepers.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 
 const INTERVAL_MS = 250;
 /**
@@ -285,12 +287,15 @@ export class Autopilot {
   }
 
   /**
-   * Returns the members that are leaving, including those already removed from the configuration,
+   * Returns the members that are leaving or going to sleep, including those already removed from the configuration,
    * which must not be added again.
    */
   #leavingMembers(members: readonly AutopilotMember[]): Set<MemberId> {
     const all = [...this.#configured(), ...members.map(({ member }) => member)];
-    return new Set(all.filter((member) => this.#leaves(nodeOfMember(member))));
+    const goes = (node: NodeId): boolean =>
+      this.#leaves(node) ||
+      (isResting(this.#replica.state, node) && !mutant(this.#context.init, 'voter-sleeps'));
+    return new Set(all.filter((member) => goes(nodeOfMember(member))));
   }
 }
 

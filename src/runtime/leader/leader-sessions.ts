@@ -9,6 +9,7 @@ import type { RunningClaim } from '../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { GpuHolder } from '../../records/gpus.ts';
 import type { Transfer } from '../paced-sender.ts';
+import type { ElasticReport } from '../../records/automation/elastic.ts';
 
 export interface SoftSession {
   readonly id: SessionId;
@@ -64,6 +65,9 @@ export interface SoftSession {
   clockAheadMs: number | undefined;
   /** Whether the node has requested to leave. */
   leaving: boolean;
+  /** The number of the newest keepalive, or 0 before the first. `elastic` is from that one. */
+  sequence: number;
+  elastic?: ElasticReport | undefined;
 }
 
 /**
@@ -119,6 +123,7 @@ export class LeaderSessions {
       fetching: noFences,
       fetchedAt: new Map(),
       leaving: false,
+      sequence: 0,
     };
     this.#sessions.set(id, session);
     this.#ofNode.set(record.nodeId, session);
@@ -176,9 +181,12 @@ export class LeaderSessions {
       awaitingCopies,
       fetching,
       gpuHolders,
+      sequence,
+      elastic,
     }: Extract<WorkMessage, { type: 'keepalive' }>,
     now: number,
   ): void {
+    if (sequence > session.sequence) Object.assign(session, { sequence, elastic });
     const isFetching = new Set(fetching);
     const fetchedAt = new Map<Fence, number>();
     // Skip the scan in the common case that the node is fetching nothing.

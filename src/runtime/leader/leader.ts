@@ -40,6 +40,7 @@ import { watchRevision } from '../triggers/watch-queries.ts';
 import { nextTime } from '../../core/schedule/cron.ts';
 import { WaitKeeper } from '../waits/wait-keeper.ts';
 import { WorkerDesk } from '../http-workers/desk.ts';
+import { Scaler } from '../elastic/scaler.ts';
 
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
@@ -68,6 +69,7 @@ export class Leader {
   readonly #reuse: Reuse;
   readonly #conditions: Conditions;
   readonly #waits: WaitKeeper;
+  readonly #scaler: Scaler;
   readonly #results: ResultIntake;
   readonly planning: Planning;
   readonly scheduler: Scheduler;
@@ -176,6 +178,13 @@ export class Leader {
           { ...fire, now: replica.stamp(), ...(this.hasOlderWorker && { legacyKeys: true }) },
           done,
         ),
+    });
+    this.#scaler = new Scaler({
+      context,
+      replica,
+      sessions: this.sessions,
+      plannable: () => this.planning.plannable(),
+      handOver: (node) => this.handOver(node) === 0 && this.#repair.hasCopiedAllOf(node),
     });
     this.#tickedAt = context.now();
     this.sessions.reset(replica.state, context.now(), (node) => context.isThere(node));
@@ -406,6 +415,7 @@ export class Leader {
     const storesLog = [...voters, ...standbys].some((member) => member === session?.member);
     const offline = storesLog ? [] : this.#survey.offline();
     const revision = watchRevision(this.#state);
+    const sleep = known ? this.#scaler.sleep.takeAnswer(from) : undefined;
     const undelivered = storesLog ? [] : deliveryProblems(this.#state, PROBLEMS_SENT_MAX);
     this.#context.sendWork(from, {
       type: 'keepaliveReply',
@@ -424,6 +434,7 @@ export class Leader {
       ...(replication && offline.length > 0 && { offline }),
       ...(revision !== '' && { watchRevision: revision }),
       ...(undelivered.length > 0 && { undelivered }),
+      ...(sleep && { sleep }),
     });
   }
 
@@ -540,6 +551,7 @@ export class Leader {
     this.#rivals.tick(now);
     this.scheduler.tick();
     this.#repair.tick(now);
+    if (!this.planning.isDelayed) this.#scaler.tick(now);
   }
 
   #expire(session: SoftSession, reason: 'silent' | 'socket' | 'left'): void {

@@ -19,6 +19,7 @@ import type { Assigner } from './assigner.ts';
 import type { LeaderSessions } from './leader-sessions.ts';
 import { RestartDelay } from './restart-delay.ts';
 import { plannable } from './plannable.ts';
+import { isResting } from '../../core/cell/tables/sleepers.ts';
 
 /**
  * The maximum number of claims in one log entry. At about 12 bytes each, this is far below the
@@ -118,7 +119,11 @@ export class Planning {
   plannable(): PlannableSession[] {
     const heardAfter =
       this.#init.context.now() - this.#init.sessions.ttlMs(this.#init.context.timing.sessionTtlMs);
-    return plannable(this.#init.sessions, this.#init.context.self, heardAfter);
+    const { sessions, context } = this.#init;
+    const all = plannable(sessions, context.self, heardAfter);
+    if (this.#state.tables.sleepers.rows.size === 0 || mutant(context.init, 'works-while-resting'))
+      return all;
+    return all.filter(({ session }) => !isResting(this.#state, sessions.get(session)!.node));
   }
 
   /** Returns the nodes that get few or no modules because modules keep failing on them. */

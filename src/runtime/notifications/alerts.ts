@@ -26,6 +26,9 @@ import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { OWED_MS_MAX } from './limits.ts';
 import { unfitWorkersReason } from '../../core/plan/explain/workers.ts';
+import { allSleepers } from '../../core/cell/tables/sleepers.ts';
+import { fits } from '../../core/cell/spec/matching.ts';
+import { WAKES_MAX } from '../../core/elastic/wake.ts';
 
 type Alert = Omit<Extract<Command, { type: 'alert' }>, 'type' | 'now'>;
 
@@ -104,9 +107,9 @@ export class Alerts {
 
   *#offline(): Generator<Sighting> {
     const { state } = this.#replica;
-    for (const { nodeId, name, stopped, seenAt } of offlineNodes(state)) {
+    for (const { nodeId, name, stopped, asleep, seenAt } of offlineNodes(state)) {
       // The outbox does not remember for ever what it has delivered, so old losses are left out.
-      if (stopped || state.now - seenAt > OWED_MS_MAX) continue;
+      if (stopped || asleep || state.now - seenAt > OWED_MS_MAX) continue;
       // A node gets a new row each time it returns.
       const key = `${nodeId} ${state.tables.nodes.rows.get(nodeId)!.at(-1)!.id}`;
       const reason = 'it stopped responding without shutting down';
@@ -134,6 +137,9 @@ export class Alerts {
   *#unplaceable(): Generator<Sighting> {
     const { state } = this.#replica;
     const sessions = [...state.sessions.values()];
+    const wakeable = allSleepers(state).flatMap(([, row]) =>
+      row.wakeable === undefined || row.wakes > WAKES_MAX ? [] : [row.wakeable.capabilities],
+    );
     const placeable = new Map<string, boolean>();
     for (const run of state.runs.values()) {
       if (countOf(run, 'ready') === 0 || !hasReceivers(state, run)) continue;
@@ -144,7 +150,8 @@ export class Alerts {
           placeable.set(
             key,
             requirement.workerType === ''
-              ? sessions.some((session) => sessionFits(session, requirement))
+              ? sessions.some((session) => sessionFits(session, requirement)) ||
+                  wakeable.some((capabilities) => fits(requirement, capabilities))
               : unfitWorkersReason(state, requirement) === undefined,
           );
         return placeable.get(key) === false;

@@ -61,7 +61,7 @@ export interface ExecutionsHooks {
   readonly inputs: Pick<InputGate, 'start' | 'cancel'>;
   /** Returns a run's specification from the local replica, if there is one. */
   specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined;
-  /** Whether the disk has enough free space to run modules. */
+  /** Whether the disk has enough free space, and the node's options let it take work now. */
   hasRoom(): boolean;
 }
 

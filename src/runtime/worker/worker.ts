@@ -16,6 +16,7 @@ import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
 import { Executions, type ExecutionsHooks } from './executions.ts';
 import { WorkerLease } from './lease.ts';
 import { ToolWatch } from './tool-watch.ts';
+import type { ElasticReport } from '../../records/automation/elastic.ts';
 
 /** The maximum number of its own addresses that a node reports to the leader. */
 const ADDRESSES_MAX = 16;
@@ -41,6 +42,7 @@ export interface WorkerHooks
   receiveBytesPerSecond(): number;
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
   lostBlobs(): number;
+  elastic?(): ElasticReport | undefined;
   /** Called with another node's hint about the current leader. */
   hinted(hint: LeaderHint): void;
   /** Called with the leader's reply to a keepalive. */
@@ -338,6 +340,7 @@ export class Worker {
     const slots = this.#executions.slotsOffered(now);
     const cell = this.#cell;
     const lostBlobs = this.#hooks.lostBlobs();
+    const elastic = this.#hooks.elastic?.();
     this.#executions.askForSpecs();
     this.#context.sendWork(this.#leader, {
       type: 'keepalive',
@@ -353,6 +356,7 @@ export class Worker {
       wall: Math.max(0, Math.round(this.#context.ports.clock.wall())),
       ...(lostBlobs > 0 && { lostBlobs }),
       ...(this.#context.capabilities.gpuDevices && { gpuHolders: this.#executions.gpuHolders() }),
+      ...(elastic && { elastic }),
     });
   }
 

@@ -1,6 +1,7 @@
 /** All cases, in the order in which they are played. */
 import type { HostCase } from '../support/world.ts';
 import { effectCases } from './effects.ts';
+import { elasticCases } from './elastic.ts';
 import { exampleCases } from './examples.ts';
 import { machineCases } from './machines.ts';
 import { networkCases } from './network.ts';
@@ -14,4 +15,5 @@ export const cases: readonly HostCase[] = [
   ...machineCases,
   ...partCases,
   ...exampleCases,
+  ...elasticCases,
 ];

@@ -11,10 +11,15 @@ import { mutant } from '../../lib/mutants.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { SHORT_LIVED_MS } from '../spec/limits.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
+import { sleeperOf } from '../tables/sleepers.ts';
 import { createRow, deleteRows, editRow, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../tables/values.ts';
 
-export type JoinedNode = ValueOf<'nodes'> & { readonly nodeId: NodeId };
+export type JoinedNode = ValueOf<'nodes'> & {
+  readonly nodeId: NodeId;
+  /** Set if the node was told to sleep, and has not reported back. */
+  readonly asleep?: boolean;
+};
 
 /** Rows are immutable, and the status reads them several times a second. */
 const decoded = new WeakMap<Row, ValueOf<'nodes'>>();
@@ -29,7 +34,8 @@ function valueOf(row: Row): ValueOf<'nodes'> {
 export function joinedNode(state: CellState, nodeId: NodeId): JoinedNode | undefined {
   const values = (state.tables.nodes.rows.get(nodeId) ?? []).map(valueOf);
   const [latest] = values.sort((a, b) => b.seenAt - a.seenAt);
-  return latest && { ...latest, nodeId };
+  const asleep = sleeperOf(state, nodeId)?.phase === 'asleep';
+  return latest && { ...latest, nodeId, ...(asleep && { asleep }) };
 }
 
 /** Returns the listed nodes that have no session, most recently seen first. */
@@ -82,7 +88,8 @@ export function recordDeparture(state: CellState, session: SessionRecord, stoppe
   const rows = table.rows.get(nodeId) ?? [];
   const joinedAt = rows[0]?.at ?? session.openedAt;
   const isGuest = member === '' || capabilities.functions.length > 0;
-  const isShortLived = stopped && isGuest && state.now - joinedAt < SHORT_LIVED_MS;
+  const isWakeable = sleeperOf(state, nodeId)?.wakeable !== undefined;
+  const isShortLived = stopped && isGuest && !isWakeable && state.now - joinedAt < SHORT_LIVED_MS;
   if (
     isShortLived ||
     capabilities.temporary === true ||

@@ -38,6 +38,8 @@
  *    - Triggers are a replicated table, with the commands `trigger`, `fire`, `watcher` and
  *      `forgetFiles`.
  *    - Modules have `wait`, and the log may contain `waits` and `answer`.
+ *    - Nodes sleep and wake: the tables `sleepers` and `backlogs`, and the messages `backlog` and
+ *      `wake`.
  */
 export const LEVEL = 5;
 

@@ -57,6 +57,7 @@ import { gpuListText } from '../../lib/gpus/text.ts';
 import { triedNodes } from '../tried.ts';
 import { openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
+import { assessSleepers } from './sleepers.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -285,7 +286,7 @@ export class Explainer {
       const stands = assessNodes(this.#state, requirement, this.#outlook, {
         priority,
         competition: this.#competition,
-      });
+      }).concat(assessSleepers(this.#state, requirement, this.#now));
       this.#views.set(
         key,
         (view = { stands, placement: placementReason(stands, this.#competition.isTruncated) }),

@@ -19,6 +19,8 @@ import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './reason-code.ts';
 import type { Competition } from './competition.ts';
 import { formatCount, formatList, formatSpan } from './format.ts';
+import { isResting } from '../../cell/tables/sleepers.ts';
+import { NAMES_SHOWN_MAX } from '../limits.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
 export interface SessionStatus {
@@ -50,6 +52,8 @@ export interface SessionStatus {
    * @default none
    */
   readonly gpuHolders?: readonly GpuHolder[] | undefined;
+  /** Why the node's options keep it from taking work, as a clause without a subject. */
+  readonly closed?: string | undefined;
 }
 
 /**
@@ -94,6 +98,8 @@ export interface NodeAssessment extends NodeExplanation {
    * modules.
    */
   readonly ahead: number;
+  /** Set if the node is closed on purpose. Its `text` then completes a sentence about it. */
+  readonly isDeliberate?: true;
 }
 
 /** The priority of a module and the other modules that it competes with. */
@@ -138,20 +144,23 @@ function verdictOf(
   session: SessionRecord,
   requirement: Requirement,
   lacks: readonly string[],
-  soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running' | 'gpuHolders'>,
+  soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running' | 'gpuHolders' | 'closed'>,
   { priority, competition }: Rank,
-): Pick<NodeExplanation, 'verdict' | 'text'> & { readonly ahead?: number } {
+): Pick<NodeAssessment, 'verdict' | 'text' | 'isDeliberate'> & { readonly ahead?: number } {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
   if (capabilities.slots === 0)
     return { verdict: 'unfit', text: 'has no cpu slots, so it does not run modules' };
   if (lacks.length > 0) return { verdict: 'unfit', text: `lacks ${formatList(lacks)}` };
   if (state.drained.has(session.nodeId))
     return { verdict: 'drained', text: 'drained, so it accepts no new modules' };
+  if (isResting(state, session.nodeId))
+    return { verdict: 'closed', text: 'is going to sleep', isDeliberate: true };
   if (soft.silentMs > 0)
     return {
       verdict: 'silent',
       text: `not responding (last seen ${formatSpan(soft.silentMs)} ago)`,
     };
+  if (soft.closed) return { verdict: 'closed', text: soft.closed, isDeliberate: true };
   const stopping = soft.slots < capabilities.slots ? stoppingCount(state, soft) : 0;
   const taken = `cpu is held by ${formatCount(stopping, 'cancelled module')} during the \`grace\` period`;
   if (!(soft.slots > 0))
@@ -238,6 +247,16 @@ export function placementReason(
   if (active.length === 0)
     return { code: 'drained', text: `${who(fitting, stands)} ${is(fitting)} drained` };
   const full = active.filter(({ verdict }) => verdict === 'full');
+  const deliberate = active.filter(({ isDeliberate }) => isDeliberate);
+  const closed = deliberate.slice(0, NAMES_SHOWN_MAX).map(({ node, text }) => `${node} ${text}`);
+  if (closed.length > 0) {
+    const awake = stands.filter((stand) => !stand.isDeliberate);
+    const other = deliberate.length < active.length ? placementReason(awake, isPart) : undefined;
+    const more = deliberate.length - closed.length;
+    if (more > 0) closed.push(`the same or similar applies to ${formatCount(more, 'more node')}`);
+    if (other === undefined) return { code: 'closed', text: closed.join('; ') };
+    return { code: other.code, text: `${closed.join('; ')}; otherwise, ${other.text}` };
+  }
   if (full.length === 0) {
     const silent = active.every(({ verdict }) => verdict === 'silent');
     return silent

@@ -12,6 +12,8 @@ export interface OfferedNode {
   readonly name: string;
   readonly state: 'alive' | 'suspect' | 'draining' | 'dead';
   readonly capabilities: Capabilities;
+  /** Set if the node sleeps on purpose. It then counts as available. */
+  readonly asleep?: true;
 }
 
 export interface Unplaceable {
@@ -54,7 +56,7 @@ export function unplaceable(
 
 function reasonFor(requirement: Requirement, nodes: readonly OfferedNode[]): string | undefined {
   const stands = nodes
-    .filter(({ state }) => state !== 'dead')
+    .filter(({ state, asleep }) => state !== 'dead' || asleep)
     .map(({ nodeId, name, state, capabilities }): NodeAssessment => {
       const lacks = lacking(requirement, capabilities);
       const verdict =

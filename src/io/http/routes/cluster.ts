@@ -123,6 +123,26 @@ export function clusterRoutes(
   healthRoutes(app, { api, isAdmitted });
 }
 
+function wakeRoute(verb: ReturnType<typeof verbs<'/api/v1/nodes/:node'>>, api: NodeApi): void {
+  verb(
+    'wake',
+    {
+      summary: 'Wake a node by Wake-on-LAN',
+      role: 'admin',
+      description:
+        'The node must have been started with `--wake-on-lan`. The response does not wait for it to start. Fails with 409 `NODE_ONLINE` if the node is online.',
+      answer: view.wakeSchema,
+    },
+    async ({ params: { node } }) => {
+      if (api.wakeNode === undefined)
+        throw new SkeinError('REQUEST_INVALID', 'this node does not support waking nodes', {
+          status: 501,
+        });
+      return { sentBy: await api.wakeNode(node) };
+    },
+  );
+}
+
 function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string): void {
   const verb = verbs(app, '/api/v1/nodes/:node');
   const drain = async (
@@ -188,6 +208,7 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       return view.presentStatus(api.status(), httpUrl());
     },
   );
+  wakeRoute(verb, api);
   verbs(app, '/api/v1/cluster')(
     'recover',
     {

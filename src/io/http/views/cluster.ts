@@ -27,6 +27,10 @@ export const nodeViewSchema = z
       .literal(true)
       .exactOptional()
       .meta({ description: 'Set if the node is offline because it was shut down' }),
+    asleep: z
+      .literal(true)
+      .exactOptional()
+      .meta({ description: 'Set if the node is offline because `--on-idle` has put it to sleep' }),
     role: z.enum(['leader', 'voter', 'standby', 'worker']),
     self: z.boolean(),
     addresses: z.array(z.string()),
@@ -54,6 +58,12 @@ export const nodeViewSchema = z
     troubles: z.array(z.strictObject(trouble)).optional(),
   })
   .meta({ id: 'Node' });
+export const wakeSchema = z
+  .strictObject({
+    sentBy: z.string().meta({ description: 'Name of the node that sends the packet' }),
+  })
+  .meta({ id: 'NodeWake' });
+export type WakeJson = z.infer<typeof wakeSchema>;
 export const nodeListSchema = z
   .strictObject({ count, nodes: z.array(nodeViewSchema) })
   .meta({ id: 'NodeList' });
@@ -171,6 +181,9 @@ export const statusSchema = z
         summary: z.string().meta({ description: 'The state in a few words' }),
         details: z.array(z.string()).meta({ description: 'What still works and what to do' }),
         online: count.meta({ description: 'The number of reachable nodes' }),
+        asleep: z.array(z.string()).readonly().exactOptional().meta({
+          description: 'Names of the nodes that sleep on purpose; absent if there are none',
+        }),
         offline: z.array(
           z.strictObject({ nodeId: z.string(), name: z.string(), stopped: z.boolean() }),
         ),

@@ -21,6 +21,7 @@ import type { ModuleExplanation, NodeView, RunExplanation } from '../../api.ts';
 import { shownPhase } from './views.ts';
 import { openWaitsOf } from '../../../core/cell/waits/status.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
+import { isNotice } from '../../../core/lib/node-condition.ts';
 
 export function moduleExplanation(module: ModuleRecord, explainer: Explainer): ModuleExplanation {
   const { run, phase } = module;
@@ -84,7 +85,9 @@ export function withGossip<
     return explained;
   const troubles = new Map(members.map((node) => [node.nodeId, node.troubles ?? []]));
   const nodes = explained.nodes.map((answer): NodeExplanation => {
-    const texts = troubles.get(answer.nodeId)?.map(({ text }) => text) ?? [];
+    const texts = (troubles.get(answer.nodeId) ?? []).flatMap((one) =>
+      isNotice(one) ? [] : one.text,
+    );
     return texts.length === 0 || answer.verdict === 'unfit'
       ? answer
       : { ...answer, text: [answer.text, ...texts].join('; ') };
@@ -92,7 +95,8 @@ export function withGossip<
   const known = new Set(nodes.map(({ nodeId }) => nodeId));
   const strangers = members
     .filter(({ nodeId }) => !known.has(nodeId))
-    .map(({ nodeId, name, state, lastSeenMs }): NodeExplanation => {
+    .map(({ nodeId, name, state, lastSeenMs, asleep }): NodeExplanation => {
+      if (asleep) return { node: name, nodeId, verdict: 'closed', text: 'is asleep' };
       const text =
         state === 'dead' || state === 'suspect'
           ? `not responding (last seen ${formatSpan(lastSeenMs)} ago)`

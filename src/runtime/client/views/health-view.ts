@@ -4,6 +4,7 @@ import { formatCount } from '../../../core/plan/explain/format.ts';
 import type { ClusterHealth, ClusterStatus, NodeView } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { triggerConflicts } from '../../triggers/conflicts.ts';
+import { isNotice } from '../../../core/lib/node-condition.ts';
 
 export function healthView(
   runtime: NodeRuntime,
@@ -13,7 +14,7 @@ export function healthView(
   const { node, quorum, apart } = status;
   const online = nodes.filter((one) => !isOffline(runtime, one)).map(({ name }) => name);
   const offline = nodes
-    .filter((one) => isOffline(runtime, one))
+    .filter((one) => isOffline(runtime, one) && !one.asleep)
     .map(({ nodeId, name, stopped = false }) => ({ nodeId, name, stopped }));
   const health = healthOf({
     isStarting: node.phase === 'seeking' || (node.phase === 'joining' && offline.length === 0),
@@ -25,7 +26,8 @@ export function healthView(
     apart: apart && { names: apart.nodes.map(({ name }) => name), yields: apart.yields },
     problems: [...problemsOf(status), ...triggerConflicts(runtime.host.replica?.state)],
   });
-  return { ...health, online: online.length, offline };
+  const asleep = nodes.filter((one) => one.asleep).map(({ name }) => name);
+  return { ...health, online: online.length, offline, ...(asleep.length > 0 && { asleep }) };
 }
 
 /**
@@ -41,7 +43,7 @@ export function isOffline(runtime: NodeRuntime, { state, role, lastSeenMs }: Nod
 function problemsOf({ troubles = [], merges = [], replication }: ClusterStatus): string[] {
   const { offlineFiles = 0, outOfSpace = false, checking = false } = replication ?? {};
   return [
-    ...troubles.map(({ name, code }) => `${name} reports ${code}`),
+    ...troubles.filter((one) => !isNotice(one)).map(({ name, code }) => `${name} reports ${code}`),
     merges.some(({ blocked }) => blocked !== undefined) && 'a merge is blocked',
     offlineFiles > 0 &&
       !checking &&

@@ -11,6 +11,7 @@ import type { NodeState, NodeView, VoteRole } from '../../api.ts';
 import type { ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
+import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
 
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;
@@ -23,10 +24,12 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
     const isGone = state === 'dead' || state === 'suspect';
     if (isGone && isForgotten(runtime, beacon.node, lastSeenMs, beacon.stopping)) continue;
     const transport = context.ports.transport.linkKindOf?.(beacon.node);
+    const asleep = isGone && isAsleep(runtime, beacon.node, beacon.troubles);
     views.push({
       nodeId: beacon.node,
       name: beacon.name,
-      state,
+      state: asleep ? 'dead' : state,
+      ...(asleep && { asleep }),
       ...(isGone && beacon.stopping && { stopped: true }),
       role: roleOf(runtime, beacon.node),
       self: false,
@@ -40,13 +43,21 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       receiveBytesPerSecond: beacon.receiveBytesPerSecond,
       lastSeenMs,
       version: beacon.version,
-      ...troubled(troublesOf(runtime, told, beacon.node, beacon.troubles)),
+      ...troubled(asleep ? [] : troublesOf(runtime, told, beacon.node, beacon.troubles)),
     });
   }
   for (const joined of withoutBeacon(runtime)) views.push(offlineView(runtime, joined));
   return views.sort((a, b) =>
     a.name === b.name ? compare(a.nodeId, b.nodeId) : compare(a.name, b.name),
   );
+}
+
+/** Whether an unreachable node was told to sleep. */
+function isAsleep(runtime: NodeRuntime, node: NodeId, last: readonly ReportedCondition[]): boolean {
+  const { current, leaderReport, cell } = runtime;
+  if (current !== undefined) return sleeperOf(current.state, node)?.phase === 'asleep';
+  const reported = leaderReport.offline(cell)?.find(({ nodeId }) => nodeId === node);
+  return reported ? reported.asleep === true : last.some(({ code }) => code === 'going-to-sleep');
 }
 
 /** Whether an unreachable node has been removed from the cluster, or never joined it. */
@@ -86,16 +97,27 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
 
 /** Describes an offline node by its row, which has only the basic capabilities. */
 function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
-  const { nodeId, name, os, arch, slots, seenAt, stopped } = joined;
+  const { nodeId, name, os, arch, slots, seenAt, stopped, asleep } = joined;
+  const remembered = runtime.current && sleeperOf(runtime.current.state, nodeId)?.wakeable;
   return {
     nodeId,
     name,
     state: 'dead',
     ...(stopped && { stopped }),
+    ...(asleep && { asleep }),
     role: roleOf(runtime, nodeId),
     self: false,
     addresses: [],
-    capabilities: { os, arch, slots, memory: 0, gpus: [], tools: {}, labels: {}, functions: [] },
+    capabilities: remembered?.capabilities ?? {
+      os,
+      arch,
+      slots,
+      memory: 0,
+      gpus: [],
+      tools: {},
+      labels: {},
+      functions: [],
+    },
     slotsUsed: 0,
     load: 0,
     receiveBytesPerSecond: 0,

@@ -71,6 +71,7 @@ function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
       fetching,
       fetchedAt,
       gpuHolders,
+      elastic,
     }) => {
       const lost = released || downSince !== undefined;
       return {
@@ -81,6 +82,7 @@ function outlookOf(sessions: LeaderSessions, now: number): SessionStatus[] {
         awaitingCopies,
         fetching,
         gpuHolders,
+        closed: elastic?.closed,
         fetchedAgoMs: new Map(Array.from(fetchedAt, ([fence, at]) => [fence, now - at])),
       };
     },

@@ -213,6 +213,12 @@ export class Repair {
     return this.#upsetsAudited < this.#lastAudits.get(node)!;
   }
 
+  /** Whether an up-to-date audit shows that no blob exists only on this node. */
+  hasCopiedAllOf(node: NodeId): boolean {
+    const isAudited = !this.#isAuditing && this.#changesAt === Infinity;
+    return isAudited && this.replication?.checking === false && this.#shortfall.countOn(node) === 0;
+  }
+
   /** Starts the work that is due. */
   tick(now: number): void {
     if (!this.#isActive) return;

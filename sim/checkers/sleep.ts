@@ -1,0 +1,58 @@
+/**
+ * Checks each node at the moment at which it is told to sleep.
+ * - S98: it has no vote in the committed configuration of its cell.
+ * - S99: it does not hold the only copy of a file that a run refers to.
+ * - S100: it has no work, and starts none until it has slept.
+ */
+import { nodeOfMember, type CellId, type Cid } from '../../src/core/lib/ids.ts';
+import { retainedBy } from '../../src/runtime/blobs/retained.ts';
+import type { Cluster } from '../cluster.ts';
+import type { SimNode } from '../sim-node.ts';
+import type { Applied, Checker, NodeView, ReplicaView } from './checker.ts';
+
+export class SleepChecker implements Checker {
+  readonly #cluster: Cluster;
+  /** For each node that was told to sleep, whether that still applies. */
+  readonly #told = new Map<NodeView, () => boolean>();
+  /** The replica that was the first to apply the latest entry of each cell. */
+  readonly #newest = new Map<CellId, ReplicaView>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  applied({ node, cell, first }: Applied): void {
+    if (first && node.replica !== undefined) this.#newest.set(cell, node.replica);
+  }
+
+  started(node: NodeView): void {
+    if (this.#told.get(node)?.() === true)
+      this.#cluster.report('S100', `${node.name} started a module after it was told to sleep`);
+  }
+
+  /** @param applies Returns false once the machine has woken or restarted. */
+  told(node: SimNode, applies: () => boolean): void {
+    const cluster = this.#cluster;
+    this.#told.set(node, applies);
+    if (node.incarnation!.executor.running().length > 0)
+      cluster.report('S100', `${node.name} was told to sleep while it was running a module`);
+    const replica = this.#newest.get(node.runtime!.cell as CellId);
+    if (replica === undefined) return;
+    const { voters, outgoing } = replica.raft.config;
+    if ([...voters, ...outgoing].some((voter) => nodeOfMember(voter) === node.id))
+      cluster.report('S98', `${node.name} was told to sleep while it was a voter`);
+    // A lost disk can take a second copy away after the leader has decided.
+    if (cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0)) return;
+    const others = cluster.nodes.filter((other) => this.#told.get(other)?.() !== true);
+    for (const run of replica.state.runs.values())
+      for (const { index, holders } of run.modules)
+        for (const { cid } of holders.includes(node.id) ? retainedBy(run, index) : [])
+          if (node.blobs.whole.has(cid) && !others.some((other) => hadCopy(other, cid)))
+            cluster.report('S99', `${node.name} was told to sleep with the only copy of ${cid}`);
+  }
+}
+
+/** A copy that a fault has destroyed counts, because its node may not have noticed yet. */
+function hadCopy({ blobs }: NodeView, cid: Cid): boolean {
+  return blobs.whole.has(cid) || blobs.harmed.has(cid);
+}
