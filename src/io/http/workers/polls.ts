@@ -38,11 +38,11 @@ export class OpenPolls {
         end(stopping());
       };
       this.#stops.add(stop);
-      response.once('close', () => {
-        if (response.writableFinished) return;
+      const leave = (): void => {
         poll.abandon();
         end(undefined);
-      });
+      };
+      response.once('close', leave).once('finish', () => response.off('close', leave));
     });
   }
 
