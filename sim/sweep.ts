@@ -20,6 +20,7 @@ Options:
   --seconds S    Inject faults for S virtual seconds per seed (default 60)
   --nodes N      Simulate N nodes (default 5)
   --parting      Let the sides of long partitions continue independently and merge later
+  --http-workers Include HTTP workers in every seed, instead of one in four
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
   --jobs N       Run N processes in parallel (default 1)
@@ -36,6 +37,7 @@ interface SweepArguments {
   readonly seconds: number;
   readonly nodes: number;
   readonly parting: boolean;
+  readonly httpWorkers: boolean;
   readonly seed: string;
   readonly seedsMax: number;
   readonly jobs: number;
@@ -59,6 +61,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       seeds: text,
       jobs: text,
       parting: { type: 'boolean' },
+      'http-workers': { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
     },
@@ -83,6 +86,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     seconds: number('seconds', values.seconds, 60, 1e9, false),
     nodes: number('nodes', values.nodes, 5, 300, true),
     parting: values.parting === true,
+    httpWorkers: values['http-workers'] === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
     jobs: number('jobs', values.jobs, 1, JOBS_MAX, true),
@@ -129,7 +133,7 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting } = this.#args;
+    const { nodes, seconds, parting, httpWorkers } = this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
     if (violation !== undefined) {
@@ -138,7 +142,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${parting ? ' --parting' : ''}${httpWorkers ? ' --http-workers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -154,12 +158,12 @@ class Sweep {
 
   /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
-    const { jobs, nodes, seconds, parting } = this.#args;
+    const { jobs, nodes, seconds, parting, httpWorkers } = this.#args;
     const worker = (): Promise<void> =>
       new Promise((done, failed) => {
         const child = fork(fileURLToPath(import.meta.url), [
           '--worker',
-          JSON.stringify({ nodes, seconds, parting }),
+          JSON.stringify({ nodes, seconds, parting, httpWorkers }),
         ]);
         const feed = (): void => {
           const seed = this.nextSeed();
@@ -182,10 +186,16 @@ class Sweep {
   }
 }
 
-type EachSeed = Pick<SweepArguments, 'nodes' | 'seconds' | 'parting'>;
+type EachSeed = Pick<SweepArguments, 'nodes' | 'seconds' | 'parting' | 'httpWorkers'>;
 
-function runSeed(seed: string, { nodes, seconds, parting }: EachSeed): Outcome {
-  const { figures, violation } = simulate({ seed, nodes, parting, minutes: seconds / 60 });
+function runSeed(seed: string, { nodes, seconds, parting, httpWorkers }: EachSeed): Outcome {
+  const { figures, violation } = simulate({
+    seed,
+    nodes,
+    parting,
+    httpWorkers,
+    minutes: seconds / 60,
+  });
   return { options: { seed }, figures, violation };
 }
 

@@ -487,6 +487,8 @@ export class ClaimChecker implements Checker {
         );
       return;
     }
+    // The ledger has only the executions of nodes. `HttpWorkerChecker` has those of HTTP workers.
+    if (spec.action.type === 'worker') return;
     // The ledger must also contain a successful execution under this fence.
     const executions = this.#ledger
       .under(event.runId, event.fence)

@@ -62,6 +62,7 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   if (cluster.violation === undefined && state !== undefined) {
     cluster.checkers.states.compareAll(nodes);
     cluster.checkers.triggers.finish(state);
+    cluster.checkers.httpWorkers.finish(state);
     lookForRuns(cluster, state, workload);
     cluster.checkers.merges.finish(state);
   }

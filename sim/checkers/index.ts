@@ -17,6 +17,7 @@ import { CopyChecker } from './copies.ts';
 import { ElectionChecker } from './election.ts';
 import { GroupChecker } from './groups.ts';
 import { HousekeepingChecker } from './housekeeping.ts';
+import { HttpWorkerChecker } from './http-workers.ts';
 import { IdempotencyChecker } from './idempotency.ts';
 import { LogRetentionChecker } from './log-retention.ts';
 import { LeaseChecker } from './leases.ts';
@@ -74,6 +75,7 @@ export class Checkers {
   readonly notifications: NotificationChecker;
   readonly tables: TableChecker;
   readonly secrets: SecretChecker;
+  readonly httpWorkers: HttpWorkerChecker;
   /**
    * The checkers that implement each hook. Precomputed because most hooks fire often and few
    * checkers use them.
@@ -153,7 +155,8 @@ export class Checkers {
       this.ages,
     ];
     this.secrets = new SecretChecker(report, ledger);
-    this.#all.push(this.secrets, new PinChecker(report, ledger));
+    this.httpWorkers = new HttpWorkerChecker(report, ledger);
+    this.#all.push(this.secrets, new PinChecker(report, ledger), this.httpWorkers);
     const gpus = new GpuChecker(report);
     ledger.onStarted = (execution, record) => gpus.started(execution, record);
     this.#calls = callsOf(this.#all);

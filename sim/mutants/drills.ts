@@ -1,5 +1,8 @@
 /** All drills by name. */
 import type { Scenario } from '../scenarios/scenario.ts';
+import { workerFailover } from '../scenarios/worker-failover.ts';
+import { workerLateResult } from '../scenarios/worker-late-result.ts';
+import { workerPollClosed } from '../scenarios/worker-poll-closed.ts';
 import type { Drill } from './drill.ts';
 import { cellDrills } from './drills-cells.ts';
 import { clockDrills } from './drills-clocks.ts';
@@ -25,6 +28,9 @@ export const drills = {
   ...cellDrills,
   ...fileDrills,
   ...waitDrills,
+  workerPollClosed,
+  workerFailover,
+  workerLateResult,
 } satisfies Readonly<Record<string, Drill | Scenario>>;
 
 export type DrillName = keyof typeof drills;

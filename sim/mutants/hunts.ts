@@ -248,6 +248,10 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'early-event-dropped', invariants: ['S76'], drill: 'hastyAnswers', seed: '1' },
   { mutant: 'second-answer-accepted', invariants: ['S76'], drill: 'hastyAnswers', seed: '1' },
   { mutant: 'approval-outlives-inputs', invariants: ['S79'], drill: 'approvedAndLost', seed: '1' },
+  { mutant: 'poll-key-ignored', invariants: ['S97'], drill: 'workerPollClosed', seed: '1' },
+  { mutant: 'worker-slots-ignored', invariants: ['S96'], drill: 'workerFailover', seed: '1' },
+  { mutant: 'worker-result-unrecorded', invariants: ['S93'], drill: 'workerFailover', seed: '1' },
+  { mutant: 'unfenced-worker-reclaims', invariants: ['S92'], drill: 'workerLateResult', seed: '1' },
 ];
 
 /**

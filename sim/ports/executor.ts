@@ -16,10 +16,8 @@ import {
   behaviourOf,
   listOutput,
   MEMORY_VARIABLE,
-  outputOf,
+  sumOf,
   SERVICE_VARIABLE,
-  ITEM_ONLY_VARIABLE,
-  VARIES_VARIABLE,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
 import type { BlobDisk } from './blob-store.ts';
@@ -521,15 +519,6 @@ export class SimExecutor implements Executor {
 
 function cancelTimers({ timer, keeping, timeout }: Running): void {
   for (const each of [timer, keeping, timeout]) each?.cancel();
-}
-
-function sumOf({ spec, needs, item, generation }: Execution): number {
-  return outputOf(
-    spec.name,
-    spec.env[ITEM_ONLY_VARIABLE] === undefined ? needs : {},
-    item === undefined ? undefined : (item.file?.cid ?? item.value),
-    spec.env[VARIES_VARIABLE] === undefined ? 1 : generation,
-  );
 }
 
 function commandKind(execution: Execution): string {

@@ -22,6 +22,7 @@ Random simulations:
   --minutes M          Inject faults for M virtual minutes, then heal a majority (default 1)
   --no-faults          Keep the network and all nodes healthy
   --parting            Let the sides of long partitions continue independently and merge later
+  --http-workers       Include HTTP workers in every seed, instead of one in four
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
   --verbose            Print options and statistics for every seed of a range
@@ -91,6 +92,7 @@ export interface MainArguments {
   readonly minutes: number;
   readonly faults: boolean;
   readonly parting: boolean;
+  readonly httpWorkers: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
   readonly html: string | undefined;
@@ -134,6 +136,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--minutes': { takes: 'value', mode: 'seeds' },
   '--no-faults': { takes: 'nothing', mode: 'seeds' },
   '--parting': { takes: 'nothing', mode: 'seeds' },
+  '--http-workers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
   '--keep-going': { takes: 'nothing', mode: 'not-pipeline' },
   '--verbose': { takes: 'nothing', mode: 'seeds' },
@@ -189,6 +192,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     minutes: number('--minutes', one('--minutes') ?? '1', 0, MINUTES_MAX),
     faults: !given.has('--no-faults'),
     parting: given.has('--parting'),
+    httpWorkers: given.has('--http-workers'),
     mutants: readMutants(one('--mutant')),
     trace: readTrace(one('--trace')),
     html: one('--html'),

@@ -6,6 +6,7 @@ import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
 import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
 import { drawFaults, NO_FAULTS, type FaultMix } from '../faults/faults.ts';
 import { withoutPartingConflicts, drawParting, type PartingMix } from '../faults/split-brain.ts';
+import { drawHttpWorkers } from '../http-workers/fleet.ts';
 import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import { drawPolicies } from '../workload/policies.ts';
 import { Prng } from '../kernel/prng.ts';
@@ -30,6 +31,11 @@ export interface SimArguments {
    * @default false
    */
   readonly parting?: boolean;
+  /**
+   * Whether to include HTTP workers, with many modules for them.
+   * @default the seed decides
+   */
+  readonly httpWorkers?: boolean;
   readonly mutants?: ReadonlySet<string>;
   readonly print?: (line: string) => void;
 }
@@ -79,7 +85,8 @@ const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1
  */
 const OVERHEAD_MS = 300;
 
-export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArguments): SimOptions {
+export function drawOptions(args: SimArguments): SimOptions {
+  const { seed, nodes, minutes, faults, parting } = args;
   const random = new Prng(`${seed}/options`);
   const profile = random.pick<ProfileName>(['default', 'default', 'wired']);
   const slots = random.pick([1, 2, 4, 8]);
@@ -88,6 +95,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
   const secrets = drawSecrets(random.fork('secrets'));
   const containers = drawContainers(random.fork('containers'));
   const gpus = drawGpus(random.fork('gpus'));
+  const httpWorkers = drawHttpWorkers(random.fork('http-workers'), args.httpWorkers === true);
   const repeats = drawRepeats(random.fork('repeats'));
   const { blobRetentionMs, ...sweeps } = drawHousekeeping(random.fork('housekeeping'));
   const checkpoints = random.fork('checkpoints');
@@ -127,6 +135,7 @@ export function drawOptions({ seed, nodes, minutes, faults, parting }: SimArgume
       ...(secrets && { secrets }),
       ...(containers && { containers }),
       ...(gpus && { gpus }),
+      ...(httpWorkers && { httpWorkers }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };
@@ -183,6 +192,8 @@ export function describeOptions(options: SimOptions): string {
   if (workload.containers !== undefined) parts.push(`containers=${shortJson(workload.containers)}`);
   if (workload.secrets !== undefined) parts.push(`secrets=${shortJson(workload.secrets)}`);
   if (workload.gpus !== undefined) parts.push(`gpus=${shortJson(workload.gpus)}`);
+  if (workload.httpWorkers !== undefined)
+    parts.push(`httpWorkers=${shortJson(workload.httpWorkers)}`);
   if (workload.repeats !== undefined) parts.push(`repeats=${shortJson(workload.repeats)}`);
   if (options.parting !== undefined) parts.push(`parting=${shortJson(options.parting)}`);
   const quiet: Readonly<Record<string, unknown>> = { ...NO_FAULTS.network, ...NO_FAULTS };

@@ -34,6 +34,8 @@ export class Totals {
   reused = 0;
   items = 0;
   reruns = 0;
+  workerResults = 0;
+  staleResults = 0;
   elections = 0;
   cornered = 0;
   split = 0;
@@ -50,6 +52,8 @@ export class Totals {
     this.reused += figures.reused;
     this.items += figures.items;
     this.reruns += figures.reruns;
+    this.workerResults += figures.workerResults;
+    this.staleResults += figures.staleResults;
     this.elections += figures.elections;
     this.cornered += figures.cornered;
     if (figures.cells > 1) this.split += 1;
@@ -75,6 +79,8 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
     reused,
     items,
     reruns,
+    workerResults,
+    staleResults,
     elections,
     cornered,
     split,
@@ -83,7 +89,7 @@ export function formatTotals(totals: Totals, elapsedMs = totals.wallMs): string 
   const list = violations.map(({ seed, invariant }) => `${seed} (${invariant})`).join(', ');
   return [
     `seeds ${seeds}, virtual ${(virtualMs / 3_600_000).toFixed(2)} h, wall ${(elapsedMs / 1000).toFixed(1)} s, ${Math.round(virtualMs / elapsedMs)} virtual s per wall s`,
-    `runs ${runs}, results ${results}, foreach items ${items}, reused ${reused}, reruns ${reruns}, client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
+    `runs ${runs}, results ${results}, foreach items ${items}, reused ${reused}, reruns ${reruns}, results of HTTP workers ${workerResults} (and ${staleResults} stale), client pauses ${clientPauses}, elections ${elections}, liveness not checked: several cells ${split}, quorum lost ${cornered}; faults ${formatFaults(totals.faults)}`,
     violations.length === 0 ? 'violations none' : `violations ${violations.length}: ${list}`,
   ].join('\n');
 }

@@ -54,6 +54,9 @@ export interface SimFigures {
   readonly executions: number;
   readonly results: number;
   readonly retries: number;
+  /** Numbers of results of HTTP workers that were recorded, and that were refused as stale. */
+  readonly workerResults: number;
+  readonly staleResults: number;
   /**
    * `filed` counts results with files, `sentBack` those rejected for too few copies, and
    * `invalidated` modules rebuilt after losing their files.
@@ -327,6 +330,8 @@ export class Simulation {
       cluster.checkers.tables.finish(state);
     if (state !== undefined && cluster.newCells === this.#cellsFormed)
       cluster.checkers.triggers.finish(state);
+    if (state !== undefined && cluster.newCells === this.#cellsFormed)
+      cluster.checkers.httpWorkers.finish(state);
     this.#tidy();
     for (const run of replicas[0]?.replica?.state.runs.values() ?? []) {
       const open = run.modules.filter((module) => !isFinal(module.phase));
@@ -409,6 +414,8 @@ export class Simulation {
         executions: ledger.started,
         results: checkers.claims.results,
         retries: this.#workload.retries,
+        workerResults: checkers.httpWorkers.recorded,
+        staleResults: checkers.httpWorkers.refused,
         filed: checkers.copies.committed,
         sentBack: checkers.copies.sentBack,
         freed: checkers.reservations.freed,

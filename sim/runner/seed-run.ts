@@ -9,24 +9,26 @@ import { SimReporter } from './reporter.ts';
 export type Print = (text: string) => void;
 
 function simArguments(args: MainArguments, seed: string): SimArguments {
-  const { nodes, minutes, faults, parting, mutants } = args;
+  const { nodes, minutes, faults, parting, httpWorkers, mutants } = args;
   return {
     seed,
     nodes,
     minutes,
     faults,
     parting,
+    httpWorkers,
     ...(mutants.length === 0 ? {} : { mutants: new Set(mutants) }),
   };
 }
 
 export function replayCommand(
-  { nodes, minutes, faults, parting, mutants }: MainArguments,
+  { nodes, minutes, faults, parting, httpWorkers, mutants }: MainArguments,
   seed: string,
 ): string {
   const rest = [
     ...(faults ? [] : ['--no-faults']),
     ...(parting ? ['--parting'] : []),
+    ...(httpWorkers ? ['--http-workers'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];
   return ['npm run sim --', `--seed ${seed} --nodes ${nodes} --minutes ${minutes}`, ...rest].join(

@@ -17,6 +17,10 @@ import { cableForAMoment } from './cable-for-a-moment.ts';
 import { threeApart } from './three-apart.ts';
 import { twinComesLate } from './twin-comes-late.ts';
 import { twinsMoveOn } from './twins-move-on.ts';
+import { workerFailover } from './worker-failover.ts';
+import { workerLateResult } from './worker-late-result.ts';
+import { workerPollClosed } from './worker-poll-closed.ts';
+import { workersApart } from './workers-apart.ts';
 import { workGoesAlong } from './work-goes-along.ts';
 import { doneApart } from './done-apart.ts';
 import { partMeetsStrangers } from './part-meets-strangers.ts';
@@ -201,6 +205,10 @@ export const scenarios: readonly Scenario[] = [
   slowLink,
   transferRacesHeartbeat,
   wholeLan,
+  workerPollClosed,
+  workerFailover,
+  workerLateResult,
+  workersApart,
 ];
 
 /** @throws Error with a suggestion if there is no scenario of this name. */

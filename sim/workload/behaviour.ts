@@ -5,6 +5,7 @@
 import type { Json, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import { jsonText } from '../../src/core/lib/json-text.ts';
+import type { Execution } from '../../src/ports/executor.ts';
 
 /**
  * How a simulated module ends:
@@ -66,6 +67,16 @@ export function outputOf(
   return hasher.digest()[0];
 }
 
+/** Returns the output value of an execution. */
+export function sumOf({ spec, needs, item, generation }: Execution): number {
+  return outputOf(
+    spec.name,
+    spec.env[ITEM_ONLY_VARIABLE] === undefined ? needs : {},
+    item === undefined ? undefined : (item.file?.cid ?? item.value),
+    spec.env[VARIES_VARIABLE] === undefined ? 1 : generation,
+  );
+}
+
 /** Environment variable that makes a module produce a different output each time it is rebuilt. */
 export const VARIES_VARIABLE = 'VARIES';
 
@@ -116,6 +127,6 @@ export const SERVICE_VARIABLE = 'SERVICE';
 export function behaviourText({ action }: ModuleSpec): string {
   if (action.type === 'run') return action.command;
   if (action.type === 'steps') return action.steps[0]?.command ?? '';
-  if (action.type === 'worker') return action.with;
+  if (action.type === 'worker') return JSON.parse(action.with) as string;
   return action.type === 'registered' ? action.function : action.export;
 }

@@ -17,6 +17,7 @@ import { checkHistory, type HistoryVerdict } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
 import { observeRun, type ObservableRun } from '../history/run-seen.ts';
 import { SimClient, type KnownRun } from '../history/sim-client.ts';
+import { Fleet, type HttpWorkerMix } from '../http-workers/fleet.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { drawPipeline, type PipelineMix } from './pipelines.ts';
 import { Pausing } from './pausing.ts';
@@ -62,6 +63,8 @@ export interface WorkloadMix {
   readonly containers?: ContainerMix;
   /** Modules that request GPUs. @default none */
   readonly gpus?: GpuMix;
+  /** HTTP workers, and modules for them. @default none */
+  readonly httpWorkers?: HttpWorkerMix;
 }
 
 export interface ClientActivityMix {
@@ -133,6 +136,7 @@ export class Workload {
   readonly #answering: Answering;
   readonly #containers: Containers | undefined;
   readonly #gpus: Prng;
+  readonly #fleet: Fleet | undefined;
   readonly #secrets: Secrets | undefined;
   readonly #pausing: Pausing | undefined;
   readonly #repeating: Repeating | undefined;
@@ -171,6 +175,7 @@ export class Workload {
     this.#containers =
       mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
     this.#gpus = random.fork('gpus');
+    this.#fleet = mix.httpWorkers && new Fleet(cluster, mix.httpWorkers, random.fork('fleet'));
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
       mix.policies === undefined
@@ -250,6 +255,7 @@ export class Workload {
     this.#pausing?.stop();
     this.#repeating?.stop();
     this.#answering.stop();
+    this.#fleet?.stop();
   }
 
   /** Number of acknowledged pauses of runs and of the queue. */
@@ -307,11 +313,12 @@ export class Workload {
     const named = this.#secrets?.name(placed) ?? placed;
     const enclosed = (isUpgraded ? this.#containers?.enclose(named) : undefined) ?? named;
     const whole = this.#repeating?.instead(enclosed) ?? enclosed;
+    const shared = (isUpgraded ? this.#fleet?.assign(whole) : undefined) ?? whole;
     const key = this.#newKey();
     const request: Request = {
       client: this.#curious.pick(this.#clients),
       key,
-      spec: isUpgraded ? this.#answering.withWaits(whole) : whole,
+      spec: isUpgraded ? this.#answering.withWaits(shared) : whole,
       attempt: 0,
       asked: new Set(),
       answered: false,

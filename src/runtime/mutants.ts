@@ -4,6 +4,26 @@
  */
 export const runtimeMutants = [
   {
+    name: 'poll-key-ignored',
+    rule: 'HTTP workers',
+    breaks: 'A poll that is repeated after a lost reply gets a second claim.',
+  },
+  {
+    name: 'worker-slots-ignored',
+    rule: 'HTTP workers',
+    breaks: 'A worker gets more claims than it has slots.',
+  },
+  {
+    name: 'worker-result-unrecorded',
+    rule: 'HTTP workers',
+    breaks: 'The result of a worker is acknowledged before it is in the log.',
+  },
+  {
+    name: 'unfenced-worker-reclaims',
+    rule: 'HTTP workers',
+    breaks: 'A worker without fences gets the module that it lost, while it may still answer.',
+  },
+  {
     name: 'commit-mark-ignored',
     rule: 'merges: takeover',
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',

@@ -17,7 +17,7 @@ import { scenarioTable, withScenarioTable } from '../../sim/scenarios/table.ts';
 const SEEDS = ['1'];
 /** These seeds are tried in order until one of them exposes the mutants. */
 const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
-/** These scenarios take more than two seconds of CPU time, so they are in the full tier. */
+/** These scenarios are in the full tier. Most take more than two seconds of CPU time. */
 const SLOW: ReadonlySet<string> = new Set([
   'added-while-down',
   'demoted-node',
@@ -31,6 +31,9 @@ const SLOW: ReadonlySet<string> = new Set([
   'slow-follower',
   'snapshot-crash',
   'whole-lan',
+  'worker-failover',
+  'worker-late-result',
+  'workers-apart',
 ]);
 const FOLDER = new URL('../../sim/scenarios/', import.meta.url);
 

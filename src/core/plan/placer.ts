@@ -291,18 +291,22 @@ export class Placer {
     waitedMs: number,
   ): { readonly verdict: AffinityVerdict; readonly room?: NodeCapacity } {
     if (nodes.size === 0) return { verdict: 'not-run' };
-    const suitable = choices.all().filter(({ record }) => nodes.has(record.nodeId));
+    const suitable = choices
+      .all()
+      .filter(
+        ({ record, totalMilliCpu }) =>
+          nodes.has(record.nodeId) && totalMilliCpu >= module.requirement.milliCpu,
+      );
     if (suitable.length === 0) return { verdict: 'unavailable' };
     const untried = suitable.filter((room) => moves.failures(room) === 0);
     if (untried.length === 0) return { verdict: 'failed' };
     const preferred = new Choices(untried, module.requirement);
     const open = preferred.nearest(moves);
     if (open !== undefined) return { verdict: 'met', room: open.room };
-    const full =
-      waitedMs < waitMs && look.waits < HOLDER_WAITS_MAX
-        ? preferred.nearestFull(moves, Infinity, (room) => this.waitMs(look, room, module))
-        : undefined;
-    return full === undefined ? { verdict: 'busy' } : { verdict: 'waits', room: full.room };
+    if (waitedMs >= waitMs || look.waits >= HOLDER_WAITS_MAX) return { verdict: 'busy' };
+    // There is no estimate for a node that the first claims of a new run have reserved.
+    const full = preferred.nearestFull(moves, Infinity, (room) => this.waitMs(look, room, module));
+    return { verdict: 'waits', room: full?.room ?? untried[0]! };
   }
 
   /** Decides between the best free node, `open`, and a full one where the module starts sooner. */

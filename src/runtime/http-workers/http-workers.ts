@@ -2,6 +2,7 @@
 import { clip } from '../../core/cell/state/mutate.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, Fence } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import { WORKER_SILENCE_MS } from '../../records/http-workers.ts';
@@ -49,6 +50,8 @@ export class HttpWorkers implements HttpWorkersApi {
     const { id, types = [], labels = {}, slots = 1, cpu = 0, memory = 0 } = registration;
     const { silenceMs = WORKER_SILENCE_MS, sendsNoFence = false, metadata = null } = registration;
     const settings = { types, labels, slots, cpu, memory, silenceMs, sendsNoFence };
+    if (mutant(this.#init.context.init, 'worker-slots-ignored')) settings.slots += 1;
+    if (mutant(this.#init.context.init, 'unfenced-worker-reclaims')) settings.sendsNoFence = false;
     const value = { ...settings, metadata: JSON.stringify(metadata), owner: '', registeredAt: 0 };
     this.#call({ op: 'register', owner: this.#owner, worker: id, value }, done);
   }
@@ -71,7 +74,8 @@ export class HttpWorkers implements HttpWorkersApi {
 
   poll({ worker, key, waitMs }: PollRequest, done: Done<Claim | null>): Poll {
     const poll = this.#init.context.newWriteId();
-    const hashed = key === undefined || key === '' ? poll : new Hasher().text(key).hex();
+    const hasNoKey = !key || mutant(this.#init.context.init, 'poll-key-ignored');
+    const hashed = hasNoKey ? poll : new Hasher().text(key).hex();
     const names = { owner: this.#owner, worker, key: hashed, poll };
     const withdraw = (): void => run(callLeader(this.#init, { op: 'abandon', ...names }));
     let isAbandoned = false;

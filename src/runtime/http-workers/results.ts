@@ -11,6 +11,7 @@ import type { LogRef, Outcome, ResultItem } from '../../core/cell/spec/types.ts'
 import { tailOfLog } from '../../core/cell/state/execution-log.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { jsonProblem, jsonText, utf8Length } from '../../core/lib/json-text.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 import { SkeinError } from '../../errors.ts';
 import { utf8 } from '../../protocol/bytes.ts';
@@ -80,6 +81,7 @@ export function* reportResult(
   // The ID is the same for a repeated result, so its lines are appended once.
   const prepared = yield* callLeader(init, { op: 'prepare', ...target, ok, log, report: 'result' });
   if (prepared instanceof SkeinError) return prepared;
+  if (mutant(init.context.init, 'worker-result-unrecorded')) return { recorded: 'succeeded' };
   const answer =
     'recorded' in prepared ? prepared : yield* deliver(init, target, prepared, reported);
   if (answer instanceof SkeinError) return answer;

@@ -6,7 +6,7 @@ import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId, type SessionId } from '../../../src/core/lib/ids.ts';
 import { Explainer, type Explanation } from '../../../src/core/plan/explain/explain.ts';
-import { failed, module, succeeded, type ModuleSketch } from '../cell/cells.ts';
+import { failed, module, spec, succeeded, type ModuleSketch } from '../cell/cells.ts';
 import { list, over, valueOf } from '../cell/foreach-cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 
@@ -70,7 +70,7 @@ test('a module goes to the node of its dependency, also under a new leader', () 
   const bed = afterBuild();
   bed.planner.rebuild(bed.state);
   assert.equal(bed.placed(), 'c');
-  assert.equal(bed.why, '`affinity` prefers it, because build ran there');
+  assert.equal(bed.why, 'build ran there (`affinity`)');
 });
 
 test('it follows a result that is only proposed', () => {
@@ -98,6 +98,20 @@ test('it waits for a busy node, while other modules use the free ones', () => {
   assert.equal(bed.module(other, 0).nodeId, 'a');
   free();
   assert.equal(bed.placed(), 'c');
+});
+
+test('it waits for a node that is reserved for a run whose submission is not applied yet', () => {
+  const bed = new Bed([module('build'), follower()]);
+  const fence = bed.claim(bed.run, 0, bed.sessions.get('c')!);
+  bed.apply({ type: 'runPause', run: bed.run, on: true, reason: '' });
+  bed.result(bed.run, 0, fence, succeeded());
+  const other = spec([module('other', [], { requires: { labels: ['c'] } })]);
+  const submit = { type: 'submit', now: bed.now, requestKey: 'other', spec: other } as const;
+  bed.plan([]);
+  const first = bed.planner.planFirst(bed.state, submit, bed.index + 1, offers(bed.state), 10);
+  assert.equal(first.length, 1);
+  bed.apply({ type: 'runPause', run: bed.run, on: false, reason: '' });
+  assert.equal(bed.placed(), '');
 });
 
 test('it runs elsewhere when the wait is over', () => {

@@ -98,8 +98,7 @@ function shown({
 function withAffinity({ affinity }: Placement, usual: string): string {
   if (affinity === undefined) return usual;
   const { module, verdict } = affinity;
-  if (verdict === 'met' || verdict === 'waits')
-    return `\`affinity\` prefers it, because ${module} ran there`;
+  if (verdict === 'met' || verdict === 'waits') return `${module} ran there (\`affinity\`)`;
   const node = `the node where ${module} ran`;
   const obstacle = {
     busy: `${node} stayed busy`,
@@ -166,7 +165,7 @@ export function avoidedReason(names: readonly string[]): Reason[] {
 export function holderReason(placement: Placement): Reason[] {
   const { waits, hasFailed, nodes, nodeId, waitedMs, affinity } = placement;
   const chosen = nodes.find((one) => one.nodeId === nodeId);
-  if (!waits || chosen === undefined || !Number.isFinite(chosen.waitMs)) return [];
+  if (!waits || chosen === undefined) return [];
   const { node, bytes } = chosen;
   if (affinity?.verdict === 'waits')
     return [
@@ -175,6 +174,7 @@ export function holderReason(placement: Placement): Reason[] {
         text: `waiting up to ${secondsText(affinity.waitMs - waitedMs)} for ${node}, which is busy, because ${affinity.module} ran there (\`affinity\`)`,
       },
     ];
+  if (!Number.isFinite(chosen.waitMs)) return [];
   if (hasFailed) {
     const left = Math.max(0, ELSEWHERE_WAIT_MS_MAX - waitedMs);
     return [
