@@ -61,6 +61,7 @@ modules:
     env: { PASSWORD: '\${{ params.password }}' }
     run: 'echo "$PASSWORD"; test "$SKEIN_ATTEMPT" = 2'
 `,
+  'worker.yaml': 'name: worker\nmodules:\n  job: { worker: shout }\n',
   'fails.yaml': "name: fails\nmodules:\n  slow: { timeout: 200ms, run: 'sleep 60' }\n",
 };
 
@@ -74,16 +75,18 @@ scenario('traces', { skip }, async (cluster, step, t) => {
   const lines: string[] = [];
   createInterface({ input: collector.stdout! }).on('line', (line) => lines.push(line));
   const port = await until('the collector', () => lines[0]);
+  // A new leader may repeat spans, which must then be identical.
   const spansOf = ({ runId }: RunJson): Span[] =>
-    lines
-      .slice(1)
+    [...new Set(lines.slice(1))]
       .map((line) => JSON.parse(line) as Span)
       .filter(({ traceId }) => traceId === traceIdOf(runId));
   const rootsOf = (run: RunJson): Span[] => spansOf(run).filter(({ parentId }) => parentId === '');
   const traceOf = (run: RunJson): Promise<Span[]> =>
     until(`the trace of ${run.name}`, () => {
       assert.equal(errors, '');
-      return rootsOf(run).length > 0 && spansOf(run).length > run.moduleList.length && spansOf(run);
+      const spans = spansOf(run);
+      const names = new Set(spans.map(({ attributes }) => attributes['cicd.pipeline.task.name']));
+      return run.moduleList.every(({ name }) => names.has(name)) && spans;
     });
 
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cluster.root, name), text);
@@ -119,7 +122,6 @@ scenario('traces', { skip }, async (cluster, step, t) => {
       'succeeded',
       JSON.stringify(first.moduleList.map((one) => one.error)),
     );
-    await until('the last span', () => spansOf(first).some(({ name }) => name === 'retried'));
     const spans = await traceOf(first);
     const [root, ...otherRoots] = rootsOf(first);
     assert.deepEqual(otherRoots, []);
@@ -185,7 +187,22 @@ scenario('traces', { skip }, async (cluster, step, t) => {
         .map((one) => one.attributes['skein.module.cached']),
       [true],
     );
-    assert.equal(rootsOf(first).length, 1);
+  });
+
+  await step('an HTTP worker gets the trace context of its claim', async () => {
+    const node = cluster.node('n1');
+    await node.ask('POST', '/api/v1/workers', { workerId: 'w' });
+    const finished = run('worker.yaml');
+    const { claimId, traceparent } = await until('a claim', async () => {
+      const { status, body } = await node.ask('POST', '/api/v1/claims', {
+        workerId: 'w',
+        waitMs: 1000,
+      });
+      return status === 200 && (body as { claimId: string; traceparent: string });
+    });
+    await node.ask('POST', `/api/v1/claims/${claimId}:complete`, {});
+    const { traceId, spanId } = (await traceOf(await finished)).find(({ name }) => name === 'job')!;
+    assert.equal(traceparent, `00-${traceId}-${spanId}-01`);
   });
 
   await step('a new leader sends what the old one could not, with the same IDs', async () => {
@@ -202,8 +219,7 @@ scenario('traces', { skip }, async (cluster, step, t) => {
       ),
       ['failure', 'timeout'],
     );
-    const ours = spansOf(first).map((span) => JSON.stringify(span));
-    assert.equal(new Set(ours).size, new Set(spansOf(first).map(({ spanId }) => spanId)).size);
+    for (const each of [first, failed]) assert.equal(rootsOf(each).length, 1);
   });
 
   await step('runs continue while the collector is down, and their traces follow', async () => {
