@@ -14,6 +14,8 @@ import {
 } from '../../core/plan/preview/schedule.ts';
 import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { formatDuration } from '../text/units.ts';
+import { workerTypeOf } from '../../records/actions.ts';
+import { anyRequires } from '../../core/cell/spec/matching.ts';
 
 /** The maximum number of names shown for one wave, dependency list or path. */
 const NAMES_SHOWN_MAX = 8;
@@ -40,7 +42,7 @@ export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOpti
   const plan: Outline & Partial<Schedule> =
     workers === undefined
       ? outline(modules)
-      : planSchedule(modules, workers, undefined, { policy: spec.policy });
+      : planSchedule(onNodes(spec), workers, undefined, { policy: spec.policy });
   const { waves, criticalPath, criticalPathMs } = plan;
   const lines = [
     `${name}: ${count(modules.length, 'module')} in ${count(waves.length, 'wave')}`,
@@ -75,8 +77,27 @@ export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOpti
   );
   if (workers !== undefined)
     lines.push(...scheduleLines(spec, plan as Schedule, workers, shownMax));
-  lines.push(...policyLines(spec, shownMax));
+  lines.push(...httpWorkerLines(spec, shownMax), ...policyLines(spec, shownMax));
   return lines.join('\n');
+}
+
+/** Returns the modules as the nodes see them: those for HTTP workers need no CPU and no memory. */
+function onNodes({ modules }: Planned): Planned['modules'] {
+  return modules.map((module) =>
+    workerTypeOf(module.action) === undefined
+      ? module
+      : { ...module, requires: { ...anyRequires, cpu: 0 } },
+  );
+}
+
+/** Lists the modules that wait for HTTP workers, by type. */
+function httpWorkerLines({ modules }: Planned, shownMax: number): string[] {
+  const byType = Map.groupBy(modules, ({ action }) => workerTypeOf(action));
+  byType.delete(undefined);
+  return [...byType].slice(0, shownMax).map(([type, all]) => {
+    const names = all.map(({ name }) => name);
+    return `On HTTP workers of type ${type}: ${listNames(names, shownMax)}`;
+  });
 }
 
 /** Describes the limits and policies that also affect when a module starts. */
@@ -144,7 +165,7 @@ export function planData(spec: Planned, workers?: Workers): Readonly<Record<stri
   const plan: Outline & Partial<Schedule> =
     workers === undefined
       ? outline(spec.modules)
-      : planSchedule(spec.modules, workers, undefined, { policy: spec.policy });
+      : planSchedule(onNodes(spec), workers, undefined, { policy: spec.policy });
   const { waves, criticalPath, criticalPathMs, workMs } = plan;
   return {
     name: spec.name,
@@ -172,9 +193,9 @@ function scheduleData(
     // A run that cannot finish has no makespan.
     makespanMs: unplaced.length === 0 ? makespanMs : null,
     unplaced: namesOf(spec, unplaced),
-    starts: spec.modules.map(({ name }, i) => ({
+    starts: spec.modules.map(({ name, action }, i) => ({
       module: name,
-      worker: workerOf[i] === -1 ? null : workerOf[i],
+      worker: workerOf[i] === -1 || workerTypeOf(action) !== undefined ? null : workerOf[i],
       startMs: workerOf[i] === -1 ? null : startsMs[i],
       durationMs: durationsMs[i],
     })),

@@ -67,8 +67,13 @@ export class Polls {
     this.#open.set(worker, polls.set(key, open));
     open.requests.push({ poll, via: via as NodeId, until: context.now() + holdMs, done });
     this.#requests++;
-    // A worker that repeats a poll with a new key may leave the old one open, so count only one.
-    const dropped = presence.dropped(replica.state, worker, workerOf(replica.state, worker)!, 1);
+    const count = [...polls.values()].filter((one) => this.#isWaiting(one)).length;
+    const dropped = presence.dropped(
+      replica.state,
+      worker,
+      workerOf(replica.state, worker)!,
+      count,
+    );
     this.#init.release(dropped, 'lost');
     this.#init.planSoon();
   }
@@ -90,8 +95,7 @@ export class Polls {
     if (planner.hasWorkerModules(replica.state, stamp))
       for (const [worker, polls] of this.#open)
         for (const [key, open] of polls)
-          if (open.claiming === undefined && open.requests.some(({ via }) => context.isThere(via)))
-            this.#claim(planner, stamp, worker, key, open);
+          if (this.#isWaiting(open)) this.#claim(planner, stamp, worker, key, open);
     if (!planner.busy) this.#expire(context.now());
   }
 
@@ -103,6 +107,11 @@ export class Polls {
   stop(): void {
     for (const [worker, polls] of this.#open)
       for (const key of polls.keys()) this.#answer(worker, key, undefined);
+  }
+
+  /** Whether a poll has no claim yet, and one could still reach its worker. */
+  #isWaiting({ claiming, requests }: OpenPoll): boolean {
+    return claiming === undefined && requests.some(({ via }) => this.#init.context.isThere(via));
   }
 
   #heldFor(worker: string, key: string): ModuleRecord | undefined {

@@ -91,8 +91,8 @@ export class Presence {
 
   /**
    * Returns the claims that a worker has evidently dropped: it polls although its slots are taken,
-   * and has not mentioned them for its silence limit. If more claims than `polls` are that quiet,
-   * the dropped ones cannot be told from the others, and their timeouts decide.
+   * and has not mentioned them for its silence limit. If more claims are that quiet than its
+   * `polls` account for, the dropped ones cannot be told from the others, and their timeouts decide.
    */
   dropped(state: CellState, id: string, worker: WorkerValue, polls: number): ModuleRecord[] {
     const held = claimsOfWorker(state, id);

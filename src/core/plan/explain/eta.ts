@@ -15,6 +15,7 @@ import { runPolicy } from '../../cell/spec/policy.ts';
 import type { Fence } from '../../lib/ids.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
+import { isForWorkers } from '../../cell/state/accessors.ts';
 
 /**
  * Returns the completed fraction (0 to 1) that an execution reported. The result is null if the
@@ -79,7 +80,8 @@ export function runEtaMs(
     const oneMs = phase === 'claimed' ? ms : Math.min(ms, expected[template]!);
     longest[template] = Math.max(longest[template]!, oneMs);
     total[template]! += ms;
-    workMs += ms * module.requirement.milliCpu;
+    // HTTP workers bring their own capacity.
+    if (!isForWorkers(module)) workMs += ms * module.requirement.milliCpu;
     gpuMs += ms * (module.requirement.requires.gpu?.count ?? 0);
   }
   const left = longest.map((ms, template) =>

@@ -76,6 +76,8 @@ export interface Explanation {
    * is waiting for dependencies or has finished, or if the leader no longer has the record.
    */
   readonly placement: PlacementView | null;
+  /** Set for a module that only HTTP workers run. It has no verdicts of nodes. */
+  readonly isForWorkers?: true;
 }
 
 /** Ready modules of a run that are blocked for the same reasons. */
@@ -156,6 +158,7 @@ export class Explainer {
       reasons,
       nodes: this.#nodes(module),
       placement: this.#placement(module),
+      ...(isForWorkers(module) && { isForWorkers: true }),
     };
   }
 
@@ -188,7 +191,10 @@ export class Explainer {
     const files = [...fileReasons(this.#state, module), ...memoryReason(module)];
     const isHeld = kept.length > 0 || files.some(({ code }) => code === 'inputs');
     // Do not report full nodes for a module that is blocked anyway and could not use the capacity.
-    if (placement !== undefined && (!isHeld || placement.code !== 'full')) kept.push(placement);
+    const isPassing = isForWorkers(module)
+      ? placement?.code !== 'unfit'
+      : placement?.code === 'full';
+    if (placement !== undefined && !(isHeld && isPassing)) kept.push(placement);
     // Computing a placement is only worthwhile for the few modules that have waited for a better
     // node.
     if (!isHeld && kept.length === 0 && this.#placements?.hasWaited(module) === true)

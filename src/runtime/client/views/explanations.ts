@@ -75,9 +75,14 @@ export function* runExplanation(
  * with the leader.
  */
 export function withGossip<
-  E extends { readonly nodes: readonly NodeExplanation[]; readonly reasons: readonly Reason[] },
+  E extends {
+    readonly nodes: readonly NodeExplanation[];
+    readonly reasons: readonly Reason[];
+    readonly isForWorkers?: true;
+  },
 >(explained: E, members: readonly NodeView[]): E {
   if (
+    explained.isForWorkers === true ||
     explained.reasons.some(
       ({ code }) => code === 'executing' || code === 'items' || code === 'ended' || code === 'wait',
     )
