@@ -164,6 +164,8 @@ async function silentWorker(cluster: Cluster, user: User): Promise<void> {
   await silent.printed(/slow: 409 /);
   await user.shell('skein worker remove silent');
 
+  const local = await user.workspace.run('skein run --local slow.yaml');
+  assert.match(local.stderr, /--local cannot run module slow/);
   const bad = await user.submit('bad.yaml');
   assert.equal((await cluster.final(bad)).phase, 'failed');
   assert.match((await moduleOf(cluster, bad, 'bad')).error!.message, /`with`.*JSON/);
