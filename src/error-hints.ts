@@ -22,7 +22,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   WAIT_ANSWERED: 'Inspect the run with `skein runs view RUN`.',
   WORKER_NOT_FOUND: 'Register the worker with `POST /api/v1/workers`.',
   WORKER_FORBIDDEN: 'Use the token that registered the worker, or choose another ID.',
-  CLAIM_NOT_FOUND: 'Use the `id` that `POST /api/v1/claims` returned.',
+  CLAIM_NOT_FOUND: 'Use the `claimId` that `POST /api/v1/claims` returned.',
   CLAIM_STALE: 'Stop working on this claim, and poll for the next one.',
   RUN_LIVE: 'Wait for the run with `skein runs wait RUN`, or cancel it.',
   RUN_SUCCEEDED: 'Omit --failed to run all modules again.',

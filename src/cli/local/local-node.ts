@@ -82,6 +82,15 @@ export async function prepareLocalRun(io: CliIo, client: Client, spec: RunSpec):
       `--local cannot run module ${waiting.name}, which waits for an ${waiting.wait!.kind}: no other command can reach the private node`,
       { hint: 'Start a node with `skein`, or select other modules with --only.' },
     );
+  const remote = spec.modules.find(
+    ({ action, condition }) => action.type === 'worker' && condition?.under !== 0,
+  );
+  if (remote !== undefined)
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `--local cannot run module ${remote.name}, because no HTTP worker can reach the private node`,
+      { hint: 'Start a node with `skein`, or select other modules with --only.' },
+    );
   // The private node inherits the variables that the key `secrets` names.
   const names = spec.modules.flatMap(({ secrets = [], variableSecrets = [] }) =>
     secrets.filter((name) => !variableSecrets.includes(name)),
