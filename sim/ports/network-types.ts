@@ -16,6 +16,8 @@ export interface Host {
   powered: boolean;
   /** Whether the machine is suspended, which blocks all its traffic. */
   asleep: boolean;
+  /** False for a host behind NAT or a firewall, which can only dial. */
+  acceptsInbound: boolean;
   /** The transport of the process running on this host, if any. */
   transport: Endpoint | undefined;
   messagesSent: number;

@@ -22,6 +22,8 @@ import { SimTransport } from './transport.ts';
 
 /** Multiplier for the sending host's index in a path key. */
 const HOSTS_MAX = 65_536;
+/** The time after which the real transport tries a relay. */
+const RELAY_DELAY_MS = 500;
 
 export class Network implements Medium {
   readonly kernel: Kernel;
@@ -57,6 +59,8 @@ export class Network implements Medium {
   readonly #paths = new Map<number, NetworkPath>();
   /** All connections that are open on at least one side, by unordered pair of hosts. */
   readonly #ends = new Map<number, ConnectionEnd[]>();
+  /** The relayed connections that pass through each direct connection, by the end at the relay. */
+  readonly #carried = new Map<ConnectionEnd, ConnectionEnd[]>();
 
   constructor(kernel: Kernel, options: NetworkOptions, random: Prng) {
     this.kernel = kernel;
@@ -74,6 +78,7 @@ export class Network implements Medium {
       segment,
       powered: true,
       asleep: false,
+      acceptsInbound: true,
       transport: undefined,
       messagesSent: 0,
       bytesSent: 0,
@@ -199,6 +204,15 @@ export class Network implements Medium {
       unanswered();
       return;
     }
+    if (!to.acceptsInbound) {
+      this.kernel.after(RELAY_DELAY_MS, undefined, () => {
+        const target = to.transport;
+        if (target?.listening === true && this.#answers(from, to) && this.#relay(from, target))
+          done({ outcome: 'connected', bootId: target.bootId });
+        else unanswered();
+      });
+      return;
+    }
     const delayMs =
       this.drawDelay() +
       this.drawDelay() +
@@ -221,6 +235,11 @@ export class Network implements Medium {
 
   /** Forgets a connection once both of its ends are closed. */
   dropped(end: ConnectionEnd): void {
+    for (const leg of [end, end.other]) {
+      for (const carried of this.#carried.get(leg) ?? [])
+        this.kernel.after(this.drawDelay(), undefined, () => carried.close());
+      this.#carried.delete(leg);
+    }
     if (end.open || end.other.open) return;
     const key = pairKey(end.owner.host, end.other.owner.host);
     const left = (this.#ends.get(key) ?? []).filter((one) => one !== end && one !== end.other);
@@ -237,6 +256,29 @@ export class Network implements Medium {
     this.kernel.after(this.drawDelay() + this.drawDelay(), undefined, () =>
       done(to?.transport?.listening === true && this.canReach(from.host, to)),
     );
+  }
+
+  /**
+   * Connects two hosts that accept no inbound connections through a third, as the real transport
+   * does. The connection lasts only as long as both connections to the relay.
+   * @returns Whether the two are connected.
+   */
+  #relay(a: Endpoint, b: Endpoint): boolean {
+    if (a.endTo(b.self)?.other.open === true) return true;
+    if (a.host.acceptsInbound || !a.process.alive) return false;
+    for (const { transport: via, acceptsInbound } of this.hosts) {
+      const legs = [a, b].flatMap((one) => via?.endTo(one.self) ?? []);
+      const isUsable = legs.length === 2 && legs.every(({ other }) => other.open);
+      if (via === undefined || !acceptsInbound || !isUsable) continue;
+      if (![a, b].every((one) => this.#answers(via, one.host))) continue;
+      this.#join(a, b);
+      const end = a.endTo(b.self);
+      if (end === undefined) return false;
+      for (const leg of legs)
+        this.#carried.set(leg, [...(this.#carried.get(leg) ?? []), end, end.other]);
+      return true;
+    }
+    return false;
   }
 
   #answers(from: Endpoint, to: Host): boolean {

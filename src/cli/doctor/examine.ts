@@ -6,7 +6,7 @@ import { isSkeinError } from '../../errors.ts';
 import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
 import type { NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
-import { dialOrder, hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
+import { dialOrder, hostPort, isProxied, joinAddresses } from '../../io/libp2p/addresses.ts';
 import { defaultDataDir } from '../../io/paths.ts';
 import { defaultOptions, resolveOptions, type NodeOptions } from '../../options.ts';
 import { loadConfig } from '../../options/config-file.ts';
@@ -62,7 +62,10 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
   const path = io.env['PATH'] ?? '';
   const host = await Promise.all([
     node === undefined ? freePortsCheck(options) : Promise.resolve(listeningCheck(node.addresses)),
-    firewallCheck(hostPort(node?.addresses[0] ?? '')?.port ?? options.p2pPort.port, path),
+    firewallCheck(
+      hostPort(node?.addresses.find((one) => !isProxied(one)) ?? '')?.port ?? options.p2pPort.port,
+      path,
+    ),
     options.mdns
       ? scanMdns(clusterName).then((scan) =>
           mdnsCheck(scan, node?.status.node.nodeId ?? '', peers.length > 0),

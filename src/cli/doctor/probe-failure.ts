@@ -10,7 +10,7 @@ export interface Explanation {
   readonly advice: string;
 }
 
-/** Returns a multiaddr as `host:port`. */
+/** Returns a multiaddr as `host:port` or as a WebSocket URL. */
 export function shownAddress(address: string): string {
   return joinAddresses([address])[0] ?? address;
 }
@@ -58,6 +58,18 @@ export function explainFailure(failure: ProbeFailure, address: string): Explanat
     'other-program': [
       `wrong address: the program on port ${port} does not speak the protocol between nodes`,
       `Use the node's p2p port (${P2P_PORT_DEFAULT} by default), not its HTTP port; ${compare}.`,
+    ],
+    certificate: [
+      `the certificate of ${host} is not trusted, has expired, or is for another name`,
+      'Check the name in the address. For a private certificate authority, set NODE_EXTRA_CA_CERTS to the file with its certificate.',
+    ],
+    'bad-gateway': [
+      `the proxy at ${host} cannot reach the node`,
+      'Start the node with `--transport websocket`, and point the proxy at its p2p port.',
+    ],
+    'no-websocket': [
+      `the server on port ${port} did not open a WebSocket`,
+      'Check the scheme and path of the address, that the proxy forwards the Upgrade and Connection headers, and that the node runs with `--transport websocket`.',
     ],
     key: [
       'wrong key: a node responded, but the handshake failed because it has a different cluster key',

@@ -19,10 +19,16 @@ export type KnockFailure =
   /** The port accepted the connection, but sent nothing. */
   | 'mute'
   /** The port belongs to another program, or to a node's HTTP server. */
-  | 'other-program';
+  | 'other-program'
+  /** The certificate of a `wss://` address is not trusted, has expired or is for another name. */
+  | 'certificate'
+  /** The proxy at a WebSocket address cannot reach the node. */
+  | 'bad-gateway'
+  /** The server at a WebSocket address did not open a WebSocket. */
+  | 'no-websocket';
 
 /** This exceeds the 3 s after which Linux gives up looking for a host on the local network. */
-const KNOCK_MS = 5000;
+export const KNOCK_MS = 5000;
 /** A node opens every connection with a random nonce of this size. */
 const NONCE_BYTES = 24;
 const ADDRESSES_MAX = 4;

@@ -8,7 +8,13 @@ import { noise } from '@libp2p/noise';
 import { yamux } from '@libp2p/yamux';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
-import { addressAt, inZones, socketAddress, type HostPort } from '../libp2p/addresses.ts';
+import {
+  addressAt,
+  bareAddress,
+  inZones,
+  socketAddress,
+  webSocketUrl,
+} from '../libp2p/addresses.ts';
 import { decodeHello, type Hello } from '../libp2p/channels/hello.ts';
 import { readChannel } from '../libp2p/channels/in-channel.ts';
 import { channels, protocolOf } from '../libp2p/channels/link.ts';
@@ -18,6 +24,7 @@ import { linkLocalTcp } from '../libp2p/link-local-tcp.ts';
 import { libp2pLogger } from '../libp2p/logger.ts';
 import { noiseCipher } from '../libp2p/noise-cipher.ts';
 import { privateNetwork } from '../libp2p/protector.ts';
+import { webSocketDialer } from '../libp2p/websocket/dial.ts';
 import { knock, type KnockFailure } from './knock.ts';
 import { measureLink, type LinkMeasures } from './measure-link.ts';
 
@@ -45,23 +52,34 @@ export async function probePeer(
   psk: Uint8Array,
   measure = false,
 ): Promise<ProbeResult> {
-  const zones = listInterfaces().filter(({ internal, zone }) => !internal && zone !== '');
-  const places = inZones([address], zones.map(({ zone }) => zone).slice(0, ZONES_TRIED_MAX))
-    .map(socketAddress)
-    .filter((place) => place !== undefined);
-  const knocks = await Promise.all(places.map(knock));
-  const found = knocks.find((one) => 'host' in one) ?? knocks[0] ?? { failure: 'no-host' };
-  if ('failure' in found) return found;
+  const found = await reach(address);
+  if (typeof found !== 'string') return found;
   for (let tries = 1; ; tries++) {
     const result = await handshake(found, psk, measure);
     if ('hello' in result || tries === HANDSHAKE_TRIES) return result;
   }
 }
 
-async function handshake(place: HostPort, psk: Uint8Array, measure: boolean): Promise<ProbeResult> {
+/** Returns the multiaddr at which something like a node responded, or the failure. */
+async function reach(address: string): Promise<string | { readonly failure: KnockFailure }> {
+  const url = webSocketUrl(address);
+  if (url !== undefined) {
+    const failure = await (await import('./knock-websocket.ts')).knockWebSocket(url);
+    return failure === undefined ? bareAddress(address)! : { failure };
+  }
+  const zones = listInterfaces().filter(({ internal, zone }) => !internal && zone !== '');
+  const places = inZones([address], zones.map(({ zone }) => zone).slice(0, ZONES_TRIED_MAX))
+    .map(socketAddress)
+    .filter((place) => place !== undefined);
+  const knocks = await Promise.all(places.map(knock));
+  const found = knocks.find((one) => 'host' in one) ?? knocks[0] ?? { failure: 'no-host' };
+  return 'failure' in found ? found : addressAt(found);
+}
+
+async function handshake(address: string, psk: Uint8Array, measure: boolean): Promise<ProbeResult> {
   const node = await createLibp2p({
     logger: libp2pLogger(undefined),
-    transports: [linkLocalTcp({})],
+    transports: [linkLocalTcp({}), webSocketDialer],
     connectionProtector: privateNetwork(psk),
     connectionEncrypters: [noise({ crypto: noiseCipher })],
     streamMuxers: [yamux()],
@@ -74,7 +92,7 @@ async function handshake(place: HostPort, psk: Uint8Array, measure: boolean): Pr
   try {
     await receiveHello(node, greeting.resolve);
     connection = await node
-      .dial(multiaddr(addressAt(place)), { signal: AbortSignal.timeout(DIAL_TIMEOUT_MS) })
+      .dial(multiaddr(address), { signal: AbortSignal.timeout(DIAL_TIMEOUT_MS) })
       .catch(() => undefined);
     if (connection === undefined) return { failure: 'key' };
     connection.addEventListener('close', () => greeting.resolve(undefined));

@@ -76,6 +76,11 @@ export function isProxied(address: string): boolean {
   return webSocket !== undefined && (webSocket.isSecure || webSocket.path !== '');
 }
 
+/** Returns whether this is the remote address of a connection that passes through a third node. */
+export function isRelayed(address: string): boolean {
+  return address.includes('/p2p-circuit');
+}
+
 /** Returns the WebSocket form of a TCP multiaddr. A URL cannot hold a link-local address. */
 export function asWebSocket(address: string): string {
   return isLinkLocalIp6(address) ? address : address.replace(/\/tcp\/\d+/, '$&/ws');

@@ -7,6 +7,7 @@ import {
   DIAL_TIE_BREAK_MS,
   KNOWN_PEERS_MAX,
   REFUSED_BACKOFF_MS,
+  RELAYED_REDIAL_MS,
   SEEN_FORGET_MS,
 } from './limits.ts';
 import type { DialFailure } from './dial-failure.ts';
@@ -17,6 +18,8 @@ export interface DialerInit {
   readonly isConnected: (peer: NodeId) => boolean;
   /** @returns Undefined if a connection was opened. */
   readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<DialFailure | undefined>;
+  /** Dials a peer that is connected through a relay, in case it has become reachable. */
+  readonly dialDirectly?: (peer: NodeId, addresses: readonly string[]) => void;
 }
 
 /**
@@ -38,6 +41,8 @@ interface Target {
   failures: number;
   failingSinceMs: number;
   refused: boolean;
+  /** Whether the last connection passed through a relay. */
+  relayed: boolean;
   dialling: boolean;
   timer: Timer | undefined;
 }
@@ -57,6 +62,10 @@ export class Dialer {
 
   lastHostOf(peer: NodeId): string {
     return this.#targets.get(peer)?.lastHost ?? '';
+  }
+
+  wasRelayed(peer: NodeId): boolean {
+    return this.#targets.get(peer)?.relayed ?? false;
   }
 
   /** Returns a peer that has this address (`/ip4/…/tcp/…`) and passes `test`. */
@@ -92,7 +101,7 @@ export class Dialer {
    * Records that a peer has connected.
    * @param host The remote host of the connection.
    */
-  up(peer: NodeId, host: string): void {
+  up(peer: NodeId, host: string, relayed = false): void {
     const target = this.#targets.get(peer) ?? this.#add(peer, 'seen');
     if (target === undefined) return;
     target.timer?.cancel();
@@ -100,6 +109,8 @@ export class Dialer {
     target.failures = 0;
     target.refused = false;
     target.lastHost = host;
+    target.relayed = relayed;
+    if (relayed) this.#seekDirect(target);
   }
 
   /** Records that the last connection to a peer has closed. */
@@ -137,6 +148,7 @@ export class Dialer {
       failures: 0,
       failingSinceMs: 0,
       refused: false,
+      relayed: false,
       dialling: false,
       timer: undefined,
     };
@@ -161,6 +173,7 @@ export class Dialer {
 
   async #attempt(target: Target): Promise<void> {
     target.timer = undefined;
+    if (target.relayed && this.#init.isConnected(target.peer)) return this.#seekDirect(target);
     if (target.addresses.length === 0 || this.#init.isConnected(target.peer)) return;
     target.refused = false;
     target.dialling = true;
@@ -182,6 +195,14 @@ export class Dialer {
       target,
       target.refused ? REFUSED_BACKOFF_MS : backoffMs(target.failures, Math.random()),
     );
+  }
+
+  #seekDirect(target: Target): void {
+    target.timer = this.#init.clock.setTimer(RELAYED_REDIAL_MS * (0.5 + Math.random()), () => {
+      if (!this.#init.isConnected(target.peer)) return;
+      this.#seekDirect(target);
+      this.#init.dialDirectly?.(target.peer, target.addresses);
+    });
   }
 
   #failed(target: Target): void {

@@ -178,6 +178,20 @@ export const CLONE_PROBE_INTERVAL_MS = 60_000;
 /** The maximum number of addresses that are checked for a clone per `CLONE_PROBE_INTERVAL_MS`. */
 export const CLONE_PROBES_MAX = 64;
 
+/** A peer is also sought through relays if dialling it takes longer than this. */
+export const RELAY_AFTER_MS = 500;
+/** The maximum number of peers that one attempt asks to be the relay. */
+export const RELAYS_TRIED_MAX = 8;
+/** The interval at which a relayed peer is dialled directly again. */
+export const RELAYED_REDIAL_MS = 30_000;
+/** The maximum number of relayed connections within one direct connection, per direction. */
+export const RELAYED_PER_CONNECTION_MAX = 256;
+/**
+ * A relay closes a connection if it has to buffer more than this. The windows of the connection's
+ * streams keep it well below.
+ */
+export const RELAY_BUFFER_BYTES_MAX = 16 * STREAM_WINDOW_BYTES;
+
 /** The time for one request of a key rotation, including a dial. A rotation makes four in a row. */
 export const KEY_REQUEST_TIMEOUT_MS = 7000;
 /** The largest message of a key rotation, which lists the IDs of all nodes. */

@@ -1,7 +1,7 @@
 /** Configures and starts the libp2p node on the first free port. */
 import { createServer, type AddressInfo } from 'node:net';
 import { identify, type Identify } from '@libp2p/identify';
-import type { Libp2p, PrivateKey } from '@libp2p/interface';
+import type { Libp2p, PrivateKey, Upgrader } from '@libp2p/interface';
 import type { MulticastDNSComponents } from '@libp2p/mdns';
 import { noise } from '@libp2p/noise';
 import { ping, type Ping } from '@libp2p/ping';
@@ -53,6 +53,7 @@ export type SkeinLibp2p = Libp2p<{
 }>;
 /** The internal libp2p components that Skein uses. */
 interface Parts {
+  readonly upgrader: Upgrader;
   readonly addressManager: MulticastDNSComponents['addressManager'] & {
     getAddressesWithMetadata(): readonly {
       readonly multiaddr: Multiaddr;
@@ -184,6 +185,7 @@ async function createNode(
       ping: ping({ maxInboundStreams: PINGS_PARALLEL_MAX, maxOutboundStreams: PINGS_PARALLEL_MAX }),
       gossip: gossipService(init.clusterName),
       parts: (components: Parts): Parts => ({
+        upgrader: components.upgrader,
         addressManager: components.addressManager,
       }),
     },

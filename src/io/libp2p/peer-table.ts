@@ -13,7 +13,7 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Channel, TransportEvents } from '../../ports/transport.ts';
-import { bareAddress } from './addresses.ts';
+import { bareAddress, isRelayed } from './addresses.ts';
 import { decodeHello, encodeHello, refusal, type Hello } from './channels/hello.ts';
 import { readChannel } from './channels/in-channel.ts';
 import { BOOTS_REMEMBERED_MAX, DIAL_TIMEOUT_MS, KNOWN_PEERS_MAX } from './limits.ts';
@@ -210,12 +210,19 @@ export class PeerTable {
       }
       this.#replaced(present, link, hello.bootId);
       this.abortOlder(link.peer, link.order, 'a newer process of this peer is connected');
+    } else if (present !== undefined && viaRelay(present) && !viaRelay(link)) {
+      for (const other of peer.links)
+        if (viaRelay(other)) this.#drop(other, 'a direct connection replaces this one');
     } else if (
       present !== undefined &&
       link.connection.direction === 'inbound' &&
       link.openedAt - present.openedAt > DIAL_TIMEOUT_MS
     ) {
       this.abortOlder(link.peer, link.order, 'the peer reconnected, so this connection is stale');
+    }
+    if (viaRelay(link) && peer.primary !== undefined && !viaRelay(peer.primary)) {
+      this.#drop(link, 'the peer is connected directly');
+      return false;
     }
     link.greeted(hello);
     this.#promote(link.peer, this.#peers.get(link.peer) ?? peer);
@@ -300,6 +307,10 @@ export class PeerTable {
       { peer: link.peer, channel, code: error.code },
     );
   }
+}
+
+function viaRelay({ connection }: Link): boolean {
+  return isRelayed(connection.remoteAddr.toString());
 }
 
 /** Returns the remote address of a link without the peer ID, for log messages. */

@@ -26,6 +26,7 @@ import {
   hostPort,
   inZones,
   isProxied,
+  isRelayed,
   joinAddresses,
   linkLocalAddresses,
   webSocketUrl,
@@ -46,6 +47,7 @@ import {
   CONFIRM_TIMEOUT_MS,
   IDENTIFIED_MS,
   KNOWN_PEERS_MAX,
+  RELAY_AFTER_MS,
   STREAMS_PER_CHANNEL_MAX,
   WIRE_VERSION,
   ZONES_TRIED_MAX,
@@ -66,6 +68,7 @@ import { LinkMeter } from './bench/link-meter.ts';
 import { PeerTable } from './peer-table.ts';
 import { listensAt } from './port-probe.ts';
 import { redial } from './redial.ts';
+import { Relay, RELAY_LEVEL } from './relay/relay.ts';
 
 export interface Libp2pTransportInit {
   /** The Ed25519 key that identifies the node. */
@@ -161,6 +164,7 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   const transport = new TransportOnLibp2p(settings, node, network, listening, gate.resolve);
   if ((init.level ?? LEVEL) >= KEY_CHANNEL_LEVEL) await transport.keys.listen();
   await transport.links.listen();
+  if ((init.level ?? LEVEL) >= RELAY_LEVEL) await transport.relay.listen();
   return transport;
 }
 
@@ -201,6 +205,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly port: number;
   readonly keys: Libp2pKeyChannel;
   readonly links: LinkMeter;
+  readonly relay: Relay;
   readonly #listening: Listening;
   readonly #init: Libp2pTransportInit;
   readonly #node: SkeinLibp2p;
@@ -242,6 +247,16 @@ class TransportOnLibp2p implements Libp2pTransport {
       dial: (address) => void quiet.dialAny(inZones([address], zonesToTry()), ''),
     });
     this.#gossip = new Gossip(node.services.gossip, init.clusterName, this.#notes);
+    this.relay = new Relay({
+      node,
+      upgrader: node.services.parts.upgrader,
+      peers: () => ((init.level ?? LEVEL) >= RELAY_LEVEL ? this.peers() : []),
+      connectionTo: (peer) =>
+        this.levelOf(peer) >= RELAY_LEVEL
+          ? this.#running?.table.primary(peer)?.connection
+          : undefined,
+      hasLink: (peer) => this.#running?.table.hasLink(peer) ?? true,
+    });
     const requests: KeyChannelInit = {
       node,
       network,
@@ -338,6 +353,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   linkKindOf(peer: NodeId): LinkKind | undefined {
     const address = this.#running?.table.linkAddress(peer) ?? '';
     if (address === '') return undefined;
+    if (isRelayed(address)) return 'relay';
     return webSocketUrl(address) === undefined ? 'tcp' : 'websocket';
   }
 
@@ -420,12 +436,13 @@ class TransportOnLibp2p implements Libp2pTransport {
     const running = this.#running;
     if (running === undefined) return;
     const { dialer } = running;
+    if (this.#isIndirect(peer)) return queueMicrotask(() => done(this.isConnected(peer)));
     const isThere = (other: NodeId): boolean =>
       other !== peer &&
       this.isConnected(other) &&
       dialer.lastHostOf(other) === dialer.lastHostOf(peer);
     const places = this.#lastPlaces(peer).filter(
-      (address) => !isProxied(address) && dialer.knownAt(address, isThere) === undefined,
+      (address) => dialer.knownAt(address, isThere) === undefined,
     );
     void listensAt(places).then((listens) => {
       if (this.#running === running) done(listens);
@@ -451,7 +468,12 @@ class TransportOnLibp2p implements Libp2pTransport {
       events,
       up: (peer) => {
         this.keys.peerUp();
-        dialer.up(peer, hostPort(table.linkAddress(peer))?.host ?? '');
+        const address = table.linkAddress(peer);
+        // An inbound WebSocket may come from a proxy, whose host is not the peer's.
+        const isFromProxy =
+          table.primary(peer)?.connection.direction === 'inbound' &&
+          webSocketUrl(address) !== undefined;
+        dialer.up(peer, isFromProxy ? '' : (hostPort(address)?.host ?? ''), isRelayed(address));
       },
       gone: (peer, wasUp) => {
         dialer.gone(peer, wasUp);
@@ -473,8 +495,9 @@ class TransportOnLibp2p implements Libp2pTransport {
       self: this.self,
       clock,
       isConnected: (peer) => table.hasLink(peer),
-      dial: async (peer, addresses) =>
-        failureOf(await this.#connector.dialAny(this.#order(peer, addresses), peer)),
+      dial: async (peer, addresses) => failureOf(await this.#dialOrRelay(peer, addresses)),
+      dialDirectly: (peer, addresses) =>
+        void this.#connector.dialAny(this.#order(peer, addresses), peer, { force: true }),
     });
     const bootstrap = new Bootstrap({
       entries: this.#init.bootstrap,
@@ -560,7 +583,29 @@ class TransportOnLibp2p implements Libp2pTransport {
    * that the process has exited.
    */
   async #dialAgain(peer: NodeId): Promise<DialResult> {
-    return this.#connector.dialAny(this.#lastPlaces(peer), peer, { force: true });
+    if (this.#running?.dialer.wasRelayed(peer) === true) {
+      await this.relay.connect(peer);
+      return { failure: 'unreachable' };
+    }
+    const result = await this.#connector.dialAny(this.#lastPlaces(peer), peer, { force: true });
+    return 'failure' in result && this.#isIndirect(peer) ? { failure: 'unreachable' } : result;
+  }
+
+  /** Whether a relay or proxy is in the way, so that a dial says nothing about the peer's process. */
+  #isIndirect(peer: NodeId): boolean {
+    return (
+      this.#running?.dialer.wasRelayed(peer) === true || this.#lastPlaces(peer).some(isProxied)
+    );
+  }
+
+  /** Dials a peer. A firewall lets the dial time out, so relays are tried without waiting for it. */
+  async #dialOrRelay(peer: NodeId, addresses: readonly string[]): Promise<DialResult> {
+    const waitMs = this.#running?.dialer.wasRelayed(peer) === true ? 0 : RELAY_AFTER_MS;
+    const timer = this.#init.clock.setTimer(waitMs, () => void this.relay.connect(peer));
+    const result = await this.#connector.dialAny(this.#order(peer, addresses), peer);
+    timer.cancel();
+    if ('failure' in result) void this.relay.connect(peer);
+    return result;
   }
 
   #lastPlaces(peer: NodeId): string[] {

@@ -14,6 +14,8 @@ interface ModuleText {
   readonly mutex?: string | readonly string[];
   readonly duration?: string;
   readonly hedge?: boolean;
+  readonly inputs?: Readonly<Record<string, string>>;
+  readonly outputs?: Readonly<Record<string, string>>;
 }
 
 export interface Work {
