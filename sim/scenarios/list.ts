@@ -35,6 +35,7 @@ import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
 import { nodesSleep } from './nodes-sleep.ts';
 import { sleepApart } from './sleep-apart.ts';
+import { noInbound } from './no-inbound.ts';
 import { notifiedAgain } from './notified-again.ts';
 import { notifiedApart } from './notified-apart.ts';
 import { pinsApart } from './pins-apart.ts';
@@ -168,6 +169,7 @@ export const scenarios: readonly Scenario[] = [
   prevoteDeadlock,
   mixedSettings,
   hubChained,
+  noInbound,
   hubConstrained,
   hubQuorumLoss,
   oneWayLink,

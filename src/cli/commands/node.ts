@@ -160,6 +160,7 @@ const columns: Column<NodeJson>[] = [
   { head: 'LABELS', cell: (node) => pairs(node.capabilities.labels), wide: true },
   { head: 'TOOLS', cell: (node) => toolsText(node.capabilities), wide: true },
   { head: 'VERSION', cell: (node) => oneLine(node.version), wide: true },
+  { head: 'TRANSPORT', cell: (node) => node.transport ?? '', wide: true },
   { head: 'ADDRESSES', cell: (node) => oneLine(node.addresses.join(',')), wide: true },
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
 ];
@@ -261,6 +262,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Tools', toolsText(capabilities)],
     ...gpuRows(node),
     ['Functions', oneLine(capabilities.functions.join(', '))],
+    ...(node.transport === undefined ? [] : [['Transport', node.transport] as [string, string]]),
     ['Addresses', oneLine(node.addresses.join(', '))],
     ['Version', oneLine(node.version)],
   ];

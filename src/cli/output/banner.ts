@@ -63,7 +63,7 @@ function addressOf({ text }: JoinLine): string {
 
 /** @param address An address in the form `host:port`. */
 export function isLoopbackAddress(address: string): boolean {
-  return /^(?:127\.|\[::1\]|localhost:)/.test(address);
+  return /^(?:ws:\/\/)?(?:127\.|\[::1\]|localhost:)/.test(address);
 }
 
 /** Returns the fields of the `node-started` log event. They contain no key or token. */

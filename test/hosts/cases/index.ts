@@ -7,6 +7,7 @@ import { machineCases } from './machines.ts';
 import { networkCases } from './network.ts';
 import { partCases } from './parts.ts';
 import { placeCases } from './places.ts';
+import { remoteCases } from './remote.ts';
 
 export const cases: readonly HostCase[] = [
   ...networkCases,
@@ -16,4 +17,5 @@ export const cases: readonly HostCase[] = [
   ...partCases,
   ...exampleCases,
   ...elasticCases,
+  ...remoteCases,
 ];
