@@ -20,6 +20,7 @@ import type {
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
+import { WORKER_SESSION } from '../../src/core/lib/worker-ids.ts';
 import {
   itemsOfList,
   outputOf,
@@ -322,7 +323,11 @@ export class ClaimChecker implements Checker {
 
   #claimed(applied: Applied, event: ModuleEvent, followed: Followed, name: string): void {
     const { cell, node } = applied;
-    const holder = this.#holderOf(applied, event.session);
+    // All HTTP workers share one session.
+    const holder =
+      event.session === WORKER_SESSION
+        ? node.replica?.state.runs.get(event.run)?.modules[event.module]?.nodeId || undefined
+        : this.#holderOf(applied, event.session);
     const again = event.fence === followed.lastFence;
     if (again) {
       // A node that reconnects keeps its claim under the same fence in its new session.

@@ -33,6 +33,8 @@ export interface SentResult {
 interface TrackedResult extends SentResult {
   /** The cells that have recorded the result. */
   readonly cells: Set<CellId>;
+  /** The number of changes to the worker's registration when the result was made. */
+  readonly changes: number;
   /** The first final reply. */
   reply?: string;
 }
@@ -57,6 +59,8 @@ export class HttpWorkerChecker implements Checker {
   readonly #ambiguous = new Set<string>();
   /** The log time at which a claim was lost or timed out, by cell and `claimName`. */
   readonly #lostAt = new Map<string, number>();
+  /** The number of times that each worker was registered or removed. */
+  readonly #changes = new Map<string, number>();
   readonly #results = new Map<string, TrackedResult>();
   readonly #cells = new Set<CellId>();
   #state: CellState | undefined;
@@ -86,7 +90,9 @@ export class HttpWorkerChecker implements Checker {
   }
 
   finished(claim: Claim, ok: boolean): SentResult {
-    const result = { claim, ok, ticket: `ticket ${this.#results.size}`, cells: new Set<CellId>() };
+    const ticket = `ticket ${this.#results.size}`;
+    const changes = this.#changes.get(claim.worker) ?? 0;
+    const result = { claim, ok, ticket, changes, cells: new Set<CellId>() };
     this.#results.set(result.ticket, result);
     return result;
   }
@@ -104,7 +110,7 @@ export class HttpWorkerChecker implements Checker {
       if (reply !== 'CLAIM_STALE' && result.cells.size === 0)
         this.#report('S93', `${name} was acknowledged as ${reply}, but is not in the log`);
       if (reply === 'succeeded' && !result.ok) this.#report('S93', `${name} counts as a success`);
-      if (before !== undefined && before !== reply && this.#isRemembered(result))
+      if (before !== undefined && before !== reply && this.#isBinding(result))
         this.#report('S93', `${name} got the reply ${before}, and later ${reply}`);
     };
   }
@@ -113,9 +119,13 @@ export class HttpWorkerChecker implements Checker {
     return this.#ambiguous.has(claimName(holderOf(worker), module, execution.fence));
   }
 
-  /** Whether the first reply is binding: no other cell may differ, and nothing was rebuilt since. */
-  #isRemembered({ claim }: SentResult): boolean {
+  /**
+   * Whether the first reply must hold. It need not if another cell may differ, the module was
+   * rebuilt, or the worker was removed, which refuses all its results.
+   */
+  #isBinding({ claim, changes }: TrackedResult): boolean {
     if (this.#cells.size > 1 || this.#state === undefined) return false;
+    if (changes !== this.#changes.get(claim.worker)) return false;
     const { module, generation } = claim.execution;
     return findRun(this.#state, claim.runId)?.modules[module]?.generation === generation;
   }
@@ -128,6 +138,8 @@ export class HttpWorkerChecker implements Checker {
     this.#cells.add(cell);
     this.#state = state;
     if (this.#workers.size === 0) return;
+    if ((command?.type === 'put' || command?.type === 'delete') && command.table === 'workers')
+      this.#changes.set(command.key, (this.#changes.get(command.key) ?? 0) + 1);
     for (const module of inherited.flatMap(({ modules }) => modules))
       if (isWorkerHolder(module.nodeId)) this.#latest.set(placeOf(cell, module), module.fence);
     for (const event of events) {
@@ -205,7 +217,7 @@ export class HttpWorkerChecker implements Checker {
         'S94',
         `${resultName(result)} was recorded after the claim with fence ${latest}`,
       );
-    if (reply === 'CLAIM_STALE' && this.#cells.size === 1)
+    if (reply === 'CLAIM_STALE' && this.#isBinding(result))
       this.#report('S94', `${resultName(result)} was refused as stale, and then recorded`);
     cells.add(cell);
     this.recorded += 1;

@@ -15,6 +15,7 @@ interface CorpusSeed {
   readonly nodes: number;
   readonly minutes: number;
   readonly parting?: boolean;
+  readonly httpWorkers?: boolean;
   readonly found: string;
 }
 
@@ -22,8 +23,8 @@ const corpus = JSON.parse(
   readFileSync(new URL('corpus.json', import.meta.url), 'utf8'),
 ) as readonly CorpusSeed[];
 
-function passes(seed: string, nodes: number, minutes: number, parting = false): void {
-  const { violation, lastLines, figures } = simulate({ seed, nodes, minutes, parting });
+function passes(seed: Omit<CorpusSeed, 'found'>): void {
+  const { violation, lastLines, figures } = simulate(seed);
   assert.equal(
     violation,
     undefined,
@@ -32,12 +33,13 @@ function passes(seed: string, nodes: number, minutes: number, parting = false): 
   assert.ok(figures.elections > 0);
 }
 
-for (const { seed, nodes, minutes, parting, found } of corpus) {
-  test(`seed ${seed} once found: ${found} [full]`, () => passes(seed, nodes, minutes, parting));
+for (const { found, ...seed } of corpus) {
+  test(`seed ${seed.seed} once found: ${found} [full]`, () => passes(seed));
 }
 
 for (const nodes of [1, 3, 4, 7])
-  test(`${nodes} nodes under faults`, () => passes(`nodes-${nodes}`, nodes, 0.3));
+  test(`${nodes} nodes under faults`, () =>
+    passes({ seed: `nodes-${nodes}`, nodes, minutes: 0.3 }));
 
 test('clusters that part and meet under faults [full]', () => {
   const counts = { parted: 0, merges: 0 };

@@ -172,8 +172,9 @@ export class WorkerDesk {
     return worker && this.#view(id, worker);
   }
 
-  #row(key: string): { readonly now: number; readonly table: string; readonly key: string } {
-    return { now: this.#replica.stamp(), table: 'workers', key };
+  /** The write ID keeps a second copy of the command from undoing a later one. */
+  #row(key: string): Omit<Extract<Command, { type: 'delete' }>, 'type' | 'row'> {
+    return { now: this.#replica.stamp(), table: 'workers', key, write: this.#context.newWriteId() };
   }
 
   *#write(command: Command): Flow<null | SkeinError | undefined> {
