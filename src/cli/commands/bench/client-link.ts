@@ -5,6 +5,7 @@ import { median } from '../../../core/lib/median.ts';
 import { cleanUp, rounded, type BenchSession } from './session.ts';
 
 const REQUESTS = 15;
+const WARM_UP_BYTES = 4096;
 const FIRST_BYTES = 64 * 1024;
 const CHUNK_BYTES = 256 * 1024;
 
@@ -20,8 +21,10 @@ export async function measureClient(session: BenchSession): Promise<ClientFigure
   const { client, signal, durationMs, bytesMax } = session;
   const trips: number[] = [];
   while (trips.length < REQUESTS) trips.push(await timed(() => client.get('/api/v1/health')));
+  // The first upload to a node is slow, because it loads code and creates directories.
+  await transfer(session, WARM_UP_BYTES);
   // The file grows until it takes a good part of the time limit, so a slow link gets a small one.
-  for (let bytes = FIRST_BYTES, spent = 0; ; bytes *= 4) {
+  for (let bytes = FIRST_BYTES, spent = WARM_UP_BYTES; ; bytes *= 4) {
     const { uploadMs, downloadMs } = await transfer(session, bytes);
     spent += bytes;
     const isLast = 4 * Math.max(uploadMs, downloadMs) > durationMs || spent + 4 * bytes > bytesMax;
