@@ -84,8 +84,8 @@ export class Repair {
   #hasRunEnded = false;
   /** The blobs of the triggers at the last tick. */
   #triggerBlobs: ReturnType<typeof triggerBlobs>;
-  /** For each leaving temporary node, the value of `#upsets` that an audit must reach. */
-  readonly #lastAudits = new Map<NodeId, number>();
+  /** The temporary nodes that have asked to leave, in that order. */
+  readonly #leavingForGood = new Set<NodeId>();
   #stopped = false;
 
   constructor(init: RepairInit) {
@@ -142,7 +142,7 @@ export class Repair {
           this.#graceUntil = now + REPAIR_GRACE_MS;
         this.#audit.forget(event.node);
         this.#lostBlobs.delete(event.node);
-        this.#lastAudits.delete(event.node);
+        this.#leavingForGood.delete(event.node);
         this.#disconnected.delete(event.node);
         return this.#upset();
       }
@@ -193,7 +193,7 @@ export class Repair {
    * @returns How many blobs the node should wait for; 0 if they cannot be copied anywhere.
    */
   handOver(node: NodeId): number {
-    if (this.#awaitsAudit(node)) return 1;
+    if (this.#isActive && isTemporary(this.#init.state(), node)) return this.#handOverForGood(node);
     const isHopeless = this.#init.targets().size === 0 || (this.#lastRound?.left ?? 0) > 0;
     const count = isHopeless ? 0 : this.#shortfall.countOn(node);
     if (count > 0) this.#roundAt = this.#graceUntil = 0;
@@ -201,16 +201,23 @@ export class Repair {
   }
 
   /**
-   * Whether a leaving node must wait for a fresh audit. A temporary node must, because it will not
-   * return with the blobs that the last audit missed or the last round could not copy.
+   * A temporary node will not return, so it waits for a fresh audit, and also while the other nodes
+   * have no space. Such nodes leave one at a time, or two could rely on each other's copy.
    */
-  #awaitsAudit(node: NodeId): boolean {
-    if (!this.#isActive || !isTemporary(this.#init.state(), node)) return false;
-    if (!this.#lastAudits.has(node)) {
-      this.#upset();
-      this.#lastAudits.set(node, this.#upsets);
+  #handOverForGood(node: NodeId): number {
+    if (!this.#leavingForGood.has(node)) {
+      this.#leavingForGood.add(node);
+      if (this.#leavingForGood.size === 1) this.#upset();
     }
-    return this.#upsetsAudited < this.#lastAudits.get(node)!;
+    const [first] = this.#leavingForGood;
+    if (first !== node || this.#upsetsAudited < this.#upsets) return 1;
+    const count = this.#init.targets().size === 0 ? 0 : this.#shortfall.countOn(node);
+    if (count === 0) return 0;
+    const isRetry = (this.#lastRound?.left ?? 0) > 0;
+    const dueAt = isRetry ? this.#init.context.now() + REPAIR_RETRY_MIN_MS : 0;
+    this.#roundAt = Math.min(this.#roundAt, dueAt);
+    this.#graceUntil = 0;
+    return count;
   }
 
   /** Whether an up-to-date audit shows that no blob exists only on this node. */
