@@ -331,6 +331,7 @@ async function settle(
   const capabilities: Capabilities = {
     ...probed,
     functions: Object.keys(extras.modules ?? {}).sort(),
+    ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
   };
   return {

@@ -41,6 +41,8 @@ export const nodeCapabilities = struct({
   httpUrls: added(5, values(name, HTTP_URLS_MAX)),
   /** Whether the node is not expected to return once it has gone (`--exit-when-idle`). */
   temporary: added(5, flag),
+  /** Whether the node takes work only at certain times (`--hours`, `--not-on-battery`). */
+  partTime: added(5, flag),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

@@ -108,7 +108,8 @@ export class LeaderSessions {
       member: record.member,
       openedAt: now,
       lastHeardAt: now,
-      slots: record.capabilities.slots,
+      // Only its first keepalive shows whether a part-time node takes work now.
+      slots: record.capabilities.partTime === true ? 0 : record.capabilities.slots,
       load: 0,
       receiveBytesPerSecond: 0,
       addresses: [],
