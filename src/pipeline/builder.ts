@@ -279,6 +279,8 @@ export interface TriggersDefinition {
   readonly webhook?: WebhookDefinition;
   /** Starts a run for each new, complete file in a watched directory. */
   readonly files?: FilesTriggerDefinition;
+  /** The scenarios and job types of the compatible HTTP APIs that run this pipeline. */
+  readonly jobs?: string | readonly string[];
   /** The times at which a run starts. A string is a cron expression in UTC. */
   readonly schedule?: string | ScheduleDefinition | readonly (string | ScheduleDefinition)[];
   /**

@@ -20,6 +20,7 @@ import {
   type Infer,
 } from './shape.ts';
 import { scriptOf } from './actions.ts';
+import { runJob } from './automation/job.ts';
 import { runReceiver } from './automation/notifications.ts';
 import { runTrigger } from './automation/trigger.ts';
 
@@ -153,6 +154,8 @@ export const runRest = struct({
    * not in its module's list.
    */
   unplaceable: added(5, list(unplaceable, limits.UNPLACEABLE_MAX)),
+  /** The request of the job queue API that the run stands for. It does not affect how the run executes. */
+  job: added(5, runJob),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

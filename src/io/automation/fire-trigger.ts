@@ -1,4 +1,5 @@
 /** Fires a trigger for an occasion that a node received: a delivery, a file or a user's request. */
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type {
   FireAnswer,
@@ -28,16 +29,18 @@ export async function fireTrigger(
   blobs: NodeBlobs,
   first: TriggerView,
   request: Pick<FireRequest, 'occasion' | 'by'>,
-  changes: Changes = {},
+  changes: Changes & Pick<RunSpec, 'job'> = {},
 ): Promise<FireAnswer> {
   for (let trigger = first, retries = 0; ; retries++) {
     const { name, id, version, spec, placeholders = [] } = trigger;
     const isChanged = placeholders.length > 0 || Object.keys(changes.params ?? {}).length > 0;
+    const { job } = changes;
+    const run = isChanged ? await recompile(spec, placeholders, changes, blobs) : spec;
     const answer = await triggers.fire({
       ...request,
       trigger: { name, id },
       version,
-      ...(isChanged && { spec: await recompile(spec, placeholders, changes, blobs) }),
+      ...(job === undefined ? isChanged && { spec: run } : { spec: { ...run, job } }),
     });
     if (answer.outcome !== 'skipped' || answer.reason !== 'changed' || retries === RETRIES_MAX)
       return answer;

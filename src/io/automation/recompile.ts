@@ -9,6 +9,7 @@ import { attachedFilesOf, registeredParams, withOrigin } from '../../pipeline/co
 import type { RemoteSource } from '../../pipeline/fields/pipeline/remote-source.ts';
 import type { FetchOptions } from '../../pipeline/files/remote-source.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
+import type { Pipeline } from '../../pipeline/model.ts';
 import { withoutDefaults } from '../../pipeline/params/computed-default.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { textOfRun } from '../http/routes/run-origin.ts';
@@ -37,6 +38,30 @@ export async function recompile(
   { params = {}, fetch }: Changes,
   blobs: NodeBlobs,
 ): Promise<RunSpec> {
+  const { pipeline, kept } = await loadRegistered(spec, placeholders, blobs);
+  const given = { ...kept, ...params };
+  const options: CompileOptions = {
+    place: blobs,
+    directory: null,
+    beside: attachedFilesOf(spec),
+    trigger: 'deferred',
+    ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
+  };
+  return withOrigin(await compileRun(pipeline, given, options), pipeline, given, blobs);
+}
+
+export interface RegisteredPipeline {
+  readonly pipeline: Pipeline;
+  /** The registered parameters that an occasion keeps unless it replaces them. */
+  readonly kept: Readonly<Record<string, Json>>;
+}
+
+/** @throws SkeinError PIPELINE_INVALID, RUN_SPEC_GONE, BLOB_… */
+export async function loadRegistered(
+  spec: RunSpec,
+  placeholders: readonly string[] | undefined,
+  blobs: NodeBlobs,
+): Promise<RegisteredPipeline> {
   const text = await textOfRun(spec, blobs);
   if (text === undefined)
     throw new SkeinError(
@@ -52,13 +77,5 @@ export async function recompile(
   const kept = pipeline.remote
     ? registered
     : withoutDefaults(pipeline.params, registered, spec.git);
-  const given = { ...kept, ...params };
-  const options: CompileOptions = {
-    place: blobs,
-    directory: null,
-    beside: attachedFilesOf(spec),
-    trigger: 'deferred',
-    ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
-  };
-  return withOrigin(await compileRun(pipeline, given, options), pipeline, given, blobs);
+  return { pipeline, kept };
 }

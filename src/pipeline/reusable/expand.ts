@@ -495,7 +495,7 @@ class Assembly {
     let own = wanted;
     for (let at = 1; Object.hasOwn(this.#params, own); at++)
       own = `${wanted}_${at === 1 ? '' : at}`;
-    const from = path.relative(this.#pipeline.origin.directory!, pipeline.origin.directory!);
+    const from = path.relative(this.#pipeline.origin.directory ?? '', pipeline.origin.directory!);
     const fallback =
       typeof spec.default === 'string' && !/^(?:[/~]|blob:)/.test(spec.default)
         ? path.posix.join(from, spec.default)
@@ -533,7 +533,7 @@ class Assembly {
   #actionOf(module: PipelineModule, { pipeline }: ReusableCopy): PipelineModule['action'] {
     const action = fileActionOf(module.action);
     if (action === undefined) return module.action;
-    const from = path.relative(this.#pipeline.origin.directory!, pipeline.origin.directory!);
+    const from = path.relative(this.#pipeline.origin.directory ?? '', pipeline.origin.directory!);
     const file = path.posix.join(from, action.file);
     return { ...action, file: file.startsWith('../') ? file : `./${file}` };
   }

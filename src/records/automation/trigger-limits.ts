@@ -21,3 +21,7 @@ export const CATCH_UP_DEFAULT_MS = 3_600_000;
 export const OCCASION_LENGTH_MAX = 200;
 /** The latest time that a trigger may record, in Unix milliseconds: the end of the year 9999. */
 export const TRIGGER_TIME_MAX = 253_402_300_799_999;
+/** Scenarios and job types in a trigger's `on.jobs`. @limit triggers */
+export const JOB_TYPES_MAX = 64;
+/** Length of the `parameters` of a job, as JSON. @limit http */
+export const JOB_PARAMETERS_LENGTH_MAX = 16 * 1024;

@@ -15,6 +15,7 @@ import {
   type Infer,
 } from '../shape.ts';
 import { filesTrigger, seenFile } from './files.ts';
+import { jobTypes } from './job.ts';
 import {
   CATCH_UP_MAX_MS,
   CATCH_UP_MIN_MS,
@@ -55,6 +56,7 @@ export const triggerSettings = struct({
   catchUpMs: whole(CATCH_UP_MIN_MS, CATCH_UP_MAX_MS, 0),
   files: optional(filesTrigger),
   webhook: optional(webhookSettings),
+  jobs: added(5, jobTypes),
 });
 export type TriggerSettings = Infer<typeof triggerSettings>;
 

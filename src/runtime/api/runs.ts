@@ -1,4 +1,5 @@
 /** The views of runs and their modules. */
+import type { RunJob } from '../../records/automation/job.ts';
 import type { GitFacts } from '../../records/run.ts';
 import type { ConditionFields } from '../../core/cell/state/conditions.ts';
 import type { PassthroughFields } from '../../records/module.ts';
@@ -71,6 +72,14 @@ export interface RunSummary {
   readonly concurrency?: { readonly group: string; readonly waitsFor: RunId | '' };
   /** The git checkout that the run was submitted from, if any. */
   readonly git?: GitFacts;
+  /** Set if the run was submitted through the job queue API. */
+  readonly job?: RunJob & {
+    /** The HTTP worker or node that runs or ran the only module, or ''. */
+    readonly worker: string;
+    readonly retries: number;
+    /** The error message of the first failed module, or ''. */
+    readonly error: string;
+  };
 }
 
 /** Filters and pagination for a list of runs. */

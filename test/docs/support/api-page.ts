@@ -59,6 +59,8 @@ const sections: readonly (readonly [title: string, paths: RegExp])[] = [
   ['Replicated tables', /^\/api\/v1\/tables/],
   ['Tokens and audit log', /^\/api\/v1\/(?:tokens|audit)/],
   ['Login and OpenAPI', /^\/api\/v1\/(?:session|openapi)/],
+  ['Job queue API', /^\/(?:jobs|nodes|results)/],
+  ['Distributed orchestration API', /^\/api\/distributed/],
   ['Python client', /^\/client\//],
   ['Health checks', /livez|readyz|health/],
   ['Metrics', /^\/metrics/],

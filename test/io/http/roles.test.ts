@@ -24,19 +24,25 @@ const granted = {
     GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
     GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
     GET ~/workers ~/workers/{worker}
+    GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
+    GET /api/distributed/health /api/distributed/execute/{run}
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   worker: `
     POST ~/workers ~/nodes ~/workers/{worker}/heartbeat ~/nodes/{worker}/heartbeat ~/claims
     POST ~/claims/{claim}:progress ~/claims/{claim}:complete ~/claims/{claim}:fail
     GET ~/claims/{claim}/inputs/{path}
     PUT ~/claims/{claim}/outputs/{path}
-    DELETE ~/workers/{worker}`,
+    GET /jobs/next
+    POST /nodes/register /nodes/{worker}/heartbeat /results
+    POST /api/distributed/workers/register /api/distributed/workers/{worker}/heartbeat
+    DELETE ~/workers/{worker} /api/distributed/workers/{worker}`,
   runner: `
     POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject
     POST ~/runs/{run}/events/{event}:signal
     POST ~/runs ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
+    POST /jobs /api/distributed/execute
     DELETE ~/triggers/{trigger}
     GET ~/uploads/{upload} ~/secrets`,
 };

@@ -15,11 +15,16 @@ const VALUE_WIDTH = 200;
 
 /** Returns one phrase for each thing that starts the trigger. */
 function causesOf({ name, on }: TriggerSummaryJson): string[] {
-  const { webhook, files } = on as { webhook?: { provider: string }; files?: { path: string } };
+  const { webhook, files, jobs } = on as {
+    webhook?: { provider: string };
+    files?: { path: string };
+    jobs?: string[];
+  };
   const causes = [
     ...on.schedule.map(({ cron, timezone }) => `${cron} (${timezone})`),
     ...(webhook === undefined ? [] : [`${webhook.provider} webhook at /hooks/${name}`]),
     ...(files === undefined ? [] : [`files in ${files.path}`]),
+    ...(jobs === undefined ? [] : [`jobs ${jobs.join(', ')}`]),
   ];
   return causes.length === 0 ? ['manual'] : causes.map(oneLine);
 }

@@ -65,6 +65,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'paths',
   'notify',
   'keepFailed',
+  'job',
   'unplaceable',
   // The compiler writes the facts that a module uses into its expressions.
   'git',

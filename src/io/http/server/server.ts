@@ -26,7 +26,8 @@ import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
 import { metricsRoute } from '../routes/metrics.ts';
 import { clientRoute } from '../client/client-route.ts';
-import { webUiRoutes } from './web-files.ts';
+import { compatRoutes } from '../compat/routes.ts';
+import { redirectBrowsers, webUiRoutes } from './web-files.ts';
 import { Sessions } from '../auth/sessions.ts';
 import { sessionRoute } from '../routes/session.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
@@ -181,6 +182,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   app.removeContentTypeParser(['application/json', 'text/plain']);
   acceptJsonAs(app, 'application/json');
   acceptLongBodies(app);
+  redirectBrowsers(app);
   const guardInit = protect(app, init);
   app.addHook('onSend', async (request, reply) => {
     if (request.method === 'GET' && reply.statusCode < 400)
@@ -229,6 +231,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   accessRoutes(app, init.api, init.clusterAccess);
   secretRoutes(app, init.api, init.secrets);
   workerRoutes(app, init.httpWorkers, init.blobs, init.isTraced);
+  compatRoutes(app, init);
   clientRoute(app);
   webUiRoutes(app, init.pageFolder, admits);
   documentRoute(app, init.version, served);

@@ -22,6 +22,28 @@ const views = [
   '/simulator',
 ] as const;
 
+/** The paths of the API that people also type into a browser, and the view for each. */
+const sharedPaths: ReadonlyMap<string, (typeof views)[number]> = new Map([
+  ['/nodes', '/machines'],
+  ['/jobs', '/runs'],
+]);
+
+/**
+ * Sends a browser from a shared path to its view. Call this before the guard is added, because the
+ * web UI needs no token.
+ */
+export function redirectBrowsers(app: FastifyInstance): void {
+  app.addHook('onRequest', async ({ method, routeOptions, headers }, reply) => {
+    const view = sharedPaths.get(routeOptions.url ?? '');
+    if (view === undefined || (method !== 'GET' && method !== 'HEAD')) return undefined;
+    reply.header('vary', 'accept');
+    // Some HTTP libraries accept HTML by default, but only browsers also name XHTML.
+    const { accept = '' } = headers;
+    const wantsPage = accept === 'text/html' || /^text\/html\s*,\s*application\/xhtml/.test(accept);
+    return wantsPage ? reply.redirect(view) : undefined;
+  });
+}
+
 /**
  * The content security policy. It prevents module logs, names and artifacts from running as
  * scripts, and the page from contacting other hosts.

@@ -1,4 +1,5 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
+import { jobOf } from './job-view.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
 import { isExcused, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
@@ -111,6 +112,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
     ...concurrencyOf(state, run),
     ...gitOf(run),
+    ...jobOf(state, run),
   };
 }
 

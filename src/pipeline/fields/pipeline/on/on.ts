@@ -11,6 +11,7 @@ import { definePipelineField } from '../field.ts';
 import { paramsField } from '../params.ts';
 import { pipelineSourceField } from '../source.ts';
 import { filesKind } from './files.ts';
+import { jobsKind } from './jobs.ts';
 import type { TriggerKind } from './kind.ts';
 import { scheduleKind } from './schedule.ts';
 import { webhookKind } from './webhook.ts';
@@ -19,6 +20,7 @@ const triggerKinds = [
   scheduleKind,
   webhookKind,
   filesKind,
+  jobsKind,
   // A new kind is one more line here.
 ] as const;
 const kinds: readonly TriggerKind[] = triggerKinds;
