@@ -143,7 +143,7 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'tcp',
     meaning:
-      'Have other nodes connect to this one by `tcp` or `websocket`. With `websocket`, the p2p port can be behind an HTTPS proxy or tunnel, and still accepts TCP. Every node can dial both.',
+      'Choose how other nodes connect to this one: `tcp` or `websocket`. With `websocket`, the p2p port can be behind an HTTPS proxy or tunnel, and still accepts TCP. Every node can dial both.',
   },
   {
     flag: 'no-mdns',
@@ -371,7 +371,7 @@ const optionDefinitions = [
     group: 'Elastic capacity',
     fallback: 'never woken',
     meaning:
-      'Let other nodes wake this one through this network interface when waiting work fits it. `auto` uses the only interface.',
+      'Allow other nodes to wake this one through this network interface when waiting work fits it. `auto` uses the only interface.',
   },
   {
     flag: 'data-dir',

@@ -73,14 +73,3 @@ export function mapStrings(value: Json, change: (text: string) => Json): Json {
     Object.entries(value).map(([key, each]) => [key, mapStrings(each, change)]),
   );
 }
-
-/** Returns every template of `with`. Text that is not JSON has none. */
-export function templatesOfWorker(action: WorkerAction): string[] {
-  const templates: string[] = [];
-  try {
-    mapStrings(JSON.parse(action.with) as Json, (template) => templates.push(template));
-  } catch {
-    return [];
-  }
-  return templates;
-}
