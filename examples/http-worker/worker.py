@@ -111,7 +111,7 @@ def main(urls):
     cluster = Cluster(urls, os.environ["SKEIN_HTTP_TOKEN"])
     cluster.post("workers", {"workerId": WORKER_ID, "types": ["count-words"]})
     while True:
-        claim = cluster.post("claims", {"workerId": WORKER_ID})
+        claim = cluster.post("claims", {"workerId": WORKER_ID, "holding": []})
         if claim is not None:
             print(f"{claim['module']}: {work(cluster, claim)}", flush=True)
 

@@ -10,7 +10,7 @@ post() { # Sends JSON to each node in turn until one responds, and sets $status 
 }
 post workers "{\"workerId\": \"$id\", \"types\": [\"shout\"], \"silenceMs\": ${SILENCE_MS:-90000}}"
 while [[ $status = 2* || $status = 409 ]]; do
-  key=$$-$RANDOM-$((++polls)); post claims "{\"workerId\": \"$id\"}"
+  key=$$-$RANDOM-$((++polls)); post claims "{\"workerId\": \"$id\", \"holding\": []}"
   [[ $status = 200 ]] || continue
   claim=$reply
   sleep "$(jq '.with.seconds // 0' <<<"$claim")" # The work goes here.

@@ -11,6 +11,8 @@ import { flag, struct, text, textMap, values, whole, type Infer } from './shape.
  * @limit cluster
  */
 export const WORKERS_MAX = 10_000;
+/** The maximum number of workers that one token may register. */
+export const WORKERS_PER_TOKEN_MAX = WORKERS_MAX / 2;
 /** The maximum length of a worker's ID and of a type of work. */
 export const WORKER_NAME_LENGTH_MAX = 100;
 /** The maximum number of a worker's types, and of its labels. */

@@ -3,7 +3,7 @@
  * safe to repeat, through the same node or another one. None calls back synchronously. Each can fail
  * with NO_LEADER, NO_QUORUM, NODE_STOPPING, VERSION_MISMATCH or REQUEST_INVALID.
  */
-import type { FilesRef, Json } from '../../core/cell/spec/types.ts';
+import type { FilesRef, Json, OutputSpec } from '../../core/cell/spec/types.ts';
 import type { Cid, RunId } from '../../core/lib/ids.ts';
 import type { ErrorCode, SkeinError } from '../../errors.ts';
 import type { Execution } from '../../ports/executor.ts';
@@ -62,6 +62,8 @@ export interface PollRequest {
   readonly worker: string;
   /** A poll with the key of an earlier one gets the same claim, for as long as that is live. */
   readonly key?: string;
+  /** The IDs of all claims that the worker is working on. Its older claims are requeued. */
+  readonly holding?: readonly string[];
   /** How long to wait for work, from 0 to `POLL_MS_MAX`. */
   readonly waitMs: number;
 }
@@ -89,7 +91,7 @@ export interface ProgressReport {
   /** From 0 to 1. */
   readonly fraction?: number;
   readonly message?: string;
-  /** Lines to append to the module's log, at most `LOG_LENGTH_PER_CALL_MAX` characters in all. */
+  /** Lines to append to the module's log, of which the last `LOG_LENGTH_PER_CALL_MAX` characters count. */
   readonly log?: readonly string[];
 }
 
@@ -142,10 +144,18 @@ export interface HttpWorkersApi {
   remove(worker: string, done: Done): void;
   /** Waits for a claim. `done` receives null if there is none in time. */
   poll(request: PollRequest, done: Done<Claim | null>): Poll;
-  /** Returns a live claim, for example for its inputs. Fails with CLAIM_NOT_FOUND or CLAIM_STALE. */
+  /**
+   * Returns a claim whose result would still count. Fails with CLAIM_NOT_FOUND, CLAIM_STALE, or
+   * INPUT_MISSING while its inputs are unavailable.
+   */
   claim(claim: string, done: Done<Claim>): void;
   /** Fails with CLAIM_NOT_FOUND only if the ID is malformed. An ended claim is `cancelled`. */
   progress(claim: string, report: ProgressReport, done: Done<ProgressReply>): void;
+  /** Returns the declared outputs of such a claim, which needs none of its inputs. */
+  outputs(claim: string, done: Done<readonly OutputSpec[]>): void;
+  /** Returns a text, valid on every node, which proves that a blob was uploaded for a claim. */
+  receiptFor(claim: string, cid: string): string;
+  isReceipt(claim: string, cid: string, receipt: string): boolean;
   /** Copies an uploaded blob to a second node if one takes it, so that it outlives this node. */
   copyUpload(cid: Cid, done: Done): void;
   /** Fails with CLAIM_STALE if the result does not count, or differs from the recorded one. */

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import type { ResultItem } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Execution } from '../../ports/executor.ts';
-import { workerValue } from '../../records/http-workers.ts';
+import { WORKER_SLOTS_MAX, workerValue } from '../../records/http-workers.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { ValueOf } from '../../core/cell/tables/values.ts';
@@ -34,7 +34,12 @@ function callSchema() {
     call('get', { worker: name }),
     call('list', {}),
     call('remove', { worker: name }),
-    call('poll', { ...poll, via: name, holdMs: z.number().min(0).max(POLL_HOLD_MS) }),
+    call('poll', {
+      ...poll,
+      via: name,
+      holdMs: z.number().min(0).max(POLL_HOLD_MS),
+      holding: z.array(name).max(WORKER_SLOTS_MAX).nullable(),
+    }),
     call('abandon', poll),
     /** `poll` names the poll whose reply will carry the claim, or is ''. */
     call('assignment', { claim: name, poll: name }),
@@ -44,6 +49,7 @@ function callSchema() {
       message: name.nullable(),
     }),
     call('prepare', { ...report, ok: z.boolean() }),
+    call('outputs', { claim: name }),
     call('finishing', { claim: name }),
     /** `item` is a result in its wire form, as hexadecimal digits. */
     call('result', { claim: name, item: z.string() }),
@@ -118,6 +124,7 @@ export interface Replies {
   readonly assignment: Assignment;
   readonly progress: ProgressReply;
   readonly prepare: Preparation | Recorded;
+  readonly outputs: Preparation['outputs'];
   readonly finishing: null;
   readonly result: NeedCopies | Recorded;
   readonly find: string;

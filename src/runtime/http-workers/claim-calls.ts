@@ -31,7 +31,15 @@ import { awaitsResult, recordedResult, whyEnded, workerOfFence } from './recorde
 import { decodeResult } from './result-bytes.ts';
 import { assignmentOf } from './views.ts';
 
-type ClaimOp = 'assignment' | 'progress' | 'prepare' | 'finishing' | 'result' | 'find' | 'log';
+type ClaimOp =
+  | 'assignment'
+  | 'outputs'
+  | 'progress'
+  | 'prepare'
+  | 'finishing'
+  | 'result'
+  | 'find'
+  | 'log';
 /** Undefined makes the caller repeat its call, possibly at another leader. */
 type Answer<Op extends Call['op']> = Replies[Op] | SkeinError | undefined;
 
@@ -118,7 +126,11 @@ export class ClaimCalls {
     this.#heard(named, call);
     switch (call.op) {
       case 'assignment':
-        return yield* this.#assignment(named);
+        return call.poll === '' ? this.#describe(named) : yield* this.#assignment(named);
+      case 'outputs':
+        return awaitsResult(named.module, named.fence, true)
+          ? filesOf(specOf(named.module)).outputs
+          : stale(whyEnded(named.module, named.fence));
       case 'progress':
         return yield* this.#progress(named, call);
       case 'prepare':
@@ -154,6 +166,14 @@ export class ClaimCalls {
       if (claim.stage === 'granted') claim.stage = 'sent';
     } else claim.stage = 'used';
     if (call.op === 'finishing' || call.op === 'result') claim.finishingAt = context.now();
+  }
+
+  /** Describes a claim that its worker has already, without changing it. */
+  #describe({ module, fence, id, worker }: Named): Answer<'assignment'> {
+    if (!awaitsResult(module, fence, true)) return stale(whyEnded(module, fence));
+    return openNeeds(module) === 0
+      ? assignmentOf(this.#state, module, id, worker.silenceMs)
+      : new SkeinError('INPUT_MISSING', 'the files of a dependency are being rebuilt');
   }
 
   *#assignment(named: Named): Flow<Answer<'assignment'>> {

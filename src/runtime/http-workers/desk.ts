@@ -16,7 +16,12 @@ import {
 } from '../../core/cell/workers/registrations.ts';
 import { holderOf } from '../../core/lib/worker-ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
-import { WORKER_NAME, type WorkerValue } from '../../records/http-workers.ts';
+import {
+  WORKER_NAME,
+  WORKERS_MAX,
+  WORKERS_PER_TOKEN_MAX,
+  type WorkerValue,
+} from '../../records/http-workers.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
@@ -36,6 +41,19 @@ export interface WorkerDeskInit extends Pick<ClaimCallsInit, 'record' | 'couldKe
   readonly context: NodeContext;
   readonly replica: Replica;
   planSoon(): void;
+}
+
+/** Returns an error if no further worker may register. Silent workers are never evicted for it. */
+export function fullProblem(state: CellState, owner: string): SkeinError | undefined {
+  const { size } = state.tables.workers.rows;
+  if (size < WORKERS_PER_TOKEN_MAX) return undefined;
+  const owned = [...registeredWorkers(state)].filter(([, one]) => one.owner === owner).length;
+  if (size < WORKERS_MAX && (owner === '' || owned < WORKERS_PER_TOKEN_MAX)) return undefined;
+  const limit = size < WORKERS_MAX ? `token ${owner} has ${owned}` : `the cluster has ${size}`;
+  return new SkeinError(
+    'LIMIT_EXCEEDED',
+    `${limit} HTTP workers, which is the limit; remove silent ones with \`skein worker remove\`, and reuse a worker's ID when it restarts`,
+  );
 }
 
 export class WorkerDesk {
@@ -150,7 +168,8 @@ export class WorkerDesk {
       );
     if (this.#registering.has(id)) return undefined;
     const before = workerOf(this.#state, id);
-    const problem = before && ownerProblem(id, before, owner);
+    const problem =
+      before === undefined ? fullProblem(this.#state, owner) : ownerProblem(id, before, owner);
     if (problem !== undefined) return problem;
     const text = encodeValue('workers', {
       ...value,

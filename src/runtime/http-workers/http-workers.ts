@@ -27,11 +27,17 @@ import type {
 import type { Call, CallOf, Replies } from './calls.ts';
 import { withInputs } from './claim-inputs.ts';
 import { callLeader, type HttpWorkersInit } from './leader-calls.ts';
-import { POLL_HOLD_MS, POLL_MS_MAX } from './limits.ts';
+import { LOG_LENGTH_PER_CALL_MAX, POLL_HOLD_MS, POLL_MS_MAX } from './limits.ts';
 import { completed, failed, reportResult } from './results.ts';
+import { openText, sealText, type SealedPlace } from '../secrets/sealed-text.ts';
+import { lastCharacters } from '../../core/cell/state/execution-log.ts';
+import { utf8Length } from '../../core/lib/json-text.ts';
+import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 
 /** How many nodes are asked in turn to keep a copy of an upload. */
 const COPY_TRIES_MAX = 2;
+/** The text that a receipt encrypts. Its label names the claim and the blob. */
+const RECEIPT = 'uploaded';
 
 export class HttpWorkers implements HttpWorkersApi {
   readonly #init: HttpWorkersInit;
@@ -72,7 +78,7 @@ export class HttpWorkers implements HttpWorkersApi {
     this.#call({ op: 'remove', owner: this.#owner, worker }, (error) => done(error));
   }
 
-  poll({ worker, key, waitMs }: PollRequest, done: Done<Claim | null>): Poll {
+  poll({ worker, key, waitMs, holding }: PollRequest, done: Done<Claim | null>): Poll {
     const poll = this.#init.context.newWriteId();
     const hasNoKey = !key || mutant(this.#init.context.init, 'poll-key-ignored');
     const hashed = hasNoKey ? poll : new Hasher().text(key).hex();
@@ -80,7 +86,7 @@ export class HttpWorkers implements HttpWorkersApi {
     const withdraw = (): void => run(callLeader(this.#init, { op: 'abandon', ...names }));
     let isAbandoned = false;
     this.#start(
-      this.#poll(names, Math.min(POLL_MS_MAX, waitMs > 0 ? waitMs : 0), () => isAbandoned),
+      this.#poll(names, holding, Math.min(POLL_MS_MAX, waitMs > 0 ? waitMs : 0), () => isAbandoned),
       (error, claim) => {
         // A request may have reached the leader after the withdrawal, or without an answer.
         if (isAbandoned || error?.code === 'NO_LEADER' || error?.code === 'NO_QUORUM') withdraw();
@@ -98,14 +104,24 @@ export class HttpWorkers implements HttpWorkersApi {
 
   *#poll(
     names: Omit<CallOf<'abandon'>, 'op'>,
+    listed: PollRequest['holding'],
     waitMs: number,
     isAbandoned: () => boolean,
   ): Flow<Claim | null | SkeinError> {
     const { context } = this.#init;
     const until = context.now() + waitMs;
+    let holding = listed === undefined ? null : [...listed];
     do {
       const holdMs = Math.min(POLL_HOLD_MS, Math.max(0, until - context.now()));
-      const id = yield* callLeader(this.#init, { op: 'poll', ...names, via: context.self, holdMs });
+      const id = yield* callLeader(this.#init, {
+        op: 'poll',
+        ...names,
+        via: context.self,
+        holdMs,
+        holding,
+      });
+      // The list is out of date by the time of the next request.
+      holding = null;
       if (id instanceof SkeinError) return id;
       if (id === null || isAbandoned()) continue;
       const claim = yield* this.#claim(id, names.poll);
@@ -144,6 +160,18 @@ export class HttpWorkers implements HttpWorkersApi {
       },
       done,
     );
+  }
+
+  outputs(claim: string, done: Done<Replies['outputs']>): void {
+    this.#call({ op: 'outputs', owner: this.#owner, claim }, done);
+  }
+
+  receiptFor(claim: string, cid: string): string {
+    return sealText(this.#init.context.ports.sealer, uploadPlace(claim, cid), RECEIPT);
+  }
+
+  isReceipt(claim: string, cid: string, receipt: string): boolean {
+    return openText(this.#init.context.ports.sealer, uploadPlace(claim, cid), receipt) === RECEIPT;
   }
 
   copyUpload(cid: Cid, done: Done): void {
@@ -217,9 +245,16 @@ export class HttpWorkers implements HttpWorkersApi {
   }
 }
 
+function uploadPlace(claim: string, cid: string): SealedPlace {
+  return { table: 'uploads', key: JSON.stringify([claim, cid]) };
+}
+
+/** Joins the lines of a report. Of too many, the last are kept. */
 function logText({ log = [] }: Pick<ProgressReport, 'log'>): string {
-  return log
-    .map((line) => (line.endsWith('\n') ? line : `${line}\n`))
-    .join('')
-    .toWellFormed();
+  const lines = log.map((line) => (line.endsWith('\n') ? line : `${line}\n`));
+  const text = lines.join('').toWellFormed();
+  if (text.length <= LOG_LENGTH_PER_CALL_MAX) return text;
+  const bytes = utf8Length(text);
+  const kept = lastCharacters(text, LOG_LENGTH_PER_CALL_MAX - truncationMarker(bytes).length);
+  return truncationMarker(bytes - utf8Length(kept)) + kept;
 }

@@ -27,9 +27,7 @@ export function* callLeader<C extends Call>(
   if (typeof problem === 'string') return new SkeinError('REQUEST_INVALID', problem);
   const timeoutMs = CALL_TIMEOUT_MS + (call.op === 'poll' ? call.holdMs : 0);
   const answer = yield* wait<Json | SkeinError>((done) =>
-    init.read(WORKER_QUERY, call as Json, timeoutMs, (error, value) =>
-      done(error ?? value ?? null),
-    ),
+    init.read(WORKER_QUERY, call, timeoutMs, (error, value) => done(error ?? value ?? null)),
   );
   // An older leader does not know the query, and says so with the name of the query.
   const isUnknown = answer instanceof SkeinError && answer.message.endsWith(` ${WORKER_QUERY}`);

@@ -57,7 +57,7 @@ export class Polls {
     return this.#open.has(worker);
   }
 
-  add({ worker, key, poll, via, holdMs }: CallOf<'poll'>, done: Request['done']): void {
+  add({ worker, key, poll, via, holdMs, holding }: CallOf<'poll'>, done: Request['done']): void {
     const { context, replica, presence } = this.#init;
     const held = this.#heldFor(worker, key);
     if (held !== undefined) return done(claimIdOf(held, held.fence));
@@ -74,7 +74,8 @@ export class Polls {
       workerOf(replica.state, worker)!,
       count,
     );
-    this.#init.release(dropped, 'lost');
+    const unlisted = holding === null ? [] : presence.unlisted(replica.state, worker, holding);
+    this.#init.release([...new Set([...dropped, ...unlisted])], 'lost');
     this.#init.planSoon();
   }
 

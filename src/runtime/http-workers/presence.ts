@@ -9,6 +9,7 @@ import { workerIdOf } from '../../core/lib/worker-ids.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { WorkerValue } from '../../records/http-workers.ts';
 import { FINISHING_EVERY_MS, HANDOVER_MS } from './limits.ts';
+import { resolveClaimId } from './claim-id.ts';
 
 /** The leader's record of one claim. All times are monotonic milliseconds. */
 export interface ClaimPresence {
@@ -103,6 +104,18 @@ export class Presence {
       ({ fence }) => Math.max(this.#since, this.claim(fence).heardAt) < quietSince,
     );
     return quiet.length <= excess ? quiet : [];
+  }
+
+  /**
+   * Returns the claims that a worker does not list among those it holds. A recent one is spared,
+   * because it may have been on its way when the list was made.
+   */
+  unlisted(state: CellState, id: string, holding: readonly string[]): ModuleRecord[] {
+    const listed = new Set(holding.map((claim) => resolveClaimId(state, claim)?.fence));
+    const before = this.#now() - HANDOVER_MS;
+    return claimsOfWorker(state, id).filter(
+      ({ fence }) => !listed.has(fence) && this.claim(fence).heardAt < before,
+    );
   }
 
   /** Returns the claims that must end, and forgets the claims and workers that are gone. */

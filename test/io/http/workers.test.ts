@@ -52,6 +52,18 @@ test("a token cannot act for another token's worker or claim", async () => {
     return all;
   };
   assert.deepEqual(new Set(await statuses(bob)), new Set([403]));
+  const upload = await call(ann, `PUT /api/v1/${base}/outputs/o`, { payload: Buffer.from('x') });
+  const other = await call(ann, `PUT /api/v1/${base}/outputs/o`, { payload: Buffer.from('y') });
+  const { cid } = other.json<{ cid: string }>();
+  for (const file of [
+    { path: 'o', cid },
+    { ...upload.json<object>(), cid },
+  ]) {
+    const refused = await call(ann, `POST /api/v1/${base}:complete`, {
+      payload: { files: [file] },
+    });
+    assert.match(refused.body, /was not uploaded for this claim/);
+  }
   assert.deepEqual(await statuses(ann), [200, 200, 200, 200, 204, 200, 404, 200, 200, 409, 200]);
   const { entries } = (await call(OWNER, 'GET /api/v1/audit?by=ann')).json<{
     entries: { action: string; target: string }[];

@@ -242,6 +242,9 @@ function takeClaim(
   const { fence, nodeId, startedAt, attempt, generation } = theirs;
   if (module.session !== 0 || module.fence > fence || module.generation !== generation) return;
   if (module.countedFence === fence) return;
+  // A worker's claim that was released there never reached the worker.
+  const isReleased = theirs.past.some((one) => one.fence === fence && one.end !== 'lost');
+  if (theirs.workerClaim !== null && isReleased) return;
   Object.assign(editModule(state, module), {
     fence,
     nodeId,

@@ -23,7 +23,7 @@ import {
 import { childrenInSlices, orderInSlices, type Children } from './needs.ts';
 import { checkOf, Problem, TextCheck } from './record-check.ts';
 import type { ModuleFiles, ModulePolicy, ModuleSpec, RunSpec } from './types.ts';
-import { kindOf } from '../../../records/actions.ts';
+import { kindOf, workerTypeOf } from '../../../records/actions.ts';
 import { EVENT_NAME } from '../../../records/automation/wait.ts';
 import { WAITS_PER_RUN_MAX } from '../../../records/automation/wait-limits.ts';
 
@@ -131,6 +131,8 @@ function contradictionIn(module: ModuleSpec): string {
   const { action, policy, effectful, cache, checkpoint, files } = module;
   const { cacheable, hasFiles } = kindOf(action);
   if (module.wait !== undefined) return contradictionInWait(module);
+  const unsupported = workerTypeOf(action) === undefined ? undefined : unsupportedByWorkers(module);
+  if (unsupported !== undefined) return `is for HTTP workers, so it cannot have \`${unsupported}\``;
   if (cache === true && !cacheable)
     return 'cannot be cached, because the code of a registered function is unknown';
   if (!hasFiles) {
@@ -146,6 +148,26 @@ function contradictionIn(module: ModuleSpec): string {
     return 'has a checkpoint interval that is not a whole number of milliseconds';
   if (files !== undefined && hasNameTwice(files)) return 'names an input or an output twice';
   return policy === undefined ? '' : contradictionOf(policy, effectful);
+}
+
+/** Returns the first key of a module that an HTTP worker cannot honour. */
+function unsupportedByWorkers(module: ModuleSpec): string | undefined {
+  const { policy, requires } = module;
+  const isUsed = {
+    effectful: module.effectful,
+    limit: (policy?.limits.length ?? 0) > 0,
+    hedge: (policy?.hedgeFactor ?? 0) !== 0,
+    cache: module.cache === true || module.caches !== undefined,
+    checkpoint: module.checkpoint !== undefined,
+    secrets: module.secrets !== undefined,
+    container: (module.container ?? module.serviceContainers) !== undefined,
+    sandbox: module.sandbox === true,
+    'requires.gpu': requires.gpu !== undefined,
+    'requires.tools': Object.keys(requires.tools).length > 0,
+    'requires.os': requires.os.length > 0,
+    'requires.arch': requires.arch.length > 0,
+  };
+  return Object.entries(isUsed).find(([, used]) => used)?.[0];
 }
 
 function contradictionInWait({ wait, foreach, files, cache, effectful }: ModuleSpec): string {

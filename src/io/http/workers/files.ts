@@ -32,7 +32,8 @@ export function inputRoute(app: FastifyInstance, { apiOf, claims, blobs }: Claim
     },
     async ({ params: { claim, '*': path }, request }, reply) => {
       const caller = apiOf(request);
-      const input = (await claims.live(caller, claim)).inputs.get(path);
+      await claims.assertLive(caller, claim);
+      const input = (await claims.get(caller, claim)).inputs.get(path);
       const shown = JSON.stringify(path.slice(0, 200));
       if (input === undefined)
         throw new SkeinError('REQUEST_INVALID', `The claim has no input ${shown}`, {
@@ -78,10 +79,12 @@ export function outputRoute(app: FastifyInstance, { apiOf, claims, blobs }: Clai
     },
     async ({ params: { claim, '*': path }, query, body, request }) => {
       const caller = apiOf(request);
-      checkOutputPath((await claims.live(caller, claim)).outputs, path);
+      await claims.assertLive(caller, claim);
+      checkOutputPath(await claims.outputs(caller, claim), path);
       const { cid } = await blobs.put(body);
       await caller.call<void>((api, done) => api.copyUpload(cid, done));
-      return { path, cid, executable: query.executable === 'true' };
+      const receipt = caller.api.receiptFor(claim, cid);
+      return { path, cid, executable: query.executable === 'true', receipt };
     },
   );
 }

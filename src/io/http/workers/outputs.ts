@@ -8,11 +8,13 @@ import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import type { ResolvedOutput } from '../../executor/shared/computed-outputs.ts';
 import { globsOf, namedPath } from '../../executor/workdir/find-outputs.ts';
 import { inParallel } from '../../in-parallel.ts';
+import type { HttpWorkersApi } from '../../../runtime/http-workers/api.ts';
 
 interface Upload {
   readonly path: string;
   readonly cid: string;
   readonly executable: boolean;
+  readonly receipt?: string;
 }
 
 interface StoredFile extends Upload {
@@ -37,6 +39,23 @@ function matchersOf({
 export function checkOutputPath(outputs: readonly ResolvedOutput[], path: string): void {
   if (!isSafePath(path) || !outputs.flatMap(matchersOf).some((matches) => matches(path)))
     throw undeclared(outputs, path);
+}
+
+/** @throws SkeinError REQUEST_INVALID unless every file was uploaded for this claim. */
+export function checkReceipts(
+  api: HttpWorkersApi,
+  claim: string,
+  uploads: readonly Upload[],
+): void {
+  const forged = uploads.find(({ cid, receipt = '' }) => !api.isReceipt(claim, cid, receipt));
+  if (forged !== undefined)
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `${quoted(forged.path)} was not uploaded for this claim`,
+      {
+        hint: 'Upload the file, and list the whole response in `files`.',
+      },
+    );
 }
 
 /**

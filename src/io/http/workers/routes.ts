@@ -16,7 +16,7 @@ import { callerApi, type ApiOf } from './caller-api.ts';
 import { inputRoute, outputRoute, type ClaimRoutesInit } from './files.ts';
 import { KnownClaims } from './known-claims.ts';
 import { traceparentOf } from '../../tracing/ids.ts';
-import { storeOutputs } from './outputs.ts';
+import { checkReceipts, storeOutputs } from './outputs.ts';
 import { OpenPolls } from './polls.ts';
 import * as schemas from './schemas.ts';
 
@@ -144,9 +144,9 @@ function pollRoute(
       body: schemas.pollSchema,
       answer: schemas.claimSchema,
     },
-    async ({ body: { workerId: worker, waitMs }, headers, request }, reply) => {
+    async ({ body: { workerId: worker, ...wish }, headers, request }, reply) => {
       const { requestKey: key } = keyOf(headers);
-      const poll = { worker, waitMs, ...(key !== undefined && { key }) };
+      const poll = { worker, ...wish, ...(key !== undefined && { key }) };
       const caller = apiOf(request);
       const claim = await polls.wait(caller.api, poll, reply.raw);
       const description = claim && (await claims.add(caller, claim));
@@ -208,8 +208,11 @@ async function filesOf(
   uploads: readonly schemas.UploadedJson[],
   isWhole: boolean,
 ): Promise<Pick<Completion, 'files'>> {
+  const caller = apiOf(request);
   try {
-    const { outputs } = await claims.get(apiOf(request), claim);
+    const outputs = await claims.outputs(caller, claim);
+    // Other roles can read every blob anyway.
+    if (caller.owner !== '') checkReceipts(caller.api, claim, uploads);
     const files = await storeOutputs(outputs, uploads, blobs, isWhole);
     return outputs.length === 0 ? {} : { files };
   } catch (error) {

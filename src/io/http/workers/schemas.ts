@@ -16,7 +16,10 @@ const name = z
 
 export const registrationSchema = z
   .strictObject({
-    workerId: name.meta({ description: 'A name of your choice, unique for each process' }),
+    workerId: name.meta({
+      description:
+        'A name of your choice. Keep it across restarts, and give it to one process at a time',
+    }),
     types: z
       .array(name)
       .max(limits.WORKER_ENTRIES_MAX)
@@ -99,6 +102,13 @@ export const pollSchema = z
       .max(POLL_MS_MAX)
       .default(POLL_MS_MAX)
       .meta({ description: 'How long to wait for work' }),
+    holding: z
+      .array(z.string().max(NAME_LENGTH_MAX))
+      .max(limits.WORKER_SLOTS_MAX)
+      .exactOptional()
+      .meta({
+        description: 'The IDs of all claims that the worker is working on. Others are requeued',
+      }),
   })
   .meta({ examples: [{ workerId: 'box-1' }] });
 
@@ -131,7 +141,15 @@ export const claimSchema = z
 export type ClaimJson = z.infer<typeof claimSchema>;
 
 export const uploadedSchema = z
-  .strictObject({ path: z.string(), cid: z.string(), executable: z.boolean().default(false) })
+  .strictObject({
+    path: z.string(),
+    cid: z.string(),
+    executable: z.boolean().default(false),
+    receipt: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'Proves that the file was uploaded for this claim' }),
+  })
   .meta({ id: 'ClaimOutput' });
 export type UploadedJson = z.infer<typeof uploadedSchema>;
 
