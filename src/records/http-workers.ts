@@ -40,7 +40,6 @@ export const workerAction = struct({
   /** The module's `with` as JSON text, or `null`. Its strings, but not its keys, are templates. */
   with: text(WORKER_WITH_LENGTH_MAX, 1),
 });
-type WorkerAction = Infer<typeof workerAction>;
 
 /** A row of the table `workers`. Its key is the worker's ID. */
 export const workerValue = struct({
