@@ -10,6 +10,8 @@ import type { SimNode } from '../sim-node.ts';
 const SEED_RATE = 0.2;
 /** The time from the start of the command until the machine sleeps. */
 const COMMAND_MS = 3000;
+/** A node is certain to notice a suspension of this length. */
+const NOTICED_MS = 2000;
 
 export class Sleeping {
   /** The nodes that were told to sleep, in order. */
@@ -22,6 +24,8 @@ export class Sleeping {
   losesPackets = false;
   readonly #cluster: Cluster;
   readonly #checker: SleepChecker;
+  /** For each node that was told to sleep, whether it has neither slept for long nor restarted. */
+  readonly #isStillWaiting = new Map<SimNode, () => boolean>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -65,6 +69,19 @@ export class Sleeping {
     if (this.asleep.delete(node)) this.#cluster.resumeNode(node);
   }
 
+  /**
+   * Suspends the machines whose sleep a fault has prevented or cut short. Their nodes would
+   * otherwise refuse work and votes for another minute, so the fault would outlast the fault phase.
+   */
+  finishCommands(): void {
+    for (const [node, isStillWaiting] of this.#isStillWaiting) {
+      if (!isStillWaiting() || node.clock.asleep) continue;
+      this.#cluster.resumeNode(node);
+      this.asleep.add(node);
+      this.#cluster.suspendNode(node);
+    }
+  }
+
   #sleep(node: SimNode): void {
     const cluster = this.#cluster;
     const { incarnation } = node;
@@ -75,6 +92,10 @@ export class Sleeping {
     const isUndisturbed = (): boolean =>
       node.incarnation === incarnation && incarnation!.process.slept() === sleptMs;
     this.#checker.told(node, isUndisturbed);
+    this.#isStillWaiting.set(
+      node,
+      () => node.incarnation === incarnation && incarnation!.process.slept() < sleptMs + NOTICED_MS,
+    );
     cluster.kernel.after(COMMAND_MS, undefined, () => {
       if (!isUndisturbed() || node.state !== 'up') return;
       this.asleep.add(node);
@@ -101,8 +122,11 @@ export function randomSleeping(cluster: Cluster, random: Prng): { start(): void;
     start: () => void (sleeping.idle.afterMs = random.between(100, 2000)),
     stop: () => {
       sleeping.idle.afterMs = Infinity;
+      if (sleeping.told.length === 0) return;
+      cluster.run(COMMAND_MS);
+      sleeping.finishCommands();
       // A node reopens once it has noticed a suspension, so each one must last for a while.
-      if (sleeping.told.length > 0) cluster.run(COMMAND_MS + 2000);
+      cluster.run(NOTICED_MS);
       for (const node of sleeping.asleep) sleeping.wake(node);
     },
   };
