@@ -8,7 +8,7 @@ import { limitIsFull, limitsOf } from '../cell/state/permits.ts';
 import { countOf, isRunFinal, type CellState } from '../cell/state/state.ts';
 import { waitsForInputs } from '../plan/absent-inputs.ts';
 
-/** The most modules that one count examines. Beyond it, the counts are lower bounds. */
+/** The most ready modules that one count examines. Beyond it, the counts are lower bounds. */
 const MODULES_EXAMINED_MAX = 200_000;
 
 export interface Demand {
@@ -31,9 +31,9 @@ export function demandsOf(state: CellState, now: number): Demand[] {
     if (runProblem(state, run) !== '') continue;
     let counted = 0;
     for (const module of run.modules) {
-      if (left-- <= 0) return [...demands.values()];
       if (module.phase !== 'ready' || module.notBefore > now) continue;
       if (module.requirement.workerType !== '') continue;
+      if (left-- <= 0) return [...demands.values()];
       if (admissionProblem(state, module) !== '' || waitsForInputs(state, module, now)) continue;
       const limits = limitsOf(module);
       if (limits.some((limit) => limitIsFull(state, limit, permits.get(limit.key)))) continue;

@@ -34,6 +34,8 @@ export class Scaler {
   /** Since when modules of each requirement have been waiting for capacity, in monotonic ms. */
   #waitingSince = new Map<string, number>();
   #dueAt: number;
+  /** The node that this leader last chose to run `--on-backlog`. */
+  #lastRunner: NodeId | '' = '';
 
   constructor(init: ScalerInit) {
     this.#init = init;
@@ -50,7 +52,7 @@ export class Scaler {
     if (!this.#isActive()) return this.#waitingSince.clear();
     this.sleep.updateRows();
     if (this.#rows.isBusy) return;
-    const demands = demandsOf(replica.state, replica.stamp());
+    const demands = this.#needsDemands() ? demandsOf(replica.state, replica.stamp()) : [];
     this.sleep.decide(demands);
     this.#requestMachines(this.#wake(this.#backlogOf(demands, now), now), now);
   }
@@ -61,6 +63,14 @@ export class Scaler {
     if (level < TABLES_LEVEL || closedFor !== '' || lineage.mergingInto !== '') return false;
     if (tables.sleepers.rows.size > 0) return true;
     return [...this.#init.sessions.all()].some(({ elastic }) => elastic !== undefined);
+  }
+
+  /** Whether any decision depends on the waiting modules, which are expensive to count. */
+  #needsDemands(): boolean {
+    if (this.#init.replica.state.tables.sleepers.rows.size > 0) return true;
+    return [...this.#init.sessions.all()].some(
+      ({ elastic }) => elastic?.backlog !== undefined || (elastic?.idle ?? '') !== '',
+    );
   }
 
   /** Returns the demands for which no node has capacity, and notes since when they wait. */
@@ -131,14 +141,15 @@ export class Scaler {
     });
   }
 
-  /** Has one node run its `--on-backlog` command. */
+  /** Has one node run its `--on-backlog` command. They take turns, in case one is broken. */
   #requestMachines(backlog: readonly Demand[], now: number): void {
     const { context, replica, sessions } = this.#init;
     const { state, cell } = replica;
-    const [runner] = [...sessions.all()]
+    const runners = [...sessions.all()]
       .filter((one) => one.elastic?.backlog !== undefined && isPresent(context, one))
       .filter(({ node }) => !isResting(state, node))
       .sort((a, b) => (a.node < b.node ? -1 : 1));
+    const runner = runners.find(({ node }) => node > this.#lastRunner) ?? runners[0];
     if (runner === undefined || backlog.length === 0) return;
     const { afterMs, cooldownMs } = runner.elastic!.backlog!;
     const waitedMs = backlog.reduce((most, one) => Math.max(most, this.#waitedMs(one, now)), 0);
@@ -147,6 +158,7 @@ export class Scaler {
       .some(({ value }) => Math.abs(replica.stamp() - timeOf(value)) < cooldownMs);
     if (waitedMs < afterMs || isCooling) return;
     const facts = factsOf(backlog, waitedMs);
+    this.#lastRunner = runner.node;
     this.#rows.put('backlogs', BACKLOG_KEY, {}, () =>
       context.sendWork(runner.node, { type: 'backlog', cell, facts }),
     );

@@ -137,8 +137,11 @@ export class Alerts {
   *#unplaceable(): Generator<Sighting> {
     const { state } = this.#replica;
     const sessions = [...state.sessions.values()];
-    const wakeable = allSleepers(state).flatMap(([, row]) =>
-      row.wakeable === undefined || row.wakes > WAKES_MAX ? [] : [row.wakeable.capabilities],
+    // A node that is outside its hours counts, because it is woken once they begin.
+    const wakeable = allSleepers(state).flatMap(([node, row]) =>
+      row.wakeable?.onBattery === false && row.wakes <= WAKES_MAX && !state.drained.has(node)
+        ? [row.wakeable.capabilities]
+        : [],
     );
     const placeable = new Map<string, boolean>();
     for (const run of state.runs.values()) {
