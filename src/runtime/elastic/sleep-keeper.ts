@@ -27,8 +27,11 @@ export interface SleepKeeperInit {
   readonly context: NodeContext;
   readonly replica: Replica;
   readonly sessions: LeaderSessions;
-  /** Copies the files that only this node has. Returns true once there is certainly none left. */
-  readonly handOver: (node: NodeId) => boolean;
+  /**
+   * Copies the files that only this node has. Returns true once there is certainly none left.
+   * @param since When the node stopped taking work, in monotonic ms.
+   */
+  readonly handOver: (node: NodeId, since: number) => boolean;
 }
 
 export class SleepKeeper {
@@ -97,7 +100,8 @@ export class SleepKeeper {
     const { context, replica, sessions, handOver } = this.#init;
     const { state, config, raft } = replica;
     this.#trackResting();
-    const handedOver = new Set([...this.#resting.keys()].filter((node) => handOver(node)));
+    const handedOver = new Set<NodeId>();
+    for (const [node, { since }] of this.#resting) if (handOver(node, since)) handedOver.add(node);
     const ignoresVotes = mutant(context.init, 'voter-sleeps') === true;
     const nodesOf = (members: typeof config.voters): Set<NodeId> =>
       new Set(ignoresVotes ? [] : members.map(nodeOfMember));

@@ -184,7 +184,8 @@ export class Leader {
       replica,
       sessions: this.sessions,
       plannable: () => this.planning.plannable(),
-      handOver: (node) => this.handOver(node) === 0 && this.#repair.hasCopiedAllOf(node),
+      handOver: (node, since) =>
+        this.handOver(node) === 0 && this.#repair.hasCopiedAllOf(node, since),
     });
     this.#tickedAt = context.now();
     this.sessions.reset(replica.state, context.now(), (node) => context.isThere(node));

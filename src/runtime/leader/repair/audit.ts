@@ -27,6 +27,8 @@ export interface AuditInit {
   readonly context: NodeContext;
   readonly inventory: Pick<InventoryRequests, 'ask' | 'canAsk'>;
   readonly state: () => CellState;
+  /** Returns the nodes that may receive copies, which are those that are not leaving. */
+  readonly targets: () => ReadonlySet<NodeId>;
   /** Returns how long ago the run finished, in milliseconds; 0 for an unfinished run. */
   readonly ageOf: (run: RunRecord) => number;
   readonly shortfall: Shortfall;
@@ -62,6 +64,10 @@ export class Audit {
   readonly #silentUntil = new Map<NodeId, number>();
   /** The number of full audits started so far. */
   #number = 0;
+  /** The number of the last full audit that has ended. */
+  #completed = 0;
+  /** For each node, the value of `#number` when it last failed to answer. */
+  readonly #unansweredIn = new Map<NodeId, number>();
   /** The number of the last full audit during which a retained blob was missing from all nodes. */
   #missingIn = -1;
 
@@ -77,7 +83,13 @@ export class Audit {
     return this.#missingIn === this.#number;
   }
 
+  /** Whether the node has answered every request since the last completed full audit began. */
+  hasAnswered(node: NodeId): boolean {
+    return (this.#unansweredIn.get(node) ?? 0) < this.#completed;
+  }
+
   forget(node: NodeId): void {
+    this.#unansweredIn.delete(node);
     this.#silentUntil.delete(node);
   }
 
@@ -92,6 +104,7 @@ export class Audit {
       if (blob.audit !== this.#number) shortfall.delete(blob);
       if (++looked % AUDIT_SCAN_MAX === 0) yield* this.#pause();
     }
+    this.#completed = this.#number;
   }
 
   /** Checks the blobs of all triggers in batches, with a pause after each. */
@@ -136,7 +149,7 @@ export class Audit {
     if (batch.length === 0) return;
     const nodes = [...this.#init.state().sessionOfNode.keys()];
     yield* this.#ask(batch, (item) => likelyHolders(item, nodes));
-    const short = batch.filter((item) => item.blobs.some((blob) => isShort(item, blob)));
+    const short = batch.filter((item) => item.blobs.some((blob) => this.#isShort(item, blob)));
     yield* this.#ask(short, () => nodes);
     const current = batch.filter(
       ({ run }) => run === undefined || this.#init.state().runs.get(run.number) === run,
@@ -158,10 +171,10 @@ export class Audit {
   }
 
   *#askNode(node: NodeId, items: readonly Item[]): Flow {
-    const { context, inventory, incomplete } = this.#init;
+    const { context, inventory } = this.#init;
     // A worker with an older version cannot answer, so its copies are not counted.
     if (context.isThere(node) && !inventory.canAsk(node)) return;
-    if ((this.#silentUntil.get(node) ?? 0) > context.now()) return incomplete();
+    if ((this.#silentUntil.get(node) ?? 0) > context.now()) return this.#unanswered(node);
     const blobs = new Map<string, InventoryBlob>();
     for (const item of items)
       for (const { cid, tree } of item.blobs)
@@ -170,15 +183,28 @@ export class Audit {
     if (stock !== undefined) for (const { answers } of items) answers.set(node, stock);
     else {
       this.#silentUntil.set(node, context.now() + AUDIT_SILENT_MS);
-      incomplete();
+      this.#unanswered(node);
     }
+  }
+
+  #unanswered(node: NodeId): void {
+    this.#unansweredIn.set(node, this.#number);
+    this.#init.incomplete();
+  }
+
+  /** Whether a blob has too few copies, or has them only on leaving nodes while others stay. */
+  #isShort(item: Item, blob: RetainedBlob): boolean {
+    const holders = holdersOf(item, blob);
+    if (holders.length < COPIES) return true;
+    const staying = this.#init.targets();
+    return staying.size > 0 && !holders.some((node) => staying.has(node));
   }
 
   #count(item: Item, blob: RetainedBlob): void {
     const { context, shortfall, ageOf } = this.#init;
-    if (!isShort(item, blob)) return shortfall.delete(blob);
+    if (!this.#isShort(item, blob)) return shortfall.delete(blob);
     const known = shortfall.get(blob);
-    const [online] = holdersOf(item, blob);
+    const [online, ...coHolders] = holdersOf(item, blob);
     const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
     const holder = online ?? suspects.find((node) => !item.answers.has(node));
     const ageMs = item.run === undefined ? 0 : ageOf(item.run);
@@ -198,6 +224,7 @@ export class Audit {
       size: blob.size,
       files: blob.files,
       holder,
+      coHolders,
       offline: online === undefined,
       run,
       module,
@@ -261,8 +288,4 @@ function likelyHolders({ run, module, blobs }: Item, nodes: readonly NodeId[]): 
 function holdersOf({ answers }: Item, blob: RetainedBlob): NodeId[] {
   const key = keyOf(blob);
   return [...answers].filter(([, { has }]) => has.has(key)).map(([node]) => node);
-}
-
-function isShort(item: Item, blob: RetainedBlob): boolean {
-  return holdersOf(item, blob).length < COPIES;
 }

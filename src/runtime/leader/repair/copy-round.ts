@@ -14,10 +14,8 @@ import type { ShortBlob } from './shortfall.ts';
 
 export interface CopyRoundInit extends Pick<
   AuditInit,
-  'context' | 'inventory' | 'state' | 'ageOf' | 'shortfall'
+  'context' | 'inventory' | 'state' | 'targets' | 'ageOf' | 'shortfall'
 > {
-  /** Returns the nodes that may receive copies. */
-  readonly targets: () => ReadonlySet<NodeId>;
   readonly copied: (blob: ShortBlob) => void;
 }
 
@@ -99,14 +97,15 @@ export class CopyRound {
   }
 
   *#send({ target, source, blobs }: Batch): Flow {
-    const { context, shortfall, copied } = this.#init;
+    const { context, shortfall, targets, copied } = this.#init;
     this.#batches.delete(`${target} ${source}`);
     const canSend = this.#stocks.has(target) && context.isThere(source);
     const stock = canSend ? yield* this.#ask(target, blobs, source) : undefined;
     for (const ref of blobs) {
       const blob = shortfall.get(ref);
       if (blob === undefined) continue;
-      if (stock?.has.has(keyOf(ref)) === true) copied(blob);
+      // The target may have begun to leave during the transfer.
+      if (stock?.has.has(keyOf(ref)) === true && targets().has(target)) copied(blob);
       else {
         blob.failed = [...(blob.failed ?? []), target];
         this.#result.left++;

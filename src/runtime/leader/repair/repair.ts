@@ -72,6 +72,9 @@ export class Repair {
    */
   #upsets = 1;
   #upsetsAudited = 0;
+  /** When the last full audit began, and when the last completed one did, in monotonic ms. */
+  #auditBeganAt = -Infinity;
+  #auditedAsOf = -Infinity;
   #lastRound: RoundResult | undefined;
   /** How many blobs each node has reported as lost since it started. */
   readonly #lostBlobs = new Map<NodeId, number>();
@@ -201,8 +204,8 @@ export class Repair {
   }
 
   /**
-   * A temporary node will not return, so it waits for a fresh audit, and also while the other nodes
-   * have no space. Such nodes leave one at a time, or two could rely on each other's copy.
+   * A temporary node will not return, so it waits for a fresh audit that it has answered, and also
+   * while no other node can take a copy. Such nodes leave one at a time.
    */
   #handOverForGood(node: NodeId): number {
     if (!this.#leavingForGood.has(node)) {
@@ -211,7 +214,8 @@ export class Repair {
     }
     const [first] = this.#leavingForGood;
     if (first !== node || this.#upsetsAudited < this.#upsets) return 1;
-    const count = this.#init.targets().size === 0 ? 0 : this.#shortfall.countOn(node);
+    if (!this.#audit.hasAnswered(node)) return 1;
+    const count = this.#shortfall.countOn(node);
     if (count === 0) return 0;
     const isRetry = (this.#lastRound?.left ?? 0) > 0;
     const dueAt = isRetry ? this.#init.context.now() + REPAIR_RETRY_MIN_MS : 0;
@@ -220,9 +224,13 @@ export class Repair {
     return count;
   }
 
-  /** Whether an up-to-date audit shows that no blob exists only on this node. */
-  hasCopiedAllOf(node: NodeId): boolean {
-    const isAudited = !this.#isAuditing && this.#changesAt === Infinity;
+  /**
+   * Whether a full audit that the node has answered shows that no blob exists only on it.
+   * @param since The audit must begin after this time, in monotonic ms. If none has, one is started.
+   */
+  hasCopiedAllOf(node: NodeId, since: number): boolean {
+    if (this.#auditBeganAt <= since) this.#auditAt = 0;
+    const isAudited = this.#auditedAsOf > since && this.#audit.hasAnswered(node);
     return isAudited && this.replication?.checking === false && this.#shortfall.countOn(node) === 0;
   }
 
@@ -295,11 +303,13 @@ export class Repair {
 
   *#auditEverything(startedAt: number): Flow {
     const upsets = this.#upsets;
+    this.#auditBeganAt = startedAt;
     this.#auditAt = startedAt + AUDIT_EVERY_MS;
     this.#hasRunEnded = false;
     this.#takeChanges();
     yield* this.#audit.everything();
     this.#upsetsAudited = upsets;
+    this.#auditedAsOf = startedAt;
     const now = this.#init.context.now();
     this.#restUntil = now + Math.min(AUDIT_EVERY_MS, AUDIT_REST_FACTOR * (now - startedAt));
     if (upsets === this.#upsets) this.#auditAt = Math.max(this.#auditAt, this.#restUntil);

@@ -8,6 +8,8 @@ export interface ShortBlob extends BlobRef {
   readonly files: number;
   /** The only node that has the blob. */
   readonly holder: NodeId;
+  /** Other nodes that have the blob. There are some only if all holders are leaving. */
+  readonly coHolders: readonly NodeId[];
   /** Whether the holder could not be queried, so there is no source to copy from. */
   readonly offline: boolean;
   /** The newest run that refers to the blob, or TRIGGERS. `module` is the referring module. */
@@ -50,7 +52,7 @@ export class Shortfall {
     return [...(this.#byRun.get(run) ?? [])];
   }
 
-  /** How many blobs have their only reachable copy on this node. */
+  /** How many blobs are on this node and on no other node that stays. */
   countOn(node: NodeId): number {
     return this.#countByHolder.get(node) ?? 0;
   }
@@ -77,14 +79,16 @@ export class Shortfall {
     this.#count(blob, -1);
   }
 
-  #count({ offline, holder, files, size }: ShortBlob, sign: 1 | -1): void {
+  #count({ offline, holder, coHolders, files, size }: ShortBlob, sign: 1 | -1): void {
     const total = offline ? this.offline : this.single;
     total.blobs += sign;
     total.files += sign * files;
     total.bytes += sign * size;
     if (offline) return;
-    const count = this.countOn(holder) + sign;
-    if (count === 0) this.#countByHolder.delete(holder);
-    else this.#countByHolder.set(holder, count);
+    for (const node of [holder, ...coHolders]) {
+      const count = this.countOn(node) + sign;
+      if (count === 0) this.#countByHolder.delete(node);
+      else this.#countByHolder.set(node, count);
+    }
   }
 }
