@@ -53,6 +53,17 @@ test('lines match as a terminal shows them, in linear time, and long ones are sh
   ]);
 });
 
+test('--grep names an item as the other commands do, and by its index in JSON [full]', async (t) => {
+  const { cli, api } = await setUp(t);
+  const { runId } = await api.submit(fakeSpec({ 'render[0]': [] }, 'matrix'));
+  const item = { of: 'render', index: 0, name: 'small, en' };
+  api.module(runId, 'render[0]', 'succeeded', { tail: 'x', item });
+  api.printed.set('render[0]', [output(1, 0, 'ok\n')]);
+  const args = ['logs', runId, '--grep', 'ok'];
+  assert.equal((await cli.run(args)).stdout, 'render (small, en) | ok\n');
+  assert.match((await cli.run([...args, '-o', 'jsonl'])).stdout, /"module":"render\[0\]"/);
+});
+
 test('--grep searches a run or all runs, with the exit codes of grep [full]', async (t) => {
   const { cli } = await setUp(t);
   const grep = (...args: string[]): ReturnType<TestBed['run']> =>

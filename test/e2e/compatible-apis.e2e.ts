@@ -258,7 +258,7 @@ async function mappedPipelines(cluster: Cluster, shell: Shell): Promise<void> {
 
   assert.match(
     await shell.text(post('/jobs', { scenario: 'first', parameters: { txet: 1 } })),
-    /unknown parameter .txet./,
+    /unknown parameter .txet.*\nA job's .parameters. or .config. must match/,
   );
   // The name of a trigger maps nothing.
   const unmapped = await shell.json(post('/jobs', { scenario: 'one' }));

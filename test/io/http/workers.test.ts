@@ -74,6 +74,30 @@ test("a token cannot act for another token's worker or claim", async () => {
   );
 });
 
+test('JSON may have the default content type of common clients, and others get a hint [full]', async () => {
+  const call = accessCluster('worker-content-types', 1).servers[0]!;
+  const register = (type: string): ReturnType<typeof call> =>
+    call(OWNER, 'POST /api/v1/workers', {
+      payload: '{"workerId": "one"}',
+      headers: { 'content-type': type },
+    });
+  for (const type of [
+    'application/x-www-form-urlencoded',
+    'text/plain;charset=UTF-8',
+    'application/octet-stream',
+  ])
+    assert.equal((await register(type)).statusCode, 200, type);
+  const refused = await register('application/xml');
+  assert.equal(refused.statusCode, 415);
+  assert.match(refused.json<{ hint: string }>().hint, /Content-Type header: application\/json/);
+  const bytes = await call(OWNER, 'POST /api/v1/tokens', {
+    payload: '{"name": "ci", "role": "viewer"}',
+    headers: { 'content-type': 'application/octet-stream' },
+  });
+  assert.equal(bytes.statusCode, 415);
+  assert.match(bytes.body, /must be JSON, with content-type application\/json/);
+});
+
 test('polls are bounded, and end when the client leaves or the server closes', async () => {
   const polls = new OpenPolls();
   const open = () => {

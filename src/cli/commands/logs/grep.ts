@@ -12,7 +12,7 @@ import { LogReader, modulesWithLogs } from '../../client/run-logs.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { GREP_MATCHES_DEFAULT } from '../../limits.ts';
-import { oneLine } from '../../output/format.ts';
+import { oneLine, titleOf } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
 import type { Find } from './line-matcher.ts';
 import { searchModule, type Match } from './search-module.ts';
@@ -86,6 +86,7 @@ export class LogSearch {
     };
     const reader = new LogReader(client, run.runId, reading);
     const modules = modulesWithLogs(run).filter((name) => only?.has(name) ?? true);
+    const titles = new Map(run.moduleList.map((module) => [module.name, titleOf(module)]));
     const dropped = possiblyDroppedLogs(run).filter((name) => only?.has(name) ?? true).length;
     if (dropped > 0)
       this.#reportGap(
@@ -99,8 +100,10 @@ export class LogSearch {
         names.map((name) => searchModule(reader, name, find, wanted)),
       );
       for (const [at, { matches, gaps }] of found.entries()) {
-        for (const match of matches) this.#print(run, names[at]!, match);
-        for (const gap of gaps) this.#reportGap(`${run.shortId} ${names[at]!}`, gap);
+        const name = names[at]!;
+        const title = oneLine(titles.get(name) ?? name);
+        for (const match of matches) this.#print(run, name, title, match);
+        for (const gap of gaps) this.#reportGap(`${run.shortId} ${title}`, gap);
       }
     }
   }
@@ -141,13 +144,13 @@ export class LogSearch {
     }
   }
 
-  #print({ runId, shortId }: RunJson, module: string, match: Match): void {
+  #print({ runId, shortId }: RunJson, module: string, title: string, match: Match): void {
     if (++this.#matches > this.#limit) return;
     const { io, flags } = this.#init;
     if (flags.output === 'jsonl') return printData(io, 'jsonl', { runId, module, ...match });
     const source = [
       this.#showsRuns ? `${shortId} ` : '',
-      module,
+      title,
       match.service === undefined ? '' : ` (service ${match.service})`,
       match.attempt > 1 ? ` (attempt ${match.attempt})` : '',
     ];

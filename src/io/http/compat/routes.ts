@@ -3,8 +3,9 @@
  * scripts work with only the address changed. See docs/operations/compatible-apis.md.
  */
 import type { FastifyInstance } from 'fastify';
+import { hintOf } from '../../../error-hints.ts';
 import { SkeinError } from '../../../errors.ts';
-import { acceptJsonAs } from '../server/json-body.ts';
+import { acceptUntypedJson } from '../server/json-body.ts';
 import type { Problem } from '../server/problem.ts';
 import { agentRoutes } from './agents.ts';
 import type { CompatInit } from './context.ts';
@@ -42,11 +43,6 @@ export function compatRoutes(app: FastifyInstance, init: CompatInit): void {
   });
 }
 
-/** The original servers ignore the content type, so their scripts may omit it. */
-function acceptUntypedJson(scope: FastifyInstance): void {
-  for (const type of ['application/x-www-form-urlencoded', 'text/plain']) acceptJsonAs(scope, type);
-}
-
 /** Converts problem documents to the errors of an API. Their status and headers stay. */
 function formatErrors(
   scope: FastifyInstance,
@@ -60,6 +56,9 @@ function formatErrors(
   });
 }
 
-function messageOf({ detail, hint }: Problem): string {
+function messageOf({ code, detail, hint }: Problem): string {
+  // The general hint names a flag of the command line.
+  if (code === 'PARAM_INVALID' && hint === hintOf(code))
+    return `${detail}\nA job's \`parameters\` or \`config\` must match the \`params\` of its registered pipeline.`;
   return hint === undefined ? detail : `${detail}\n${hint}`;
 }

@@ -16,6 +16,13 @@ export function acceptJsonAs(app: FastifyInstance, contentType: string): void {
   });
 }
 
+/** Accepts the content types that `curl -d`, `fetch` and Perl's HTTP::Tiny send by default as JSON. */
+export function acceptUntypedJson(app: FastifyInstance): void {
+  const types = ['application/x-www-form-urlencoded', 'text/plain', 'application/octet-stream'];
+  app.removeContentTypeParser(types);
+  for (const type of types) acceptJsonAs(app, type);
+}
+
 /**
  * Returns the error for a body that is not valid JSON. The text is parsed again with `JSON.parse`,
  * whose message includes the position of the syntax error.

@@ -119,7 +119,10 @@ function fastifyProblem(error: unknown): Problem | undefined {
   const { statusCode, message } = (error ?? {}) as { statusCode?: unknown; message?: unknown };
   if (typeof statusCode !== 'number' || statusCode < 400 || statusCode >= 500) return undefined;
   const code = statusCode === 413 ? 'REQUEST_TOO_LARGE' : 'REQUEST_INVALID';
-  return skeinProblem(new SkeinError(code, String(message), { status: statusCode }));
+  const advice = statusCode === 415 && {
+    hint: 'Set the Content-Type header: application/json for JSON, or application/octet-stream for a file.',
+  };
+  return skeinProblem(new SkeinError(code, String(message), { status: statusCode, ...advice }));
 }
 
 /**

@@ -236,11 +236,14 @@ function headerOf(request: FastifyRequest, name: string, schema: z.ZodType): unk
 /** Checks the body against its declaration. @throws SkeinError REQUEST_INVALID */
 function bodyOf({ body, readsBody }: Operation, value: unknown): unknown {
   if (body === undefined || readsBody === true) return value;
-  if (body !== 'bytes') return checked(body, value, 'The body');
-  if (typeof value === 'object' && value !== null && Symbol.asyncIterator in value) return value;
+  const isStream = typeof value === 'object' && value !== null && Symbol.asyncIterator in value;
+  if (isStream === (body === 'bytes'))
+    return body === 'bytes' ? value : checked(body, value, 'The body');
   throw new SkeinError(
     'REQUEST_INVALID',
-    'The body must be the bytes of the file, with content-type application/octet-stream',
+    isStream
+      ? 'The body must be JSON, with content-type application/json'
+      : 'The body must be the bytes of the file, with content-type application/octet-stream',
     { status: 415 },
   );
 }

@@ -9,7 +9,7 @@ import type {
   WorkerView,
 } from '../../../runtime/http-workers/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
-import { acceptJsonAs } from '../server/json-body.ts';
+import { acceptUntypedJson } from '../server/json-body.ts';
 import { route, verbs } from '../server/route.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
 import { callerApi, type ApiOf } from './caller-api.ts';
@@ -34,8 +34,7 @@ export function workerRoutes(
   const polls = new OpenPolls();
   app.addHook('preClose', async () => polls.close());
   void app.register(async (scope) => {
-    // `curl -d` sends this content type unless it is given another.
-    acceptJsonAs(scope, 'application/x-www-form-urlencoded');
+    acceptUntypedJson(scope);
     registrationRoutes(scope, apiOf);
     managementRoutes(scope, apiOf);
     pollRoute(scope, init, polls, isTraced);
