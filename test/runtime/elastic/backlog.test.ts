@@ -34,7 +34,7 @@ function lead(report: Partial<ElasticReport>): { runners: string[]; scans: numbe
     },
   });
   const propose: Replica['propose'] = (command, done) =>
-    done?.({ reply: cell.apply(command) } as never) as never;
+    done?.({ reply: cell.apply(command) } as never);
   const replica = {
     state: cell.state,
     cell: cellName,

@@ -41,9 +41,9 @@ class Bench {
       stamp: () => cell.now,
       inventory: {
         canAsk: () => true,
-        ask: (node, blobs, source = '') =>
+        ask: (node, blobs, source?: string) =>
           wait((done) => {
-            if (source !== '' && !this.copiesFail) this.holders.add(node);
+            if ((source ?? '') !== '' && !this.copiesFail) this.holders.add(node);
             const has = new Set(this.holders.has(node) ? blobs.map(keyOf) : []);
             const stock = { has, spareBytes: 1e9, retentionMs: 1e9 };
             context.after(10, () => done(this.silent.has(node) ? undefined : stock));
