@@ -100,6 +100,7 @@ function prettyWriter({ level: minimum, output, colour = false, now = Date.now }
     const { err, ...rest } = data;
     const isBrief = level === 'info' && minimum !== 'debug';
     const pairs = Object.entries(rest)
+      .filter(([, value]) => value !== message)
       .filter(
         ([key, value]) => !isBrief || !(protocolFields.has(key) || PEER_ID.test(shown(value))),
       )

@@ -93,7 +93,7 @@ export class SuspendWatch {
         'warn',
         'blocked',
         `this node's process was blocked for ${Math.round(lateMs)} ms; it steps down if it was the leader`,
-        { lateMs },
+        { lateMs: Math.round(lateMs) },
       );
       this.#hooks.blocked();
     }

@@ -37,7 +37,7 @@ export interface ClusterOptions {
   /** @default all nodes use the loopback interface and bootstrap addresses, without mDNS */
   readonly place?: (name: string) => Place;
   /** @default test */
-  readonly profile?: 'default' | 'test';
+  readonly profile?: 'default' | 'wifi' | 'test';
   /** @default 2 */
   readonly slots?: number;
   /**

@@ -4,6 +4,7 @@ import { withClients } from '../../e2e/support/clients.ts';
 import { layers } from '../../e2e/support/pipelines.ts';
 import { never, until } from '../../e2e/support/until.ts';
 import type { TestNode } from '../../e2e/support/test-node.ts';
+import { connected, transportBetween } from '../support/connections.ts';
 import type { HostCase, World } from '../support/world.ts';
 
 /** L1 asks for 3 E + 1 s on a machine that does nothing else. */
@@ -111,17 +112,32 @@ const muteFollower: HostCase = {
 const partialCut: HostCase = {
   name: 'partial-cut',
   long: true,
-  what: 'two followers do not see each other, then also leader and one of them: all others see all, and nobody else leads',
+  what: 'a relay bridges a cut between two followers; then one of them reaches every node but the leader, even by relay, and deposes nobody',
+  // With a longer election timeout, a busy machine is less likely to cause an election of its own.
+  profile: 'wifi',
   async body(world) {
     const { cluster } = world;
     const { leader, others } = await world.court();
     const { term } = await leader.status();
-    const [a, b, c] = others;
-    const changed = async (): Promise<boolean> => (await c!.status()).term !== term;
-    await inTheMiddle(world, a!, () => world.cut([a!], [b!]));
+    const [a, b, c, d] = others as [TestNode, TestNode, TestNode, TestNode];
+    const changed = async (): Promise<boolean> => (await c.status()).term !== term;
+    await inTheMiddle(world, a, () => world.cut([a], [b]));
+    await connected(a, b, 'relay');
     await never('a change of leader', changed, QUIET_MS);
-    await inTheMiddle(world, b!, () => world.cut([leader], [a!]));
+
+    // A path has at most one relay, and the shortest one that remains is a, d, c, leader.
+    await inTheMiddle(world, c, () => {
+      world.cut([a], [leader, c]);
+      world.cut([leader], [d]);
+    });
+    await connected(leader, a, undefined);
+    await connected(leader, d, 'relay');
+    // These nodes would be a majority for `a` if they granted their votes.
+    await connected(b, a, 'relay');
+    await connected(c, a, 'relay');
+    await until(`${a.name} has lost the leader`, async () => !(await a.status()).quorum);
     await never('a change of leader', changed, QUIET_MS);
+    assert.equal(await transportBetween(leader, a), undefined, 'no relay bridged the cut');
     await world.heal();
     assert.equal((await leader.status()).term, term);
     await cluster.check();

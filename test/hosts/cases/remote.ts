@@ -6,10 +6,10 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, run } from '../../../sim/hosts/shell.ts';
-import type { NodeListJson } from '../../../src/io/http/views/cluster.ts';
 import { runCli } from '../../e2e/support/cli.ts';
 import { script, type TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';
+import { connected } from '../support/connections.ts';
 import type { HostCase, World } from '../support/world.ts';
 
 const MIB = 1024 * 1024;
@@ -21,13 +21,6 @@ function firewall({ lan }: World, index: number, accepted = 'iif lo'): void {
   const rules = `table inet host { chain input { type filter hook input priority 0; policy drop;
     iif lo accept; ${accepted} accept; ct state established,related accept; }; }`;
   run('ip', ['netns', 'exec', lan.host(index).namespace, 'nft', '-f', '-'], rules);
-}
-
-async function connected(from: TestNode, to: TestNode, transport: string): Promise<void> {
-  await until(`${from.name} reaches ${to.name} by ${transport}`, async () => {
-    const { nodes } = await from.get<NodeListJson>('/api/v1/nodes');
-    return nodes.some((node) => node.name === to.name && node.transport === transport);
-  });
 }
 
 async function skein({ cluster }: World, node: TestNode, ...args: string[]): Promise<string> {

@@ -105,6 +105,11 @@ test('pretty: time, level, sentence, data as pairs; a stack only for errors', ()
   assert.ok(log([note], { format: 'pretty', colour: true }).includes('\u001b[36mINFO'));
 });
 
+test('pretty: a field that repeats the message is omitted', () => {
+  const text = log([{ ...note, data: { why: note.message, term: 4 } }], { format: 'pretty' });
+  assert.match(text, /INFO {2}node1 leads term=4\n$/);
+});
+
 test('any data makes one valid line', () => {
   const cyclic: Record<string, unknown> = {};
   cyclic['self'] = cyclic;
