@@ -27,7 +27,6 @@ import { SimCompressor } from './ports/compressor.ts';
 import { SimImageEngine } from './ports/image-engine.ts';
 import { literalImageNames } from './ports/image-names.ts';
 import { SimExecutor } from './ports/executor.ts';
-import { DRIFT_MAX } from './faults/faults.ts';
 import type { HistoryEvent } from './history/events.ts';
 import { Kernel, Process } from './kernel/kernel.ts';
 import { Ledger } from './ledger.ts';
@@ -211,7 +210,7 @@ export class Cluster {
   bootNode(node: SimNode): void {
     if (node.incarnation !== undefined) throw new Error(`${node.name} is already up`);
     node.boot += 1;
-    node.bootedAt = this.kernel.now;
+    node.bootedAt = node.clock.monotonic(this.kernel.now);
     node.leaving = false;
     if (!this.#orphansLive) node.earlierExecutor?.killOrphans();
     this.boots += 1;
@@ -551,13 +550,13 @@ export class Cluster {
 
   /**
    * L5: a node that belonged to a cell bootstraps a new one only after waiting `stalledMs` for the
-   * old one.
+   * old one, by its own clock.
    */
   #founded(node: SimNode): void {
-    const waitedMs = this.kernel.now - node.bootedAt;
+    const waitedMs = Math.ceil(node.clock.monotonic(this.kernel.now) - node.bootedAt);
     if (!this.#hadCell.has(node)) this.newCells += 1;
     else if (!node.disk.list().includes(KNOWN_CELL_FILE)) return;
-    else if (waitedMs >= this.init.timing.stalledMs * (1 - DRIFT_MAX)) this.newCells += 1;
+    else if (waitedMs >= this.init.timing.stalledMs) this.newCells += 1;
     else
       this.report(
         'L5',

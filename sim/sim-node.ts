@@ -83,7 +83,7 @@ export class SimNode implements NodeView {
   /** This node's former member IDs, which were lost permanently with a damaged or wiped disk. */
   readonly lostMembers = new Set<MemberId>();
   incarnation: Incarnation | undefined;
-  /** Virtual time of the last boot. */
+  /** The reading of the machine's monotonic clock at the last boot. */
   bootedAt = 0;
   /** The previous process's executor, whose modules may briefly outlive that process. */
   earlierExecutor: SimExecutor | undefined;

@@ -47,6 +47,8 @@ export class HttpWorkerChecker implements Checker {
   /** Numbers of results that were recorded, and that were refused as stale. */
   recorded = 0;
   refused = 0;
+  /** Number of attempts that timed out. A node would have reported each of them as a result. */
+  timedOut = 0;
   readonly #report: Report;
   readonly #workers = new Map<string, WorkerRegistration>();
   /** The hashed poll keys of the committed claims, by `claimName`. Cells may use the same fences. */
@@ -147,6 +149,8 @@ export class HttpWorkerChecker implements Checker {
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined || module.run.summary) continue;
       const claim = `${cell} ${claimName(module.nodeId, moduleName(module), module.fence)}`;
+      const isTimeout = command.type === 'release' && command.reason === 'timeout';
+      if (isTimeout && specOf(module).action.type === 'worker') this.timedOut += 1;
       if (command.type === 'release' && (command.reason === 'lost' || command.reason === 'timeout'))
         this.#lostAt.set(claim, state.now);
       else if (command.type === 'results' || event.phase === 'claimed') this.#lostAt.delete(claim);

@@ -158,7 +158,8 @@ export class LivenessChecker {
     const deadline = cluster.kernel.now + ALL_DONE_MS;
     let progress = -1;
     while (!done()) {
-      const now = cluster.checkers.claims.results + this.#workload.answered;
+      const { claims, httpWorkers } = cluster.checkers;
+      const now = claims.results + httpWorkers.timedOut + this.#workload.answered;
       if (now === progress || cluster.kernel.now > deadline)
         return this.#fail(
           'L2',

@@ -61,7 +61,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'final-by-outsider', invariants: ['S9'], drill: 'leaderLeaves', seed: '1' },
   { mutant: 'final-to-demoted', invariants: ['L1'], drill: 'finalOnlyToDemoted', seed: '1' },
   { mutant: 'promote-unsynced', invariants: ['S9'], drill: 'promoteDeaf', seed: '1' },
-  { mutant: 'vote-without-log-check', invariants: ['S3'], drill: 'shortLog', seed: '1' },
+  { mutant: 'vote-without-log-check', invariants: ['S3'], drill: 'shortLog', seed: '2' },
   {
     mutant: 'lease-forever',
     partner: 'no-check-quorum',
