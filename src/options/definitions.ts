@@ -105,7 +105,7 @@ const optionDefinitions = [
     group: 'Network',
     fallback: 'none',
     meaning:
-      'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), or a wss:// or ws:// URL. Required where mDNS is not available.',
+      'Join the cluster through the node at this address: a multiaddr, host:port, a DNS name (port 9000), an SRV name such as _skein._tcp.example.org, or a wss:// or ws:// URL. Required where mDNS is not available.',
   },
   {
     flag: 'p2p-host',

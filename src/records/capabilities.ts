@@ -43,6 +43,10 @@ export const nodeCapabilities = struct({
   temporary: added(5, flag),
   /** Whether the node takes work only at certain times (`--hours`, `--not-on-battery`). */
   partTime: added(5, flag),
+  /** The model name of the CPU. Absent if it is unknown. */
+  cpuModel: added(5, name),
+  /** `desktop`, `laptop`, `server` or `sbc` (single-board computer). Absent if it is unknown. */
+  machineType: added(5, name),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

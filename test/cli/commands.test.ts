@@ -270,6 +270,18 @@ test('node list, drain and undrain', async (t) => {
   assert.match((await bed.run(['node', 'drain', 'node'])).stderr, /"node" matches 3 nodes/);
 });
 
+test('node view shows the CPU model and machine type from the API', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const view = async (): Promise<string> => (await bed.run(['node', 'view', 'node2'])).stdout;
+  assert.match(await view(), /^CPU: +unknown\nType: +unknown$/m);
+  api.members = api.members.map((node) => ({
+    ...node,
+    capabilities: { ...node.capabilities, cpuModel: 'Cortex-A72', machineType: 'sbc' },
+  }));
+  assert.match(await view(), /^CPU: +Cortex-A72\nType: +sbc$/m);
+});
+
 test('what troubles a node is shown by node list, node view and status', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

@@ -159,7 +159,27 @@ async function primes(cluster: Cluster, step: Step): Promise<void> {
   });
 }
 
+async function buildTestDeploy(cluster: Cluster, step: Step): Promise<void> {
+  const target = join(cluster.root, 'deployed');
+  const run = ['run', copyExample(cluster, 'build-test-deploy'), '-p', `target=${target}`];
+  const greet = (): string =>
+    execFileSync('sh', [join(target, 'greet.sh'), 'Ada'], { encoding: 'utf8' });
+
+  await step('the deployed program works', async () => {
+    await skein(cluster, ...run);
+    assert.equal(greet(), 'Hello, Ada!\n');
+  });
+
+  await step('a build that fails its test is not deployed', async () => {
+    const { dataDir } = cluster.alive[0]!;
+    const cli = await runCli(cluster, [...run, '-p', 'greeting=Bye', '--data-dir', dataDir]);
+    assert.equal(cli.code, 1, cli.stdout + cli.stderr);
+    assert.equal(greet(), 'Hello, Ada!\n');
+  });
+}
+
 const examples = [
+  { name: 'build-test-deploy', check: buildTestDeploy, programs: [] },
   { name: 'video-tree', check: videoTree, programs: ['ffmpeg', 'ffprobe'] },
   { name: 'sweep', check: sweep, programs: ['python3'] },
   { name: 'primes', check: primes, programs: ['python3'] },

@@ -34,7 +34,27 @@ scenario('going in good order', { size: 3 }, async (cluster, step) => {
       contact!.dataDir,
     ]);
     assert.equal(cli.code, 0, cli.stderr);
+    const drainWithin = (deadline: string): ReturnType<typeof runCli> =>
+      runCli(cluster, [
+        'node',
+        'drain',
+        drained!.name,
+        '--deadline',
+        deadline,
+        '--data-dir',
+        contact!.dataDir,
+      ]);
+    const late = await drainWithin('200ms');
+    assert.equal(late.code, 124, late.stderr);
+    assert.match(late.stdout, /\/held\d+ for /);
+    assert.match(late.stderr, /is still busy\. It stays drained/);
+    const waiting = drainWithin('1m');
     await held.end(contact!);
+    const done = await waiting;
+    assert.equal(done.code, 0, done.stderr);
+    assert.match(done.stdout, /is drained and has no modules/);
+    const modules = held.executions().map(({ module }) => module);
+    assert.equal(new Set(modules).size, modules.length, 'the deadline repeated no module');
     const runId = await cluster.submit(contact!, layers(cluster.ledger, 6, 2, 0.05));
     await cluster.final(runId, contact);
     assert.ok(!workersOf(runId).includes(drained!.name));

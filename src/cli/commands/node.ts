@@ -12,14 +12,26 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { Paint } from '../output/render.ts';
 import { age, oneLine, painter, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
-import { hasColour, type CliIo } from '../io.ts';
+import { hasColour, line, type CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../command.ts';
+import {
+  action,
+  clientFor,
+  duration,
+  withNode,
+  type AddCommand,
+  type CommandContext,
+} from '../command.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
+import { waitForDrain } from '../client/wait-for-drain.ts';
 
 interface NodeFlags extends WriteFlags {
   readonly output: Format;
+}
+
+interface DrainFlags extends NodeFlags {
+  readonly deadline?: number;
 }
 
 interface VouchFlags extends NodeFlags {
@@ -56,11 +68,24 @@ export const addNode: AddCommand = (program, context) => {
       .addOption(outputOption()),
   ).action(action(context, (name: string, flags: NodeFlags) => view(context.io, name, flags)));
   addDrain(
-    node.command('drain <node>').document({
-      summary: 'Stop scheduling modules on a node',
-      details: ['Modules that are already running on the node finish normally.'],
-      examples: [['Drain a node before maintenance', 'skein node drain anser']],
-    }),
+    node
+      .command('drain <node>')
+      .document({
+        summary: 'Stop scheduling modules on a node',
+        details: [
+          'Modules that are already running on the node finish normally.',
+          'With `--deadline`, the command waits for them. If any still run at the deadline, it lists them and exits with 124. They continue, and the node stays drained. To requeue them, run `skein stop --now` on that node.',
+        ],
+        examples: [
+          ['Drain a node before maintenance', 'skein node drain anser'],
+          ['Wait up to ten minutes for its modules', 'skein node drain anser --deadline 10m'],
+        ],
+      })
+      .option(
+        '--deadline <duration>',
+        "Wait at most this long for the node's modules to end",
+        duration,
+      ),
     context,
     'drain',
   );
@@ -127,7 +152,7 @@ function addRemove(node: Parameters<AddCommand>[0], context: CommandContext): vo
 
 function addDrain(command: Command, context: CommandContext, verb: 'drain' | 'undrain'): void {
   withWrite(command.addOption(outputOption())).action(
-    action(context, (name: string, flags: NodeFlags) => drain(context.io, name, verb, flags)),
+    action(context, (name: string, flags: DrainFlags) => drain(context.io, name, verb, flags)),
   );
 }
 
@@ -258,6 +283,8 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ],
     ['Memory', sizeText(capabilities.memory)],
     ['System', oneLine(`${capabilities.os}/${capabilities.arch}`)],
+    ['CPU', oneLine(capabilities.cpuModel ?? 'unknown')],
+    ['Type', oneLine(capabilities.machineType ?? 'unknown')],
     ['Labels', pairs(capabilities.labels)],
     ['Tools', toolsText(capabilities)],
     ...gpuRows(node),
@@ -269,6 +296,10 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
   const lines = rows.map(
     ([head, text]) => `${`${head}:`.padEnd(11)}${text === '' ? 'none' : text}`,
   );
+  return [...lines, ...workLines(work, now)].join('\n');
+}
+
+function workLines(work: NodeWorkJson, now: number): string[] {
   const shown = work.modules
     .slice(0, MODULES_SHOWN_MAX)
     .map(
@@ -277,10 +308,9 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     );
   if (work.count > shown.length) shown.push(`  … and ${work.count - shown.length} more`);
   return [
-    ...lines,
     `Running:   ${work.count === 0 ? 'nothing' : work.count === 1 ? '1 module' : `${work.count} modules`}`,
     ...shown,
-  ].join('\n');
+  ];
 }
 
 /** The maximum number of running modules that `node view` lists; `-o json` has more. */
@@ -339,7 +369,7 @@ async function drain(
   io: CliIo,
   name: string,
   verb: 'drain' | 'undrain',
-  flags: NodeFlags,
+  flags: DrainFlags,
 ): Promise<ExitCode> {
   const node = await sendWrite<NodeJson>(
     io,
@@ -347,10 +377,35 @@ async function drain(
     `/api/v1/nodes/${encodeURIComponent(name)}:${verb}`,
     { requestKey: flags.requestKey },
   );
+  if (flags.deadline !== undefined) return finishDrain(io, node, flags.deadline, flags);
   printOne(io, flags.output, node, node.name, () =>
     verb === 'drain'
       ? `${oneLine(node.name)} is draining: it finishes its running modules and receives no new ones`
       : `${oneLine(node.name)} accepts modules again`,
   );
   return exitCodes.ok;
+}
+
+async function finishDrain(
+  io: CliIo,
+  { name, nodeId }: NodeJson,
+  deadlineMs: number,
+  flags: NodeFlags,
+): Promise<ExitCode> {
+  const shown = oneLine(name);
+  line(io.stderr, `${shown} is draining; waiting for its modules to end`);
+  const { node, work, isComplete } = await waitForDrain(clientFor(io, flags), nodeId, deadlineMs);
+  printOne(io, flags.output, { ...node, work }, name, () =>
+    isComplete
+      ? `${shown} is ${node.state === 'dead' ? 'offline' : 'drained'} and has no modules`
+      : workLines(work, io.now()).join('\n'),
+  );
+  if (isComplete) return exitCodes.ok;
+  line(
+    io.stderr,
+    node.state === 'draining'
+      ? `The deadline passed, and ${shown} is still busy. It stays drained. To requeue its modules, run \`skein stop --now\` on that node.`
+      : `The deadline passed, and ${shown} is ${stateText(node)} instead of drained. Check it with \`skein node view\`.`,
+  );
+  return exitCodes.timeout;
 }

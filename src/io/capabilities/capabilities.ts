@@ -4,6 +4,7 @@ import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
 import { usableCores } from '../../options/cgroup.ts';
 import { probeGpus } from './gpus/probe.ts';
+import { probeHardware } from './hardware.ts';
 import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
 
@@ -55,6 +56,7 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
     tools: { ...tools, ...ownTools },
     labels: { ...options.labels },
     functions: [],
+    ...probeHardware(),
   };
 }
 

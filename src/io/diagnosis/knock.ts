@@ -1,8 +1,8 @@
 /** Finds out what is at a TCP address, without the cluster key. */
-import { lookup } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { connect, isIP } from 'node:net';
 import type { HostPort } from '../libp2p/addresses.ts';
+import { resolveName } from '../libp2p/discovery/resolve-name.ts';
 
 export type KnockFailure =
   /** The DNS name has no address. */
@@ -34,19 +34,17 @@ const NONCE_BYTES = 24;
 const ADDRESSES_MAX = 4;
 
 /** Returns the IP address at which a node responded, or the failure. */
-export async function knock({
-  host,
-  port,
-}: HostPort): Promise<HostPort | { readonly failure: KnockFailure }> {
-  const hosts = isIP(host) === 0 ? await resolved(host) : [host];
-  const failures = await Promise.all(hosts.map((ip) => knockAt({ host: ip, port })));
-  const open = hosts[failures.indexOf(undefined)];
-  return open === undefined ? { failure: failures[0] ?? 'unresolved' } : { host: open, port };
+export async function knock(
+  place: HostPort,
+): Promise<HostPort | { readonly failure: KnockFailure }> {
+  const places = isIP(place.host) === 0 ? await resolved(place) : [place];
+  const failures = await Promise.all(places.map(knockAt));
+  return places[failures.indexOf(undefined)] ?? { failure: failures[0] ?? 'unresolved' };
 }
 
-async function resolved(name: string): Promise<string[]> {
-  const answers = await lookup(name, { all: true, order: 'ipv4first' }).catch(() => []);
-  return answers.slice(0, ADDRESSES_MAX).map(({ address }) => address);
+async function resolved(place: HostPort): Promise<HostPort[]> {
+  const places = await resolveName(place).catch(() => []);
+  return places.toSorted((a, b) => isIP(a.host) - isIP(b.host)).slice(0, ADDRESSES_MAX);
 }
 
 function knockAt({ host, port }: HostPort): Promise<KnockFailure | undefined> {

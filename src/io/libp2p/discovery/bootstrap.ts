@@ -3,15 +3,22 @@
  * The first handshake reveals which peer is at an address. The address is not dialled again while
  * that peer stays connected.
  */
-import { lookup } from 'node:dns/promises';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { shellQuote } from '../../../core/lib/shell-quote.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
-import { bareAddress, hostPort, joinAddresses, peerOf, webSocketUrl } from '../addresses.ts';
+import {
+  addressAt,
+  bareAddress,
+  hostPort,
+  joinAddresses,
+  peerOf,
+  webSocketUrl,
+} from '../addresses.ts';
 import { backoffMs } from '../backoff.ts';
-import { REDIAL_BACKOFF_MS_MAX, RESOLVED_MAX } from '../limits.ts';
+import { REDIAL_BACKOFF_MS_MAX } from '../limits.ts';
 import type { TransportLog } from '../transport-log.ts';
 import type { DialFailure } from '../dial-failure.ts';
+import { resolveName } from './resolve-name.ts';
 
 export interface BootstrapInit {
   /** The bootstrap addresses, as multiaddrs. */
@@ -125,10 +132,7 @@ export class Bootstrap {
     // A WebSocket is dialled by name, which the certificate and the proxy's routing depend on.
     if (!own.startsWith('/dns/') || webSocketUrl(own) !== undefined) return [own];
     try {
-      const answers = await lookup(place.host, { all: true });
-      const addresses = answers
-        .slice(0, RESOLVED_MAX)
-        .map((answer) => `/ip${answer.family === 6 ? 6 : 4}/${answer.address}/tcp/${place.port}`);
+      const addresses = (await resolveName(place)).map(addressAt);
       for (const address of entry.found.keys())
         if (!addresses.includes(address)) entry.found.delete(address);
       return addresses;
