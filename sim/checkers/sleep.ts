@@ -1,5 +1,5 @@
 /**
- * Checks each node at the moment at which it is told to sleep.
+ * Checks each node at the moment at which it is asked to sleep.
  * - S98: it has no vote in the committed configuration of its cell.
  * - S99: it does not hold the only copy of a file that a run refers to.
  * - S100: it has no work, and starts none until it has slept.
@@ -12,7 +12,7 @@ import type { Applied, Checker, NodeView, ReplicaView } from './checker.ts';
 
 export class SleepChecker implements Checker {
   readonly #cluster: Cluster;
-  /** For each node that was told to sleep, whether that still applies. */
+  /** For each node that was asked to sleep, whether that still applies. */
   readonly #told = new Map<NodeView, () => boolean>();
   /** The replica that was the first to apply the latest entry of each cell. */
   readonly #newest = new Map<CellId, ReplicaView>();
@@ -27,7 +27,7 @@ export class SleepChecker implements Checker {
 
   started(node: NodeView): void {
     if (this.#told.get(node)?.() === true)
-      this.#cluster.report('S100', `${node.name} started a module after it was told to sleep`);
+      this.#cluster.report('S100', `${node.name} started a module after it was asked to sleep`);
   }
 
   /** @param applies Returns false once the machine has woken or restarted. */
@@ -35,12 +35,12 @@ export class SleepChecker implements Checker {
     const cluster = this.#cluster;
     this.#told.set(node, applies);
     if (node.incarnation!.executor.running().length > 0)
-      cluster.report('S100', `${node.name} was told to sleep while it was running a module`);
+      cluster.report('S100', `${node.name} was asked to sleep while it was running a module`);
     const replica = this.#newest.get(node.runtime!.cell as CellId);
     if (replica === undefined) return;
     const { voters, outgoing } = replica.raft.config;
     if ([...voters, ...outgoing].some((voter) => nodeOfMember(voter) === node.id))
-      cluster.report('S98', `${node.name} was told to sleep while it was a voter`);
+      cluster.report('S98', `${node.name} was asked to sleep while it was a voter`);
     // A lost disk can take a second copy away after the leader has decided.
     if (cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0)) return;
     const others = cluster.nodes.filter((other) => this.#told.get(other)?.() !== true);
@@ -48,7 +48,7 @@ export class SleepChecker implements Checker {
       for (const { index, holders } of run.modules)
         for (const { cid } of holders.includes(node.id) ? retainedBy(run, index) : [])
           if (node.blobs.whole.has(cid) && !others.some((other) => hadCopy(other, cid)))
-            cluster.report('S99', `${node.name} was told to sleep with the only copy of ${cid}`);
+            cluster.report('S99', `${node.name} was asked to sleep with the only copy of ${cid}`);
   }
 }
 

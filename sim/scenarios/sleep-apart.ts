@@ -29,7 +29,7 @@ export const sleepApart: Scenario = {
 
     // The files take far longer to copy than the node takes to give up its vote.
     scene.healAll();
-    scene.until('a node to be told to sleep', () => sleeping.told.length === 1, 120_000, 10);
+    scene.until('a node to be asked to sleep', () => sleeping.told.length === 1, 120_000, 10);
     const key = scene.submit(modulesOf(8, { kind: 'ok', durationMs: 20_000 }));
     scene.demandSuccess(key, 60_000);
     const nodes = new Set(scene.executionsOf(key).map(({ node }) => node));

@@ -14,7 +14,7 @@ const COMMAND_MS = 3000;
 const NOTICED_MS = 2000;
 
 export class Sleeping {
-  /** The nodes that were told to sleep, in order. */
+  /** The nodes that were asked to sleep, in order. */
   readonly told: SimNode[] = [];
   readonly packets: SimNode[] = [];
   readonly backlogs: BacklogFacts[] = [];
@@ -24,7 +24,7 @@ export class Sleeping {
   losesPackets = false;
   readonly #cluster: Cluster;
   readonly #checker: SleepChecker;
-  /** For each node that was told to sleep, whether it has neither slept for long nor restarted. */
+  /** For each node that was asked to sleep, whether it has neither slept for long nor restarted. */
   readonly #isStillWaiting = new Map<SimNode, () => boolean>();
 
   constructor(cluster: Cluster) {
@@ -85,7 +85,7 @@ export class Sleeping {
   #sleep(node: SimNode): void {
     const cluster = this.#cluster;
     const { incarnation } = node;
-    cluster.line(node.name, 'is told to sleep');
+    cluster.line(node.name, 'is asked to sleep');
     this.told.push(node);
     // A fault that suspends the machine earlier ends the command's effect.
     const sleptMs = incarnation!.process.slept();

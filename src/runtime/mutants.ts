@@ -234,17 +234,17 @@ export const runtimeMutants = [
   {
     name: 'voter-sleeps',
     rule: 'elastic capacity',
-    breaks: 'A node is told to sleep before another has taken over its vote.',
+    breaks: 'A node is asked to sleep before another has taken over its vote.',
   },
   {
     name: 'sole-copy-sleeps',
     rule: 'elastic capacity',
-    breaks: 'A node is told to sleep although no other node has copied its files.',
+    breaks: 'A node is asked to sleep although no other node has copied its files.',
   },
   {
     name: 'works-while-resting',
     rule: 'elastic capacity',
-    breaks: 'A node starts modules after it has been told to sleep.',
+    breaks: 'A node starts modules after it has been asked to sleep.',
   },
 ] as const;
 

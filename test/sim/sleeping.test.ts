@@ -9,7 +9,7 @@ function play(scene: Scene): void {
   const sleeping = equipAll(scene);
   const voters = (): number => scene.leader.replica!.config.voters.length;
   sleeping.idle.afterMs = 1000;
-  scene.until('a node to be told to sleep', () => sleeping.told.length === 1, 30_000, 10);
+  scene.until('a node to be asked to sleep', () => sleeping.told.length === 1, 30_000, 10);
   sleeping.idle.afterMs = Infinity;
   // The simulated command has no effect on a paused node.
   const node = sleeping.told[0]!;

@@ -71,7 +71,7 @@ export class SleepKeeper {
     }
     for (const [node, row] of allSleepers(state)) {
       if (state.sessionOfNode.has(node)) continue;
-      // A node that vanishes before it is told to sleep is offline like any other.
+      // A node that vanishes before it is asked to sleep is offline like any other.
       if (isUnlisted(state, node) || (row.phase !== 'asleep' && row.wakeable === undefined))
         this.#rows.delete('sleepers', node);
       else if (row.phase === 'preparing')

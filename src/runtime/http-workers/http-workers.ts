@@ -196,7 +196,9 @@ export class HttpWorkers implements HttpWorkersApi {
 
   fail(claim: string, failure: Failure, done: Done<ResultReply>): void {
     const target = { claim, owner: this.#owner };
-    this.#start(reportResult(this.#init, target, failed(failure), logText(failure)), done);
+    // A retry replaces the module's error, so only the log keeps the message.
+    const log = logText({ log: [...(failure.log ?? []), failure.message] });
+    this.#start(reportResult(this.#init, target, failed(failure), log), done);
   }
 
   findClaim(of: Parameters<HttpWorkersApi['findClaim']>[0], done: Done<string>): void {

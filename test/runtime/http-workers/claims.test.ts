@@ -98,7 +98,7 @@ test('a worker gets only modules that it fits, by priority, and explain says wha
 });
 
 test('a repeated result gets the same answer, and a different one is refused', async () => {
-  const { submit, register, poll, complete, fail, workers, call } = setUp('twice');
+  const { submit, register, poll, complete, fail, workers, call, log } = setUp('twice');
   const retry = { attempts: 2, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
   const run = await submit(job('a', { retry }));
   await register('w');
@@ -112,6 +112,7 @@ test('a repeated result gets the same answer, and a different one is refused', a
   await assert.rejects(complete(second, { n: 2 }), { code: 'CLAIM_STALE' });
   await assert.rejects(fail(second), { code: 'CLAIM_STALE' });
   assert.deepEqual(await fail(first), { recorded: 'failed' });
+  assert.equal((await log(run, 'a')).match(/^no$/gm)?.length, 1);
   const found = await call((end) => workers().findClaim({ worker: 'w', run, module: 'a' }, end));
   assert.equal(found, second.id);
   await assert.rejects(complete({ ...second, id: 'x' }), { code: 'CLAIM_NOT_FOUND' });

@@ -17,7 +17,7 @@ import { decodeValue, encodeValue, type ValueOf } from '../tables/values.ts';
 
 export type JoinedNode = ValueOf<'nodes'> & {
   readonly nodeId: NodeId;
-  /** Set if the node was told to sleep, and has not reported back. */
+  /** Set if the node was asked to sleep, and has not reported back. */
   readonly asleep?: boolean;
 };
 

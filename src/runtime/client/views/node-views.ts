@@ -52,7 +52,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
   );
 }
 
-/** Whether an unreachable node was told to sleep. */
+/** Whether an unreachable node was asked to sleep. */
 function isAsleep(runtime: NodeRuntime, node: NodeId, last: readonly ReportedCondition[]): boolean {
   const { current, leaderReport, cell } = runtime;
   if (current !== undefined) return sleeperOf(current.state, node)?.phase === 'asleep';
