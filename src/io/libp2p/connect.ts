@@ -1,7 +1,8 @@
 /** Dials addresses, and logs a warning for failures that an operator can fix. */
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
-import { DIAL_TIMEOUT_MS } from './limits.ts';
+import { bareAddress } from './addresses.ts';
+import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS } from './limits.ts';
 import type { TransportLog } from './transport-log.ts';
 import { dialFailure, type DialFailure } from './dial-failure.ts';
 
@@ -18,10 +19,26 @@ export class Connector {
   readonly #notes: TransportLog;
   /** The addresses whose last handshake timed out. */
   readonly #stuck = new Set<string>();
+  /** When each recently connected peer ID and dialled address was last connected, oldest first. */
+  readonly #connectedAt = new Map<string, number>();
 
   constructor(node: Pick<Libp2p, 'dial'>, notes: TransportLog) {
     this.#node = node;
     this.#notes = notes;
+  }
+
+  /** Records that a connection has opened or closed, so its peer had the cluster key until now. */
+  noteConnection({ remotePeer, remoteAddr, direction }: Connection): void {
+    const now = performance.now();
+    const address = direction === 'outbound' ? bareAddress(remoteAddr.toString()) : undefined;
+    for (const name of [remotePeer.toString(), ...(address ? [address] : [])]) {
+      this.#connectedAt.delete(name);
+      this.#connectedAt.set(name, now);
+    }
+    for (const [name, at] of this.#connectedAt) {
+      if (now - at < KEY_PROVEN_MS) break;
+      this.#connectedAt.delete(name);
+    }
   }
 
   /**
@@ -53,7 +70,7 @@ export class Connector {
         `dialling ${address} failed: ${(error as Error).message}`,
         { address, peer, failure },
       );
-      this.#explain(address, failure);
+      this.#explain(address, peer, failure);
       return { failure };
     } finally {
       clearTimeout(timer);
@@ -78,10 +95,14 @@ export class Connector {
     return { failure: worst };
   }
 
-  #explain(address: string, failure: DialFailure): void {
+  #explain(address: string, peer: string, failure: DialFailure): void {
     const stuckBefore = this.#stuck.has(address);
     if (failure === 'stuck') this.#stuck.add(address);
     else this.#stuck.delete(address);
+    // An overloaded peer also resets handshakes or lets them time out. If its key has really
+    // changed, a later dial reports that.
+    const connectedAt = this.#connectedAt.get(peer || address) ?? -Infinity;
+    if (performance.now() - connectedAt < KEY_PROVEN_MS) return;
     // A repeated timeout also suggests a wrong cluster key. With the wrong key, about 40 % of
     // handshakes decrypt to a huge length prefix and then time out waiting for data.
     if (failure === 'key' || (failure === 'stuck' && stuckBefore)) {

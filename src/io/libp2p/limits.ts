@@ -191,6 +191,16 @@ export const RELAYED_PER_CONNECTION_MAX = 256;
  * streams keep it well below.
  */
 export const RELAY_BUFFER_BYTES_MAX = 16 * STREAM_WINDOW_BYTES;
+/** The maximum number of connections that one node relays: enough for all pairs of 128 nodes. */
+export const RELAY_CIRCUITS_MAX = 8192;
+/**
+ * The limit on the buffers of all connections that one node relays. It is checked after every
+ * `RELAY_BUFFER_BYTES_MAX` of traffic, so it can be exceeded by that much.
+ */
+export const RELAY_TOTAL_BUFFER_BYTES_MAX = 256 * 1024 * 1024;
+
+/** For this long after a peer was connected, a failed handshake is not blamed on its cluster key. */
+export const KEY_PROVEN_MS = 60_000;
 
 /** The time for one request of a key rotation, including a dial. A rotation makes four in a row. */
 export const KEY_REQUEST_TIMEOUT_MS = 7000;

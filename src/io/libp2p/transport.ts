@@ -238,6 +238,8 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.#listening = listening;
     this.#notes = new TransportLog(init.observer, init.clock);
     this.#connector = new Connector(node, this.#notes);
+    for (const event of ['connection:open', 'connection:close'] as const)
+      node.addEventListener(event, ({ detail }) => this.#connector.noteConnection(detail));
     // The clone probe dials former addresses of this node, which may now belong to any host.
     // Failures are expected, so this connector logs nothing.
     const quiet = new Connector(node, new TransportLog({ notify: () => undefined }, init.clock));

@@ -109,6 +109,11 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly submittedMin?: number;
   /**
+   * Excludes runs that are not jobs of the job queue API.
+   * @default false
+   */
+  readonly jobsOnly?: boolean;
+  /**
    * Groups the runs by pipeline name.
    * @default false
    */

@@ -280,6 +280,7 @@ function runsListed(state: CellState, argument: Json): Json | SkeinError {
   if (list !== undefined) {
     const reader = {
       nameOf: ({ spec }: RunRecord) => spec.name,
+      isJob: ({ spec }: RunRecord) => spec.job !== undefined,
       summaryOf: (run: RunRecord) => runSummary(state, run),
     };
     const found = listOfRuns(runsNewestFirst(state), reader, list);

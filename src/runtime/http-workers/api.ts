@@ -40,6 +40,8 @@ export interface ClaimSummary {
   readonly runId: RunId;
   /** The module's name, such as `encode` or `encode[3]`. */
   readonly module: string;
+  /** The display name of a `foreach` item, if it has one. */
+  readonly title?: string;
   readonly type: string;
   /** When the claim was granted, in Unix milliseconds. */
   readonly claimedAt: number;
@@ -163,7 +165,8 @@ export interface HttpWorkersApi {
   fail(claim: string, failure: Failure, done: Done<ResultReply>): void;
   /**
    * Returns the ID of a worker's latest claim on a module, live or ended. Without `worker`, it is the
-   * module's latest claim. Fails with RUN_NOT_FOUND, MODULE_NOT_FOUND or CLAIM_NOT_FOUND.
+   * module's latest claim, or REQUEST_INVALID if several workers have claimed the module. It also
+   * fails with RUN_NOT_FOUND, MODULE_NOT_FOUND or CLAIM_NOT_FOUND.
    */
   findClaim(
     of: { readonly worker?: string; readonly run: string; readonly module: string },

@@ -84,6 +84,11 @@ function isLive({ module, fence }: Named): boolean {
   return module.session !== 0 && module.fence === fence;
 }
 
+function hadSeveralWorkers(module: ModuleRecord): boolean {
+  const holders = [module, ...executionsOf(module)].map(({ nodeId }) => nodeId);
+  return new Set(holders.filter(isWorkerHolder)).size > 1;
+}
+
 export class ClaimCalls {
   readonly logs = new LiveLogs();
   readonly #init: ClaimCallsInit;
@@ -272,6 +277,11 @@ export class ClaimCalls {
       return new SkeinError(
         'MODULE_NOT_FOUND',
         `run ${run.shortId} has no module called ${JSON.stringify(name.slice(0, 200))}`,
+      );
+    if (worker === '' && hadSeveralWorkers(module))
+      return new SkeinError(
+        'REQUEST_INVALID',
+        `several workers have claimed ${name} of run ${run.shortId}, so the result must name its worker in node_id`,
       );
     const isWanted = ({ nodeId }: { readonly nodeId: string }): boolean =>
       worker === '' ? isWorkerHolder(nodeId) : nodeId === holderOf(worker);

@@ -1,6 +1,7 @@
 /** Builds the views of HTTP workers and of their claims from the cell's state. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
+import { titleField } from '../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import { claimsOfWorker } from '../../core/cell/workers/registrations.ts';
 import type { WorkerValue } from '../../records/http-workers.ts';
@@ -39,6 +40,7 @@ function claimSummary(module: ModuleRecord): ClaimSummary {
     id: claimIdOf(module, module.fence),
     runId: module.run.runId,
     module: moduleName(module),
+    ...titleField(module),
     type: module.requirement.workerType,
     claimedAt: module.startedAt,
   };

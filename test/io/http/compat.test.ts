@@ -2,8 +2,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { LightMyRequestResponse } from 'fastify';
+import { SkeinError } from '../../../src/errors.ts';
 import type { JobJson } from '../../../src/io/http/compat/job-views.ts';
-import { accessCluster, createToken, OWNER, type Call } from './access-cluster.ts';
+import { JOBS_LISTED_MAX } from '../../../src/io/http/compat/limits.ts';
+import type { RunListOptions } from '../../../src/runtime/api.ts';
+import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { module, spec } from '../../core/cell/cells.ts';
+import { within } from '../../runtime/within.ts';
+import { accessCluster, createToken, OWNER, serve, type Call } from './access-cluster.ts';
 import { testServer } from './support.ts';
 
 const API = '/api/distributed';
@@ -80,6 +86,9 @@ test('the job of a silent agent goes to another, and its late result is refused 
   assert.equal((await next(call, other))?.id, id);
   const result = { job_id: id, status: 'completed' };
   assert.equal((await post(call, '/results', { ...result, node_id: silent })).statusCode, 409);
+  const anonymous = await post(call, '/results', result);
+  assert.equal(anonymous.statusCode, 400);
+  assert.match(anonymous.body, /several workers .* node_id/);
   await expect(call, 'GET /jobs', { jobs: [{ status: 'running', node_id: other }] });
   const beat = await call(OWNER, `POST /nodes/${silent}/heartbeat`, {
     headers: { 'content-type': 'application/json' },
@@ -153,4 +162,29 @@ test('an invalid execution is refused, and a paused queue holds its jobs [full]'
   assert.equal(await next(call, agent), null);
   await expect(call, `POST ${API}/queue/resume`, { success: true });
   assert.equal((await next(call, agent))?.id, id);
+});
+
+test('a job is created even if its run cannot be read afterwards [full]', async (t) => {
+  const { cluster } = accessCluster('compat-created', 1);
+  const api = new RuntimeNodeApi(cluster.nodes[0]!.runtime!);
+  t.mock.method(api, 'summary', () => Promise.reject(new SkeinError('NO_LEADER', 'no leader')));
+  const call = serve(cluster, cluster.nodes[0]!, { api });
+  const id = await create(call, '/jobs', { scenario: 'x' });
+  await expect(call, 'GET /jobs', { count: 1, jobs: [{ id }] });
+});
+
+test('one query lists the newest jobs, and other runs do not count towards its limit [full]', async (t) => {
+  const { cluster } = accessCluster('compat-list', 1);
+  const api = new RuntimeNodeApi(cluster.nodes[0]!.runtime!);
+  const list = api.runList.bind(api);
+  const query = t.mock.method(api, 'runList', (options: RunListOptions) => {
+    assert.equal(options.limit, JOBS_LISTED_MAX);
+    return list({ ...options, limit: 2 });
+  });
+  const call = serve(cluster, cluster.nodes[0]!, { api });
+  for (const scenario of ['a', 'b', 'c']) await create(call, '/jobs', { scenario });
+  await within(cluster, api.submit(spec([module('other')])));
+  const jobs = [{ scenario: 'b' }, { scenario: 'c' }];
+  await expect(call, 'GET /jobs', { count: 2, truncated: true, jobs });
+  assert.equal(query.mock.callCount(), 1);
 });

@@ -67,7 +67,7 @@ function columns(now: number): Column<WorkerJson>[] {
 }
 
 function modulesText({ claims }: WorkerJson): string {
-  const shown = claims.slice(0, SHOWN_CLAIMS_MAX).map(({ module }) => module);
+  const shown = claims.slice(0, SHOWN_CLAIMS_MAX).map(({ module, title }) => title ?? module);
   return [...shown, ...(claims.length > shown.length ? ['…'] : [])].join(', ');
 }
 

@@ -5,9 +5,9 @@ import * as z from 'zod';
 import { VALUE_BYTES_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import type { RunId } from '../../../core/lib/ids.ts';
-import { SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { RunJob } from '../../../records/automation/job.ts';
-import type { RunSummary, SubmitOptions } from '../../../runtime/api.ts';
+import type { SubmitOptions } from '../../../runtime/api.ts';
 import type { ResultReply } from '../../../runtime/http-workers/api.ts';
 import { fireTrigger, triggersOf } from '../../automation/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
@@ -29,7 +29,7 @@ import {
   resultBodySchema,
   type JobJson,
 } from './job-views.ts';
-import { JOBS_PER_QUERY } from './limits.ts';
+import { JOBS_LISTED_MAX, SUBMIT_TIME_WAIT_MS } from './limits.ts';
 import { conflict, literally, mappedTriggers, RunBuilder } from './pipelines.ts';
 
 /** The fields of a result that become output values, or artifacts if they are too large. */
@@ -39,6 +39,12 @@ const RESULT_OUTPUTS = RESULT_FIELDS.map((field) => ({
   pattern: `${field}.json`,
   optional: true,
 }));
+
+const jobListSchema = z.strictObject({
+  jobs: z.array(jobSchema),
+  count,
+  truncated: z.literal(true).exactOptional(),
+});
 
 export function jobRoutes(app: FastifyInstance, init: CompatInit): void {
   route(
@@ -59,7 +65,7 @@ export function jobRoutes(app: FastifyInstance, init: CompatInit): void {
       const options = { ...keyOf(headers), by: callerOf(request).actor };
       const runId = await submitJob(init, body, options);
       // An agent may have taken the job already, but scripts expect the state that it was created in.
-      const { submittedAt } = await init.api.summary(runId, STRONG);
+      const submittedAt = await submitTimeOf(init, runId);
       const { scenario, confidence, parameters } = body;
       return {
         id: runId,
@@ -79,12 +85,10 @@ export function jobRoutes(app: FastifyInstance, init: CompatInit): void {
     {
       summary: 'List the jobs, oldest first',
       role: 'viewer',
-      answer: z.strictObject({ jobs: z.array(jobSchema), count }),
+      description: `Returns the newest ${JOBS_LISTED_MAX} jobs at most. \`truncated\` is set if there are more.`,
+      answer: jobListSchema,
     },
-    async () => {
-      const jobs = await listJobs(init);
-      return { jobs, count: jobs.length };
-    },
+    async () => listJobs(init),
   );
 }
 
@@ -118,7 +122,8 @@ export function dispatchRoutes(app: FastifyInstance, init: CompatInit): void {
       summary: 'Report the result of a job',
       role: 'worker',
       isAudited: false,
-      description: 'It is 409 if the job was cancelled, or has been requeued in the meantime.',
+      description:
+        'It is 409 if the job was cancelled, or has been requeued in the meantime. `node_id` is required once several agents have taken the job.',
       body: resultBodySchema,
       answer: z.strictObject({ status: z.literal('success') }),
     },
@@ -170,15 +175,22 @@ async function submitJob(
   throw conflict(`The trigger ${trigger.name} started no run: ${answer.message}`);
 }
 
-async function listJobs({ api }: CompatInit): Promise<JobJson[]> {
-  const runs: RunSummary[] = [];
-  let after: RunId | '' = '';
-  do {
-    const page = await api.runList({ ...STRONG, limit: JOBS_PER_QUERY, after });
-    runs.push(...page.runs);
-    after = page.next;
-  } while (after !== '');
-  return runs.toReversed().flatMap((run) => (run.job ? [presentJob(run, run.job)] : []));
+/** The run exists, so an error here would make the client retry and run the job twice. */
+async function submitTimeOf({ api }: CompatInit, runId: RunId): Promise<number> {
+  const now = Date.now();
+  const signal = AbortSignal.timeout(SUBMIT_TIME_WAIT_MS);
+  try {
+    return (await api.summary(runId, { ...STRONG, signal })).submittedAt;
+  } catch (error) {
+    if (signal.aborted || isSkeinError(error)) return now;
+    throw error;
+  }
+}
+
+async function listJobs({ api }: CompatInit): Promise<z.infer<typeof jobListSchema>> {
+  const { runs, next } = await api.runList({ ...STRONG, limit: JOBS_LISTED_MAX, jobsOnly: true });
+  const jobs = runs.toReversed().flatMap((run) => (run.job ? [presentJob(run, run.job)] : []));
+  return { jobs, count: jobs.length, ...(next !== '' && { truncated: true }) };
 }
 
 /** This GET changes the cluster, so neither a probe nor another site's page may send it. */

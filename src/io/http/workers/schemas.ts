@@ -4,7 +4,7 @@ import * as limits from '../../../records/http-workers.ts';
 import { CPU_PER_MODULE_MAX, MEMORY_BYTES_MAX, NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { Claim, ClaimSummary, WorkerView } from '../../../runtime/http-workers/api.ts';
 import { POLL_MS_MAX } from '../../../runtime/http-workers/limits.ts';
-import { count, json, time, timeText, values } from '../views/common.ts';
+import { count, itemTitle, json, time, timeText, values } from '../views/common.ts';
 import type { ClaimDescription } from './claim.ts';
 
 const name = z
@@ -61,6 +61,7 @@ const claimShape = {
   claimId: z.string().meta({ description: 'An opaque handle that is valid on every node' }),
   runId: z.string(),
   module: z.string(),
+  title: itemTitle,
   type: z.string().meta({ description: "The module's `worker`" }),
   claimedAt: time,
 };
@@ -233,8 +234,15 @@ export function presentWorker(worker: WorkerView): WorkerJson {
 }
 
 function presentSummary(claim: ClaimSummary): WorkerJson['claims'][number] {
-  const { id, runId, module, type, claimedAt } = claim;
-  return { claimId: id, runId, module, type, claimedAt: timeText(claimedAt) };
+  const { id, runId, module, title, type, claimedAt } = claim;
+  return {
+    claimId: id,
+    runId,
+    module,
+    ...(title && { title }),
+    type,
+    claimedAt: timeText(claimedAt),
+  };
 }
 
 export function presentClaim(claim: Claim, description: ClaimDescription): ClaimJson {

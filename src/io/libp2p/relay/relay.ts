@@ -15,9 +15,9 @@ import {
   HELLO_BYTES_MAX,
   RELAYED_PER_CONNECTION_MAX,
   RELAYS_TRIED_MAX,
-  RELAY_BUFFER_BYTES_MAX,
 } from '../limits.ts';
 import { batchWindowUpdates } from '../tuning.ts';
+import { Circuits } from './circuits.ts';
 import { StreamConnection } from './stream-connection.ts';
 
 /** The level from which nodes relay connections and accept relayed ones. */
@@ -41,6 +41,7 @@ export interface RelayInit {
 
 export class Relay {
   readonly #init: RelayInit;
+  readonly #circuits = new Circuits();
   readonly #connecting = new Set<NodeId>();
 
   constructor(init: RelayInit) {
@@ -118,21 +119,6 @@ export class Relay {
     if (connection === undefined) throw new Error('the target is not connected');
     const target = await connection.newStream(FROM_RELAY, { ...STREAMS, signal });
     header.unwrap();
-    pipe(source, target);
-    pipe(target, source);
+    this.#circuits.join(source, target);
   }
-}
-
-function pipe(from: Stream, to: Stream): void {
-  const end = (): void => {
-    for (const stream of [from, to]) stream.abort(new Error('the relayed connection ended'));
-  };
-  if (from.status !== 'open') return end();
-  batchWindowUpdates(from);
-  from.addEventListener('message', ({ data }) => {
-    if (to.writeStatus !== 'writable' || to.writeBufferLength > RELAY_BUFFER_BYTES_MAX) end();
-    else to.send(data);
-  });
-  from.addEventListener('remoteCloseWrite', end);
-  from.addEventListener('close', end);
 }

@@ -21,6 +21,7 @@ interface Listed {
 
 interface Reader<R> {
   readonly nameOf: (run: R) => string;
+  readonly isJob: (run: R) => boolean;
   readonly summaryOf: (run: R) => RunSummary;
 }
 
@@ -30,10 +31,10 @@ interface Reader<R> {
  */
 export function listOfRuns<R extends Listed>(
   runs: Iterable<R>,
-  { nameOf, summaryOf }: Reader<R>,
+  { nameOf, isJob, summaryOf }: Reader<R>,
   options: Omit<RunListOptions, 'consistency' | 'signal'>,
 ): RunList | SkeinError {
-  const { phase, status, after = '', limit, byName = false } = options;
+  const { phase, status, after = '', limit, byName = false, jobsOnly = false } = options;
   const fits = filterOf(options);
   const phases = { queued: 0, running: 0, paused: 0, succeeded: 0, failed: 0, cancelled: 0 };
   const page: R[] = [];
@@ -43,7 +44,7 @@ export function listOfRuns<R extends Listed>(
   let hasMore = false;
   for (const run of runs) {
     const name = nameOf(run);
-    if (!fits(run, name)) continue;
+    if (!fits(run, name) || (jobsOnly && !isJob(run))) continue;
     phases[run.phase] += 1;
     if (phase !== undefined && run.phase !== phase) continue;
     if (status !== undefined && statusOfRun(run.phase) !== status) continue;
@@ -70,7 +71,12 @@ export function listOfRuns<R extends Listed>(
 
 /** Filters and paginates run summaries that were received from another node. */
 export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions): RunList {
-  const found = listOfRuns(runs, { nameOf: ({ name }) => name, summaryOf: (run) => run }, options);
+  const reader: Reader<RunSummary> = {
+    nameOf: ({ name }) => name,
+    isJob: ({ job }) => job !== undefined,
+    summaryOf: (run) => run,
+  };
+  const found = listOfRuns(runs, reader, options);
   if (found instanceof SkeinError) throw found;
   return found;
 }

@@ -1,0 +1,34 @@
+/** Tests when a failed handshake is reported as a key mismatch. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Connection, Libp2p } from '@libp2p/interface';
+import { Connector } from '../../../src/io/libp2p/connect.ts';
+import { KEY_PROVEN_MS } from '../../../src/io/libp2p/limits.ts';
+import type { TransportLog } from '../../../src/io/libp2p/transport-log.ts';
+
+const ADDRESS = '/ip4/127.0.0.1/tcp/9000';
+const PEER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA';
+
+const resetHandshake: Libp2p['dial'] = async (_address, options) => {
+  options?.onProgress?.(new CustomEvent('upgrader:encrypt-outbound-connection') as never);
+  throw new Error('read ECONNRESET');
+};
+
+test('a peer that was connected recently is not reported as having another key', async (t) => {
+  const now = t.mock.method(performance, 'now', () => 0);
+  const warn = t.mock.fn();
+  const notes = { log: () => undefined, warn } as unknown as TransportLog;
+  const connector = new Connector({ dial: resetHandshake }, notes);
+  const remoteAddr = `${ADDRESS}/p2p/${PEER}`;
+  const connection = { remotePeer: PEER, remoteAddr, direction: 'outbound' };
+  connector.noteConnection(connection as unknown as Connection);
+  for (const [time, warnings] of [
+    [KEY_PROVEN_MS - 1, 0],
+    [KEY_PROVEN_MS, 2],
+  ] as const) {
+    now.mock.mockImplementation(() => time);
+    for (const peer of [PEER, ''])
+      assert.deepEqual(await connector.dial(ADDRESS, peer), { failure: 'key' });
+    assert.equal(warn.mock.callCount(), warnings);
+  }
+});
