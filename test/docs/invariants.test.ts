@@ -14,7 +14,7 @@ const rows = Array.from(
 test('the page lists exactly the invariants that the simulator reports', () => {
   const reported = globSync('sim/**/*.ts', { cwd: repository }).flatMap((file) =>
     Array.from(
-      readFileSync(path.join(repository, file), 'utf8').matchAll(/'([SLT]\d{1,2})'/g),
+      readFileSync(path.join(repository, file), 'utf8').matchAll(/'([SLT]\d{1,3})'/g),
       ([, number = '']) => number,
     ),
   );

@@ -29,7 +29,14 @@ test('all views agree at every stage of a run whose foreach fails fast', () => {
     const { ready, waiting } = rest;
     assert.equal(view.moduleList.filter(isCounted).length, total);
     assert.equal(finishedCount(view.modules) + running + ready + waiting, total);
-    assert.deepEqual(queueView(cell.state, cell.now).modules, { waiting, ready, claimed: running });
+    assert.deepEqual(queueView(cell.state, cell.now).modules, {
+      waiting,
+      ready,
+      claimed: running,
+      delayed: 0,
+      completed: done,
+      failed: rest.failed,
+    });
     const tracker = new RunTracker(view);
     tracker.reconcile(view);
     assert.deepEqual(tracker.counts, {

@@ -19,6 +19,7 @@ import { Ledger } from '../../../sim/ledger.ts';
 import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 const RUN = 'run1-cell' as RunId;
+const action = { type: 'run', command: 'true' };
 const F1 = fenceOf(10, 0);
 const F2 = fenceOf(20, 0);
 
@@ -154,8 +155,9 @@ test('S16: two live claims, or a fence that goes back', () => {
 
 test('S17: a worker starts without a committed claim, or under the claim of another', () => {
   const story = new Story();
-  story.module('claimed', F1, 1);
-  story.claims.started(story.node, 1, F1);
+  story.event({ type: 'sessionOpened', session: 3, node: nodeId('a') });
+  story.module('claimed', F1, 3);
+  story.claims.started(story.node, 3, F1);
   story.reports.none();
   story.claims.started(new FakeNode('b'), 2, F1);
   story.reports.only('S17');
@@ -197,6 +199,7 @@ test('S18: final is not final, or a result is recorded twice', () => {
 function withRun(story: Story, parentPhase: ModulePhase, sum: number): void {
   const module = (name: string, needs: readonly number[]): unknown => ({
     name,
+    action,
     needs,
     env: {},
     effectful: false,
@@ -272,7 +275,7 @@ test('S19: what is made again may be another only where the module varies, and a
 /** A run of a list with two items, 1 and 2, as modules 1 and 2. */
 function withItems(story: Story, sums: readonly number[]): void {
   const foreach = { source: { type: 'list', values: [1, 2] }, failFast: true, parallelMax: 0 };
-  const spec = { modules: [{ name: 'm', needs: [], env: {}, effectful: false, foreach }] };
+  const spec = { modules: [{ name: 'm', needs: [], action, env: {}, effectful: false, foreach }] };
   const run = {
     number: 5,
     spec,
