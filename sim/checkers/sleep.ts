@@ -1,10 +1,12 @@
 /**
  * Checks each node at the moment at which it is asked to sleep.
  * - S98: it has no vote in the committed configuration of its cell.
- * - S99: it does not hold the only copy of a file that a run refers to.
+ * - S99: it does not hold the only copy of a file that a run refers to, unless the file has expired.
  * - S100: it has no work, and starts none until it has slept.
  */
-import { nodeOfMember, type CellId, type Cid } from '../../src/core/lib/ids.ts';
+import { nodeOfMember, type CellId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
+import { isRunFinal } from '../../src/core/cell/state/state.ts';
+import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import { retainedBy } from '../../src/runtime/blobs/retained.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -16,12 +18,16 @@ export class SleepChecker implements Checker {
   readonly #told = new Map<NodeView, () => boolean>();
   /** The replica that was the first to apply the latest entry of each cell. */
   readonly #newest = new Map<CellId, ReplicaView>();
+  /** When each run last ended, in virtual ms. */
+  readonly #endedAt = new Map<RunId, number>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  applied({ node, cell, first }: Applied): void {
+  applied({ node, cell, first, events }: Applied): void {
+    for (const event of first ? events : [])
+      if (event.type === 'runFinal') this.#endedAt.set(event.runId, this.#cluster.kernel.now);
     if (first && node.replica !== undefined) this.#newest.set(cell, node.replica);
   }
 
@@ -45,10 +51,17 @@ export class SleepChecker implements Checker {
     if (cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0)) return;
     const others = cluster.nodes.filter((other) => this.#told.get(other)?.() !== true);
     for (const run of replica.state.runs.values())
-      for (const { index, holders } of run.modules)
+      for (const { index, holders } of this.#hasExpired(run) ? [] : run.modules)
         for (const { cid } of holders.includes(node.id) ? retainedBy(run, index) : [])
           if (node.blobs.whole.has(cid) && !others.some((other) => hadCopy(other, cid)))
             cluster.report('S99', `${node.name} was asked to sleep with the only copy of ${cid}`);
+  }
+
+  /** Whether the run ended so long ago that nodes may delete its files. */
+  #hasExpired({ runId, phase }: RunRecord): boolean {
+    const { kernel, init } = this.#cluster;
+    const ageMs = kernel.now - (this.#endedAt.get(runId) ?? kernel.now);
+    return isRunFinal(phase) && ageMs >= (init.blobRetentionMs ?? Infinity);
   }
 }
 
