@@ -10,11 +10,16 @@ import { workerIdOf } from '../../core/lib/worker-ids.ts';
 import type { Recorded } from './calls.ts';
 
 /** Error codes with which a completion, and not only a failure, can be recorded. */
-const rejections: ReadonlySet<string> = new Set([
-  'MODULE_OUTPUT',
+const rejections: ReadonlySet<string> = new Set(['MODULE_OUTPUT', 'OUTPUT_LOST', 'NODE_EXHAUSTED']);
+
+/**
+ * Error codes with which the cluster ends a claim, so they do not show that the worker's result was
+ * recorded. A node reports missing inputs even if another node has delivered the same claim.
+ */
+const unreported: ReadonlySet<string> = new Set([
+  'MODULE_TIMEOUT',
+  'MODULE_CANCELLED',
   'INPUT_MISSING',
-  'OUTPUT_LOST',
-  'NODE_EXHAUSTED',
 ]);
 
 /** Returns a digest of a result's values, followed by one of its files if it has any. */
@@ -46,7 +51,7 @@ export function recordedResult(
     return ok ? { recorded: 'succeeded', digest } : undefined;
   }
   const code = executionsOf(module).find((one) => one.fence === fence)?.code ?? '';
-  const isReported = code !== '' && code !== 'MODULE_TIMEOUT' && code !== 'MODULE_CANCELLED';
+  const isReported = code !== '' && !unreported.has(code);
   return isReported && (!ok || rejections.has(code))
     ? { recorded: 'failed', digest: '' }
     : undefined;
@@ -68,6 +73,7 @@ export function whyEnded(module: ModuleRecord, fence: Fence): string {
   const execution = executionsOf(module).find((one) => one.fence === fence);
   if (execution?.code === 'MODULE_TIMEOUT') return 'the module timed out';
   if (execution?.code === 'MODULE_CANCELLED') return 'the module was cancelled';
+  if (execution?.code === 'INPUT_MISSING') return 'an input could not be fetched';
   if (execution?.end === 'succeeded' || execution?.end === 'failed')
     return `it was recorded as ${execution.end}`;
   if (module.phase === 'cancelled') return 'the module was cancelled';
