@@ -1,0 +1,45 @@
+/** Recovers the text that a pipeline's author wrote from the compiled command of a module. */
+import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
+import { describeSteps } from '../../../records/steps.ts';
+import { decodeServices } from '../../../records/stored-services.ts';
+
+type Variables = Readonly<Record<string, string>>;
+
+/** Matches the output of `asScriptFile`. The groups are the delimiter and the script. */
+const SCRIPT_FILE =
+  /set -- "\$\{SKEIN_OUTPUT%\/\*\}\/script(?:\.ps1)?"\ncat > "\$1" <<'(SKEIN_SCRIPT_*)'\n(.*)\n\1\nchmod 700 "\$1"\nexec [^\n]*$/s;
+
+interface WrittenCommand {
+  readonly written?: string;
+  readonly services?: { name: string; command: string }[];
+}
+
+/** Returns an empty object for a module that does not run shell commands. */
+export function writtenCommand({ action, env, wait }: ModuleSpec): WrittenCommand {
+  if (wait !== undefined || (action.type !== 'run' && action.type !== 'steps')) return {};
+  const stored = action.type === 'run' ? action.command : action.services;
+  const { command, services } = decodeServices({ command: stored, env });
+  return {
+    written:
+      action.type === 'run'
+        ? asWritten(command, env)
+        : describeSteps({
+            ...action,
+            steps: action.steps.map((step) => ({
+              ...step,
+              command: asWritten(step.command, step.expressions),
+              expressions: {},
+            })),
+          }),
+    services: services.map(({ name, run }) => ({ name, command: asWritten(run, env) })),
+  };
+}
+
+function asWritten(command: string, expressions: Variables): string {
+  return command
+    .replace(SCRIPT_FILE, '$2')
+    .replaceAll(
+      /\$\{(SKEIN_EXPR_\d+)\}/g,
+      (reference, name: string) => expressions[name] ?? reference,
+    );
+}
