@@ -28,3 +28,14 @@ test('markup and control characters are shown as they are', () => {
   for (const { look } of linesOf('\u001b[38;2;1;2;3mx\u001b[38;5;200my').flat())
     assert.match(look, /^[a-z -]*$/);
 });
+
+test('terminal sequences other than colours leave no trace', () => {
+  for (const printed of [
+    '\u001b[32m7 tests\u001b(B\u001b[m passed',
+    '\u001b]0;title\u00077 tests passed',
+    '\u001b]8;;http://a.test\u001b\\7 tests\u001b]8;;\u001b\\ passed',
+    '\u001b[?25l\u001b[2K\u001b[1G7 tests\u001b7 passed\u001b8\u001b=\u001b[>4;2m',
+    '\u001b[4:3m7 tests\u001bP+q544e\u001b\\ passed',
+  ])
+    assert.deepEqual(texts(printed), ['7 tests passed'], JSON.stringify(printed));
+});

@@ -3,7 +3,7 @@
  * file has no side effects.
  */
 import Anser, { type AnserJsonEntry } from 'anser';
-import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
+import { collapseOverwrites, withOnlyColours } from '../../core/lib/terminal-text.ts';
 
 export interface Span {
   readonly text: string;
@@ -25,7 +25,7 @@ export function linesOf(text: string): Line[] {
 }
 
 function lineOf(line: string): Line {
-  const seen = collapseOverwrites(line);
+  const seen = withOnlyColours(collapseOverwrites(line));
   if (!seen.includes('\u001b')) return [{ text: printable(seen), look: '' }];
   return Anser.ansiToJson(seen, { use_classes: true, remove_empty: true }).map((part) => ({
     text: printable(part.content),

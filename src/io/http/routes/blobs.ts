@@ -281,6 +281,8 @@ export async function sendContent(
       },
     );
   reply.type('application/octet-stream').header('accept-ranges', 'bytes');
+  // If a browser displays an HTML or SVG file despite its type, the file gets no scripts or origin.
+  reply.header('content-security-policy', "sandbox; default-src 'none'");
   if (part === 'whole')
     return reply
       .header('content-length', size)

@@ -8,17 +8,25 @@ import type { LogEvent, LogOptions, LogPosition, NodeApi } from '../../../runtim
 import { abortOf } from '../server/abort-signal.ts';
 import { openEventStream, type EventStream } from '../streams/event-stream.ts';
 import { SSE_STREAMS_MAX } from '../limits.ts';
+import { outlineOf } from './log-outline.ts';
 import { findInLog } from './log-search.ts';
 import { route } from '../server/route.ts';
 import { LineStamper } from '../streams/line-stamper.ts';
 import { prefixedLines, runLog, type RunLogEvent } from '../streams/run-log.ts';
 import {
   logHitsQuerySchema,
+  logOutlineQuerySchema,
   logPositionSchema,
   logQuerySchema,
   runLogQuerySchema,
 } from '../server/schemas.ts';
-import { logHitsSchema, type LogEventJson, type LogHitsJson } from '../views/events.ts';
+import {
+  logHitsSchema,
+  logOutlineSchema,
+  type LogEventJson,
+  type LogHitsJson,
+  type LogOutlineJson,
+} from '../views/events.ts';
 import { presentSummary } from '../views/runs.ts';
 
 /**
@@ -80,17 +88,42 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       answer: logHitsSchema,
     },
     async ({ params: { run, module }, query }, reply): Promise<LogHitsJson> => {
-      const { text, attempt, before } = query;
+      const { text, attempt, before, service } = query;
       const position = positionOf(before);
       const { count, lines, places } = await findInLog(
         api.log(run, module, {
           signal: abortOf(reply),
           ...(attempt === undefined ? {} : { attempt }),
+          ...(service === undefined ? {} : { service }),
           ...(position === undefined ? {} : { before: position }),
         }),
         text,
       );
       return { count, lines, places: places.map(({ fence, offset }) => `${fence}.${offset}`) };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/modules/:module/log/outline',
+    {
+      summary: "List the executions and steps in a module's log",
+      role: 'viewer',
+      description:
+        'Returns the events of the log without its output. Reading stops after 1 MiB of output without a step.',
+      query: logOutlineQuerySchema,
+      answer: logOutlineSchema,
+    },
+    async ({ params: { run, module }, query }, reply): Promise<LogOutlineJson> => {
+      const after = positionOf(query.after);
+      const { events, next } = await outlineOf(
+        api.log(run, module, { steps: true, signal: abortOf(reply), ...(after && { after }) }),
+        after !== undefined,
+      );
+      return {
+        events: events.map(presentLogEvent),
+        next: next === undefined ? '' : `${next.fence}.${next.offset}`,
+      };
     },
   );
   route(

@@ -504,6 +504,14 @@ export const logHitsQuerySchema = z.strictObject({
   before: logPositionSchema
     .optional()
     .meta({ description: 'Search only before this log position' }),
+  service: z
+    .string()
+    .min(1)
+    .optional()
+    .meta({ description: 'Search the log of this service instead' }),
+});
+export const logOutlineQuerySchema = z.strictObject({
+  after: logPositionSchema.optional().meta({ description: 'Start at this log position' }),
 });
 export const eventsQuerySchema = z.strictObject({
   after: z.coerce

@@ -144,6 +144,15 @@ export const logEventSchema = z
   ])
   .meta({ id: 'LogEvent' });
 
+export const logOutlineSchema = z
+  .strictObject({
+    events: z.array(logEventSchema).meta({ description: '`execution`, `step` and `lost` events' }),
+    next: z.string().meta({
+      description: 'Log position to pass as `after` for later events; empty if no output was read',
+    }),
+  })
+  .meta({ id: 'LogOutline' });
+
 export const logHitsSchema = z
   .strictObject({
     count: count.meta({ description: 'Total number of matches' }),
@@ -158,6 +167,7 @@ export const logHitsSchema = z
 export type ClusterEventJson = z.infer<typeof clusterEventSchema>;
 export type RunEventJson = z.infer<typeof runEventSchema>;
 export type RunProgressJson = z.infer<typeof runProgressSchema>;
+export type LogOutlineJson = z.infer<typeof logOutlineSchema>;
 export type LogHitsJson = z.infer<typeof logHitsSchema>;
 export type LogEventJson = z.infer<typeof logEventSchema>;
 

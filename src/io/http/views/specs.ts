@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { graceMsOf } from '../../../core/cell/spec/policy.ts';
 import type { ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { values } from './common.ts';
+import { writtenCommand } from './written-command.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 export const runPipelineSchema = z
@@ -28,6 +29,10 @@ export const moduleDefinitionSchema = z
     command: z
       .string()
       .meta({ description: 'The shell command, the steps, or the function and its file' }),
+    written: z.string().exactOptional().meta({
+      description: 'The shell command or the steps with their expressions, as in the pipeline',
+    }),
+    services: z.array(z.strictObject({ name: z.string(), command: z.string() })).exactOptional(),
     variables: z
       .array(
         z.strictObject({
@@ -68,6 +73,7 @@ export function presentModuleDefinition(
     kind: action.type,
     command:
       module.wait === undefined ? kindOf(action).describe(action) : `wait: ${module.wait.kind}`,
+    ...writtenCommand(module),
     variables: Object.entries({ ...spec.env, ...module.env }).map(([variable, written]) => ({
       name: variable,
       written,
