@@ -66,6 +66,16 @@ export interface RunSummary {
   /** The parameters on one short line. Absent if the run has none. */
   readonly paramSummary?: string;
   /**
+   * The first 10 modules that wait for approval. Absent if there are none. Times are in Unix
+   * milliseconds, and `expiresAt` is 0 if the module has no timeout.
+   */
+  readonly approvals?: readonly {
+    readonly module: string;
+    readonly message: string;
+    readonly since: number;
+    readonly expiresAt: number;
+  }[];
+  /**
    * Set only for runs with `concurrency`. `waitsFor` is the run that must finish first, or '' if
    * this run may proceed.
    */
@@ -99,10 +109,16 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly name?: string;
   /**
-   * Filters by a case-insensitive substring of the name, or by a prefix of the run ID.
+   * Filters by a case-insensitive substring of the name, or by a prefix of the run ID. Text that
+   * contains `=` is also searched for in `paramSummary`.
    * @default any
    */
   readonly find?: string;
+  /**
+   * Filters by the kind of trigger, such as `schedule`. `manual` includes runs without a trigger.
+   * @default any
+   */
+  readonly trigger?: string;
   /**
    * Excludes runs submitted before this time, in Unix milliseconds.
    * @default all

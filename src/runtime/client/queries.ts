@@ -2,6 +2,7 @@
  * Answers named queries from a cell's state as JSON, for this node or for one that forwarded the
  * query.
  */
+import { paramSummary } from '../../core/cell/spec/param-text.ts';
 import {
   isRunFinal,
   type CellState,
@@ -281,6 +282,8 @@ function runsListed(state: CellState, argument: Json): Json | SkeinError {
     const reader = {
       nameOf: ({ spec }: RunRecord) => spec.name,
       isJob: ({ spec }: RunRecord) => spec.job !== undefined,
+      paramsOf: ({ spec }: RunRecord) => paramSummary(spec),
+      triggerKindOf: ({ spec }: RunRecord) => spec.trigger?.kind,
       summaryOf: (run: RunRecord) => runSummary(state, run),
     };
     const found = listOfRuns(runsNewestFirst(state), reader, list);

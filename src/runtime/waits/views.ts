@@ -1,11 +1,35 @@
 /** Builds the API's views of waits and of their answers. */
 import type { Json } from '../../core/cell/spec/types.ts';
-import { findRun } from '../../core/cell/state/accessors.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
+import { findRun, moduleName } from '../../core/cell/state/accessors.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import { addressedBy, isAnswered } from '../../core/cell/answers/answers.ts';
-import { isOpen, isRejected, waitOf } from '../../core/cell/waits/status.ts';
+import {
+  isApproval,
+  isOpen,
+  isRejected,
+  openWaitsOf,
+  timesOutAt,
+  waitOf,
+} from '../../core/cell/waits/status.ts';
 import type { Answer, WaitKind } from '../../records/automation/wait.ts';
+import type { RunSummary } from '../api/runs.ts';
 import type { RecordedAnswer } from './api.ts';
+
+const APPROVALS_SHOWN_MAX = 10;
+
+/** Returns the field `approvals`, which a run has only while a module waits for approval. */
+export function approvalsField(run: RunRecord): Pick<RunSummary, 'approvals'> {
+  const approvals = openWaitsOf(run)
+    .filter((module) => isApproval(module) && !isAnswered(module))
+    .slice(0, APPROVALS_SHOWN_MAX)
+    .map((module) => ({
+      module: moduleName(module),
+      message: waitOf(module)!.message,
+      since: module.startedAt,
+      expiresAt: Number.isFinite(timesOutAt(module)) ? timesOutAt(module) : 0,
+    }));
+  return approvals.length === 0 ? {} : { approvals };
+}
 
 /** Returns the field `waitsFor`, which a module has only while its wait is open. */
 export function waitsForField(module: ModuleRecord): { readonly waitsFor?: WaitKind } {

@@ -327,7 +327,7 @@ async function listRuns(
   api: NodeApi,
   query: z.infer<typeof runsQuerySchema>,
 ): Promise<RunListJson> {
-  const { limit, cursor, phase, status, name, find, since, group, consistency } = query;
+  const { limit, cursor, phase, status, name, find, trigger, since, group, consistency } = query;
   const byName = group === 'name';
   if (byName && cursor !== undefined)
     throw new SkeinError(
@@ -342,6 +342,7 @@ async function listRuns(
     ...(status !== undefined && { status }),
     ...(name !== undefined && { name }),
     ...(find !== undefined && { find }),
+    ...(trigger !== undefined && { trigger }),
     ...(since !== undefined && { submittedMin: Date.parse(since) }),
     ...(consistency !== undefined && { consistency }),
   });

@@ -419,7 +419,13 @@ export const runsQuerySchema = z.strictObject({
     .min(1)
     .max(NAME_LENGTH_MAX)
     .optional()
-    .meta({ description: 'Part of the name (case-insensitive), or a prefix of the run ID' }),
+    .meta({
+      description:
+        'Part of the name (case-insensitive), a prefix of the run ID, or `key=value` to search `paramSummary`',
+    }),
+  trigger: z.enum(['schedule', 'webhook', 'files', 'manual']).optional().meta({
+    description: 'The kind of trigger that started the run; `manual` includes runs without one',
+  }),
   since: z.iso
     .datetime({ offset: true })
     .optional()

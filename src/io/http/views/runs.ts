@@ -69,6 +69,12 @@ export const runSummaryShape = {
   paramSummary: z.string().exactOptional().meta({
     description: 'The parameters on one line of at most 200 characters. Absent if there are none',
   }),
+  approvals: z
+    .array(
+      z.strictObject({ module: z.string(), message: z.string(), since: time, expiresAt: time }),
+    )
+    .exactOptional()
+    .meta({ description: 'The first 10 modules that wait for approval. Absent if there are none' }),
   concurrency: z
     .strictObject({
       group: z.string(),
@@ -381,6 +387,13 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     ...(startedBy !== undefined && { startedBy }),
     ...(run.trigger && { trigger: { ...run.trigger, time: timeText(run.trigger.time) } }),
     ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
+    ...(run.approvals && {
+      approvals: run.approvals.map((approval) => ({
+        ...approval,
+        since: timeText(approval.since),
+        expiresAt: timeText(approval.expiresAt),
+      })),
+    }),
     ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
     ...(git && { git: { ...git } }),
   };

@@ -22,6 +22,8 @@ interface Listed {
 interface Reader<R> {
   readonly nameOf: (run: R) => string;
   readonly isJob: (run: R) => boolean;
+  readonly paramsOf: (run: R) => string;
+  readonly triggerKindOf: (run: R) => string | undefined;
   readonly summaryOf: (run: R) => RunSummary;
 }
 
@@ -31,11 +33,12 @@ interface Reader<R> {
  */
 export function listOfRuns<R extends Listed>(
   runs: Iterable<R>,
-  { nameOf, isJob, summaryOf }: Reader<R>,
+  reader: Reader<R>,
   options: Omit<RunListOptions, 'consistency' | 'signal'>,
 ): RunList | SkeinError {
   const { phase, status, after = '', limit, byName = false, jobsOnly = false } = options;
-  const fits = filterOf(options);
+  const { nameOf, isJob, summaryOf } = reader;
+  const fits = filterOf(options, reader);
   const phases = { queued: 0, running: 0, paused: 0, succeeded: 0, failed: 0, cancelled: 0 };
   const page: R[] = [];
   const groups = new Map<string, Group>();
@@ -74,6 +77,8 @@ export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions)
   const reader: Reader<RunSummary> = {
     nameOf: ({ name }) => name,
     isJob: ({ job }) => job !== undefined,
+    paramsOf: ({ paramSummary }) => paramSummary ?? '',
+    triggerKindOf: ({ trigger }) => trigger?.kind,
     summaryOf: (run) => run,
   };
   const found = listOfRuns(runs, reader, options);
@@ -81,16 +86,25 @@ export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions)
   return found;
 }
 
-function filterOf({
-  name = '*',
-  find = '',
-  submittedMin = 0,
-}: Pick<RunListOptions, 'name' | 'find' | 'submittedMin'>): (run: Listed, name: string) => boolean {
+function filterOf<R extends Listed>(
+  {
+    name = '*',
+    find = '',
+    trigger,
+    submittedMin = 0,
+  }: Pick<RunListOptions, 'name' | 'find' | 'trigger' | 'submittedMin'>,
+  { paramsOf, triggerKindOf }: Reader<R>,
+): (run: R, name: string) => boolean {
   const wanted = find.toLowerCase();
+  const isParam = wanted.includes('=');
   return (run, own) =>
     run.submittedAt >= submittedMin &&
     (name === '*' || fitsPattern(own, name)) &&
-    (wanted === '' || own.toLowerCase().includes(wanted) || run.runId.startsWith(wanted));
+    (trigger === undefined || (triggerKindOf(run) ?? 'manual') === trigger) &&
+    (wanted === '' ||
+      own.toLowerCase().includes(wanted) ||
+      run.runId.startsWith(wanted) ||
+      (isParam && paramsOf(run).toLowerCase().includes(wanted)));
 }
 
 /** Matches a `*` pattern without a regular expression, which could backtrack for a long time. */

@@ -33,7 +33,7 @@ import type {
 } from '../../api.ts';
 import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
-import { waitsForField } from '../../waits/views.ts';
+import { approvalsField, waitsForField } from '../../waits/views.ts';
 import { fallbackName } from '../../../core/lib/worker-ids.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
@@ -110,6 +110,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     rerunOf: run.rerunOfId,
     ...starterOf(run),
     ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
+    ...approvalsField(run),
     ...concurrencyOf(state, run),
     ...gitOf(run),
     ...jobOf(state, run),
