@@ -8,12 +8,10 @@ import { Login, loginError } from './login.tsx';
 import { Overview } from './overview/overview.tsx';
 import { path } from './route.ts';
 import { Run } from './run/run.tsx';
-import { Header } from './ui/header.tsx';
-import { PartitionWarning } from './api/writes.tsx';
-// Several lazily loaded chunks depend on these files. Importing them here puts them into the
-// initial download, which saves a second request after each chunk.
-import './ui/canvas.ts';
-import './nodes/node-heading.tsx';
+import { loadViewer } from './api/viewer.ts';
+import { Sidebar, TabBar } from './shell/navigation.tsx';
+import { Sprite } from './ui/icon.tsx';
+import { Toasts } from './ui/toasts.tsx';
 
 const NewRunPart = lazy(() => import('./new-run/new-run.tsx'));
 const MachinesPart = lazy(() => import('./nodes/nodes.tsx'));
@@ -21,14 +19,25 @@ const ApiPart = lazy(() => import('./api-page.tsx'));
 const OverlayPart = lazy(() => import('./ui/finder.tsx'));
 const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
+const SchedulesPart = lazy(() => import('./schedules/schedules.tsx'));
+const SettingsPart = lazy(() => import('./settings/settings.tsx'));
 const SimulatorPart = lazy(() => import('./simulator/simulator-page.tsx'));
 
-function Page() {
+function App() {
+  if (isLockedOut.value)
+    return (
+      <>
+        <Login />
+        <Sprite />
+      </>
+    );
   return (
-    <div class={isUnresponsive.value ? 'old' : ''}>
-      <Header />
-      <PartitionWarning />
-      {isLockedOut.value ? <Login /> : <View />}
+    <div class={isUnresponsive.value ? 'app stale' : 'app'}>
+      <Sidebar />
+      <View />
+      <TabBar />
+      <Toasts />
+      <Sprite />
       {overlay.value === '' ? null : <OverlayPart>{({ Overlay }) => <Overlay />}</OverlayPart>}
     </div>
   );
@@ -39,6 +48,9 @@ function View() {
   if (room === 'runs' && id !== '') return <Run key={id} id={decodeURIComponent(id)} />;
   if (room === 'runs') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
   if (room === 'queue') return <QueuePart>{({ Queue }) => <Queue />}</QueuePart>;
+  if (room === 'schedules')
+    return <SchedulesPart>{({ Schedules }) => <Schedules />}</SchedulesPart>;
+  if (room === 'settings') return <SettingsPart>{({ Settings }) => <Settings />}</SettingsPart>;
   if (room === 'api') return <ApiPart>{({ ApiPage }) => <ApiPage />}</ApiPart>;
   if (room === 'new') return <NewRunPart>{({ NewRun }) => <NewRun />}</NewRunPart>;
   if (room === 'machines')
@@ -50,4 +62,5 @@ function View() {
 
 loginError.value = await logInByLink();
 watchCluster();
-render(<Page />, document.body);
+void loadViewer();
+render(<App />, document.body);

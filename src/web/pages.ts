@@ -1,10 +1,16 @@
-/** The path and label of each page in the navigation bar, in display order. */
-export const pages = [
-  ['/', 'Overview'],
-  ['/runs', 'Runs'],
-  ['/queue', 'Queue'],
-  ['/machines', 'Nodes'],
-  ['/new', 'New run'],
-  ['/simulator', 'Simulator'],
-  ['/api', 'API'],
+/** The path, label and icon of each page in the navigation, in display order. */
+export const mainPages = [
+  ['/', 'Overview', 'overview'],
+  ['/runs', 'Runs', 'runs'],
+  ['/schedules', 'Schedules', 'calendar'],
+  ['/machines', 'Nodes', 'nodes'],
+  ['/queue', 'Queue', 'queue'],
+  ['/settings', 'Settings', 'settings'],
 ] as const;
+
+export const toolPages = [
+  ['/simulator', 'Simulator', 'flask'],
+  ['/api', 'API reference', 'code'],
+] as const;
+
+export const pages = [...mainPages, ['/new', 'New run', 'plus'], ...toolPages] as const;

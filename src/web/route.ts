@@ -64,6 +64,7 @@ export function follow(event: MouseEvent): void {
   const link = event.currentTarget as HTMLAnchorElement;
   if (!isUnmodifiedClick(event)) return;
   event.preventDefault();
+  const from = location.pathname;
   go(link.href);
-  scrollTo(0, 0);
+  if (link.pathname !== from) document.querySelector('.page')?.scrollTo(0, 0);
 }

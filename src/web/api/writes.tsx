@@ -2,9 +2,9 @@
  * Sends state-changing requests with an idempotency key, so that repeating one is harmless. It also
  * shows the warning that the node returns for such a request during a network partition.
  */
-import { signal } from '@preact/signals';
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
 import type { WarningJson } from '../../io/http/views/common.ts';
+import { toast } from '../ui/toasts.tsx';
 import { nodeNow, ApiError, apiPost } from './api.ts';
 
 /**
@@ -12,8 +12,6 @@ import { nodeNow, ApiError, apiPost } from './api.ts';
  * because another user may have undone the first one.
  */
 const REPEAT_MS = 120_000;
-
-const warning = signal('');
 
 /**
  * The latest request for each target (such as `runs/RUN`) whose outcome is still unknown. Clicking
@@ -46,22 +44,10 @@ export async function write(path: string, body?: unknown, intent = ''): Promise<
   try {
     const answer = (await apiPost(path, body, { 'idempotency-key': key })) as WarningJson;
     settle();
-    warning.value = answer.warning?.message ?? '';
+    if (answer.warning) toast(answer.warning.message, 'warning');
     return answer;
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) settle();
     throw error;
   }
-}
-
-export function PartitionWarning() {
-  if (warning.value === '') return null;
-  return (
-    <p role="alert" class="warning row notice">
-      {warning.value}
-      <button type="button" onClick={() => (warning.value = '')}>
-        Dismiss
-      </button>
-    </p>
-  );
 }

@@ -5,7 +5,8 @@ import { useQuery } from '../api/use-query.ts';
 import { follow } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { sharesOf } from './progress-shares.ts';
-import { amount, grouped, leftText, stateSigns } from './format.ts';
+import { amount, grouped, leftText } from './format.ts';
+import { statuses, StatusIcon, type Status } from './icon.tsx';
 
 const LEFT_EVERY_MS = 3000;
 
@@ -25,13 +26,45 @@ export function Link({
   );
 }
 
-/** Shows a state as a symbol, a label and a colour. */
-export function Badge({ state, count }: { state: keyof typeof stateSigns; count?: number }) {
-  const [sign, word] = stateSigns[state];
+/** Shows a status as an icon, a word and a colour. `children` replaces the word. */
+export function Badge({
+  state,
+  count,
+  children,
+}: {
+  state: Status;
+  count?: number;
+  children?: ComponentChildren;
+}) {
+  const [, tone, word] = statuses[state];
   return (
-    <span class={`badge ${state}`}>
-      <span aria-hidden="true">{sign}</span>{' '}
-      {count === undefined ? word : `${grouped(count)} ${word}`}
+    <span class={`badge ${tone}`}>
+      <StatusIcon state={state} label="" />
+      {children ?? (count === undefined ? word : `${grouped(count)} ${word.toLowerCase()}`)}
+    </span>
+  );
+}
+
+/** Shows parameters as `name=value` chips. Those beyond `max` are only counted. */
+export function Params({
+  params,
+  max = Infinity,
+}: {
+  params: Readonly<Record<string, unknown>>;
+  max?: number;
+}) {
+  const all = Object.entries(params).map(
+    ([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)] as const,
+  );
+  return (
+    <span class="params">
+      {all.slice(0, max).map(([name, value]) => (
+        <span key={name} class="param" title={`${name}=${value}`}>
+          <i>{name}=</i>
+          <bdi>{value}</bdi>
+        </span>
+      ))}
+      {all.length > max ? <span class="param">+{all.length - max}</span> : null}
     </span>
   );
 }
@@ -50,8 +83,8 @@ export function TimeLeft({ run }: { run: string }) {
   return <>{leftText(useQuery('progress', [run], LEFT_EVERY_MS)?.etaMs ?? null)}</>;
 }
 
-export function stateOfRun({ phase }: Pick<RunSummaryJson, 'phase'>): keyof typeof stateSigns {
-  if (phase === 'queued') return 'waiting';
+export function stateOfRun({ phase }: Pick<RunSummaryJson, 'phase'>): State | 'paused' {
+  if (phase === 'queued') return 'ready';
   return phase === 'succeeded' ? 'done' : phase;
 }
 
@@ -68,21 +101,32 @@ export function countsOf({ modules }: RunSummaryJson): Record<State, number> {
 }
 
 /** A progress bar with one segment per module state. */
-export function Bar({ counts }: { counts: Readonly<Record<State, number>> }) {
+export function Bar({
+  counts,
+  class: look = '',
+}: {
+  counts: Readonly<Record<State, number>>;
+  class?: string;
+}) {
   const shown = sharesOf(counts);
   const total = shown.reduce((sum, { state }) => sum + counts[state], 0);
-  const text = shown.map(({ state }) => `${counts[state]} ${stateSigns[state][1]}`).join(', ');
+  const text = shown
+    .map(({ state }) => `${counts[state]} ${statuses[state][2].toLowerCase()}`)
+    .join(', ');
   return (
-    <svg
-      class="bar"
-      role="img"
-      aria-label={`${amount(total, 'module')}: ${text}`}
-      viewBox="0 0 100 1"
-      preserveAspectRatio="none"
-    >
-      {shown.map(({ state, x, width }) => (
-        <rect key={state} class={state} x={x} width={width} height="1" />
-      ))}
+    <svg class={`bar ${look}`} role="img" aria-label={`${amount(total, 'module')}: ${text}`}>
+      {shown
+        .filter(({ state }) => state !== 'ready' && state !== 'waiting')
+        .map(({ state, x, width }) => (
+          <rect
+            key={state}
+            class={statuses[state][1]}
+            x={`${x}%`}
+            y="-2"
+            width={`${width}%`}
+            height="10"
+          />
+        ))}
     </svg>
   );
 }

@@ -2,6 +2,8 @@
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import type { State } from '../run/run-model.ts';
 
+const DAY_MS = 86_400_000;
+
 /** The symbol and label of each state, so that no state is conveyed by colour alone. */
 export const stateSigns: Readonly<Record<State | 'paused', readonly [sign: string, word: string]>> =
   {
@@ -15,35 +17,50 @@ export const stateSigns: Readonly<Record<State | 'paused', readonly [sign: strin
     paused: ['⏸', 'paused'],
   };
 
-/**
- * Formats a duration with at most two units, such as `850 ms`, `4.2 s`, `3 min 20 s` or `3 d 4 h`.
- */
+/** Formats a duration with at most two units, such as `850ms`, `4.2s`, `3m 05s` or `3d 4h`. */
 export function duration(ms: number): string {
-  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
-  if (ms < 59_950) return `${(ms / 1000).toFixed(1).replace('.0', '')} s`;
+  if (ms < 999.5) return `${Math.max(0, Math.round(ms))}ms`;
+  if (ms < 9950) return `${(ms / 1000).toFixed(1).replace('.0', '')}s`;
   const seconds = Math.round(ms / 1000);
-  const parts: readonly (readonly [number, string])[] = [
-    [Math.floor(seconds / 86_400), 'd'],
-    [Math.floor(seconds / 3600) % 24, 'h'],
-    [Math.floor(seconds / 60) % 60, 'min'],
-    [seconds % 60, 's'],
-  ];
-  const first = parts.findIndex(([amount]) => amount > 0);
-  return parts
-    .slice(first, first + 2)
-    .filter(([amount]) => amount > 0)
-    .map(([amount, unit]) => `${amount} ${unit}`)
-    .join(' ');
+  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3600)];
+  if (minutes === 0) return `${seconds}s`;
+  if (hours === 0) return `${minutes}m ${padded(seconds % 60)}s`;
+  if (hours < 24) return `${hours}h ${padded(minutes % 60)}m`;
+  return `${Math.floor(hours / 24)}d ${hours % 24}h`;
 }
 
-/** Formats a past time as `12 s ago`, or as a date if it is more than a day old. */
+/** Formats an approximate duration with one unit, such as `40 s`, `18 min`, `11 h` or `3 d`. */
+export function roughly(ms: number): string {
+  if (ms < 59_500) return `${Math.max(0, Math.round(ms / 1000))} s`;
+  if (ms < 3_570_000) return `${Math.round(ms / 60_000)} min`;
+  return ms < 2 * DAY_MS ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / DAY_MS)} d`;
+}
+
+function padded(count: number): string {
+  return String(count).padStart(2, '0');
+}
+
+/** Formats the local time of day as `14:32`, or as `14:32:05` with seconds. */
+export function clock(at: string | number | null, hasSeconds = false): string {
+  const date = new Date(at ?? NaN);
+  return Number.isNaN(date.getTime()) ? '' : date.toTimeString().slice(0, hasSeconds ? 8 : 5);
+}
+
+/** Formats a local time as `14:32` today, `Wed 02:00` within six days, and `3 Mar 14:32` otherwise. */
+export function when(at: string | number | null, now: number): string {
+  const [date, today] = [new Date(at ?? NaN), new Date(now)];
+  if (clock(at) === '' || date.toDateString() === today.toDateString()) return clock(at);
+  const [weekday, month] = date.toDateString().split(' ');
+  if (Math.abs(date.getTime() - now) < 6 * DAY_MS) return `${weekday} ${clock(at)}`;
+  const isThisYear = date.getFullYear() === today.getFullYear();
+  return `${date.getDate()} ${month} ${isThisYear ? clock(at) : date.getFullYear()}`;
+}
+
+/** Formats a past time as `12 s ago` or `3 h ago`. */
 export function ago(at: string | null, now: number): string {
   const ms = now - Date.parse(at ?? '');
   if (Number.isNaN(ms)) return '';
-  if (ms < 5000) return 'just now';
-  return ms < 86_400_000
-    ? `${duration(Math.floor(ms / 1000) * 1000)} ago`
-    : new Date(at!).toLocaleString();
+  return ms < 5000 ? 'just now' : `${roughly(ms)} ago`;
 }
 
 /**
@@ -67,8 +84,7 @@ export function lengthOf(
  */
 export function leftText(ms: number | null): string {
   if (ms === null || ms < 1000) return '';
-  const unit = ms < 90_000 ? 1000 : 60_000;
-  return `, about ${duration(Math.round(ms / unit) * unit)} left`;
+  return `, about ${roughly(ms)} left`;
 }
 
 export function bytes(count: number): string {

@@ -30,6 +30,16 @@ const loginLinkSchema = z
   .meta({ id: 'LoginLink' });
 export type LoginLinkJson = z.infer<typeof loginLinkSchema>;
 
+const viewerSchema = z
+  .strictObject({
+    name: z
+      .string()
+      .meta({ description: 'The name of the token, or `USER@NODE` for the owner of the node' }),
+    role: z.enum(['viewer', 'runner', 'worker', 'admin']),
+  })
+  .meta({ id: 'Viewer' });
+export type ViewerJson = z.infer<typeof viewerSchema>;
+
 export function sessionRoute(
   app: FastifyInstance,
   { sessions, authenticator, userOf, pageUrls }: SessionRouteInit,
@@ -60,6 +70,16 @@ export function sessionRoute(
       const cookie = sessions.begin(identity, await userOf(request.raw.socket));
       reply.header('set-cookie', cookieFor(request, cookie));
       return { isOpen: true };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/session',
+    { summary: 'Get the name and role of the caller', role: 'viewer', answer: viewerSchema },
+    ({ request }): ViewerJson => {
+      const { name, role } = callerOf(request);
+      return { name, role };
     },
   );
   verbs(app, '/api/v1/session')(

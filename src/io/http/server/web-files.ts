@@ -19,6 +19,8 @@ const views = [
   '/queue',
   '/runs',
   '/runs/:target',
+  '/schedules',
+  '/settings',
   '/simulator',
 ] as const;
 

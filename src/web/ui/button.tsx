@@ -1,0 +1,111 @@
+/** A button that checks the user's role, can ask for confirmation, and reports its outcome. */
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { whyNot, type Role } from '../api/viewer.ts';
+import { follow } from '../route.ts';
+import { Dialog } from './dialog.tsx';
+import { Icon, type IconName } from './icon.tsx';
+import { errorText, toast } from './toasts.tsx';
+
+interface ButtonProps {
+  /** Any of `primary`, `danger`, `quiet`, `small` and `square`. */
+  readonly class?: string;
+  readonly icon?: IconName;
+  /** The accessible name of a button that has only an icon. */
+  readonly label?: string;
+  /** The least role that may use the button. For other users it is disabled, with the reason. */
+  readonly role?: Role;
+  readonly disabled?: boolean;
+  readonly title?: string;
+  readonly type?: 'button' | 'submit';
+  /** Makes the button a link to this page. */
+  readonly to?: string;
+  /** The question to ask before `onClick` is called. `action` labels the confirming button. */
+  readonly confirm?: {
+    readonly title: string;
+    readonly text: ComponentChildren;
+    readonly action: string;
+  };
+  /** The toast to show when `onClick` has succeeded. */
+  readonly done?: string;
+  /** Further clicks are ignored until the result settles. An error is shown as a toast. */
+  readonly onClick?: () => unknown;
+  readonly children?: ComponentChildren;
+}
+
+export function Button(props: ButtonProps) {
+  const {
+    class: look = '',
+    icon,
+    label,
+    role = 'viewer',
+    type = 'button',
+    to,
+    confirm,
+    done,
+  } = props;
+  const isBusy = useSignal(false);
+  const isAsking = useSignal(false);
+  const refusal = whyNot(role);
+  const isDisabled = refusal !== '' || props.disabled === true;
+  const close = (): void => void (isAsking.value = false);
+  const perform = async (): Promise<void> => {
+    close();
+    if (isBusy.value) return;
+    isBusy.value = true;
+    try {
+      await props.onClick?.();
+      if (done !== undefined) toast(done);
+    } catch (error) {
+      toast(errorText(error), 'failed');
+    }
+    isBusy.value = false;
+  };
+  const shared = {
+    class: `button ${look}`,
+    'aria-label': label,
+    title: refusal || (props.title ?? label),
+  };
+  const content = (
+    <>
+      {icon && <Icon name={icon} />}
+      {props.children}
+    </>
+  );
+  if (to !== undefined && !isDisabled)
+    return (
+      <a {...shared} href={to} onClick={follow}>
+        {content}
+      </a>
+    );
+  return (
+    <>
+      <button
+        {...shared}
+        type={type}
+        disabled={isDisabled}
+        aria-busy={isBusy.value}
+        onClick={() => (confirm ? (isAsking.value = true) : perform())}
+      >
+        {content}
+      </button>
+      {confirm && isAsking.value ? (
+        <Dialog title={confirm.title} onClose={close}>
+          <div class="soft">{confirm.text}</div>
+          <div class="actions">
+            <button type="button" class="button" onClick={close}>
+              Go back
+            </button>
+            <button
+              type="button"
+              class={`button primary ${look.includes('danger') ? 'danger' : ''}`}
+              onClick={perform}
+            >
+              {confirm.action}
+            </button>
+          </div>
+        </Dialog>
+      ) : null}
+    </>
+  );
+}
