@@ -5,24 +5,34 @@ import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
 
 /** Returns the names of the triggers that use the secret, sorted. */
 export async function triggersUsing(triggers: TriggerApi, secret: string): Promise<string[]> {
-  const names = new Set<string>();
-  for (const { id } of await triggers.list()) {
-    const trigger = await triggers.get(id).catch((error: unknown) => {
+  return [...((await triggersBySecret(triggers)).get(secret) ?? [])];
+}
+
+/** Returns the sorted names of the triggers that use each secret. */
+export async function triggersBySecret(
+  triggers: TriggerApi,
+  options?: Parameters<TriggerApi['list']>[0],
+): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+  const users = new Map<string, Set<string>>();
+  for (const { id } of await triggers.list(options)) {
+    const trigger = await triggers.get(id, options).catch((error: unknown) => {
       // The trigger was removed after it was listed.
       if (isSkeinError(error, 'REQUEST_INVALID')) return undefined;
       throw error;
     });
-    if (trigger !== undefined && uses(trigger, secret)) names.add(trigger.name);
+    if (trigger === undefined) continue;
+    for (const secret of secretsOf(trigger))
+      users.set(secret, (users.get(secret) ?? new Set<string>()).add(trigger.name));
   }
-  return [...names];
+  return users;
 }
 
-function uses({ on, sourceSecret, spec }: TriggerView, secret: string): boolean {
+function secretsOf({ on, sourceSecret, spec }: TriggerView): string[] {
   const references = (spec.notify ?? []).flatMap(({ url }) => [...url.matchAll(SECRET_REFERENCE)]);
-  return (
-    on.webhook?.secret === secret ||
-    sourceSecret === secret ||
-    spec.modules.some(({ secrets }) => secrets?.includes(secret)) ||
-    references.some(([, name]) => name === secret)
-  );
+  return [
+    on.webhook?.secret,
+    sourceSecret,
+    ...spec.modules.flatMap(({ secrets }) => secrets ?? []),
+    ...references.map(([, name]) => name),
+  ].filter((name) => name !== undefined);
 }

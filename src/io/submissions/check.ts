@@ -20,12 +20,13 @@ import type {
   PipelineProblemJson,
 } from '../http/views/pipelines.ts';
 import { checked } from '../http/server/problem.ts';
-import { pipelineBodySchema } from '../http/server/schemas.ts';
+import { checkBodySchema } from '../http/server/schemas.ts';
 import { checkSize } from './check-size.ts';
 import { loadText, type SubmissionStore } from './compile-text.ts';
 import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLANNED_MAX } from './limits.ts';
 import { planOnCluster } from './cluster-plan.ts';
 import { parseSubmission } from './read.ts';
+import { previewFilesOf } from './sent-files.ts';
 
 const unread: PipelineCheckJson = {
   valid: false,
@@ -49,14 +50,18 @@ export async function checkPipelineText(
   nodes: readonly OfferedNode[],
   place: SubmissionStore,
 ): Promise<PipelineCheckJson> {
-  const submission = checked(pipelineBodySchema, parseSubmission(body), 'The body');
-  const { pipeline: text, file = 'pipeline.yaml', params = {}, from } = submission;
+  const submission = checked(checkBodySchema, parseSubmission(body), 'The body');
+  const { pipeline: text, file = 'pipeline.yaml', params = {}, from, local } = submission;
   let known = unread;
   try {
-    const loaded = await loadText(text, file, from, place);
+    const loaded = await loadText(text, file, from, place, local !== undefined);
     const pipeline = withoutFileDefaults(loaded.pipeline);
     known = { ...unread, name: pipeline.name, params: paramsOf(pipeline) };
-    const spec = await compileRun(pipeline, params, { ...loaded.options, isOnlySeen: true });
+    const sent = local && (await previewFilesOf(pipeline, local, place));
+    if (sent && Object.keys(sent.sources).length > 0)
+      known = { ...known, source: [...pipeline.source] };
+    const options = { ...loaded.options, ...(sent && { sent }), isOnlySeen: true };
+    const spec = await compileRun(pipeline, params, options);
     checkSize(withOverrides(spec, submission));
     const skipped = predictedSkips(spec.modules);
     const { concurrency } = spec;
@@ -76,6 +81,8 @@ export async function checkPipelineText(
     };
   } catch (error) {
     if (!isSkeinError(error)) throw error;
+    if (error.code === 'FILES_NEEDED')
+      return { ...known, needs: error.data['needs'] as NonNullable<PipelineCheckJson['needs']> };
     return { ...known, ...problemsOf(error) };
   }
 }

@@ -35,8 +35,6 @@ export interface SubmissionStore extends BlobPlace {
 
 export function compileTextWith(place: SubmissionStore): CompileText {
   return async (text, file, params, from, local) => {
-    if (from !== undefined && local !== undefined)
-      throw new SkeinError('REQUEST_INVALID', '`from` and `local` cannot be used together');
     const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
     const sent = local && (await sentFilesOf(pipeline, params, local, place));
     const spec = await compileRun(pipeline, params, { ...options, ...(sent && { sent }) });
@@ -51,6 +49,8 @@ export async function loadText(
   place: SubmissionStore,
   hasSentFiles = false,
 ): Promise<{ readonly pipeline: Pipeline; readonly options: CompileOptions }> {
+  if (from !== undefined && hasSentFiles)
+    throw new SkeinError('REQUEST_INVALID', '`from` and `local` cannot be used together');
   const beside = from === undefined ? undefined : await place.beside?.(from);
   if (from !== undefined && beside === undefined)
     throw new SkeinError(

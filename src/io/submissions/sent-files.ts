@@ -6,6 +6,7 @@ import type { SentFiles } from '../../pipeline/compile/compile.ts';
 import { fileActionOf, isPythonPath } from '../../pipeline/fields/module/action/action.ts';
 import { bundleFiles } from '../../pipeline/compile/function-files.ts';
 import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
+import { unfetchedSources } from '../../pipeline/files/remote-source.ts';
 import { sourceTree } from '../../pipeline/files/source-tree.ts';
 import { putTree } from '../../pipeline/files/submit-files.ts';
 import { SOURCE_BYTES_MAX, SOURCE_DIRECTORIES_MAX } from '../../pipeline/limits.ts';
@@ -36,22 +37,52 @@ export async function sentFilesOf(
   refuseOtherFiles(pipeline);
   const params = paramsWithPaths(pipeline, given);
   const withSource = pipeline.modules.filter(({ source }) => source !== null);
+  // Large files are requested last, so that they are not uploaded for an invalid pipeline.
+  const bundles = await bundlesOf(pipeline, local);
+  const lacksSource = withSource.length > 0 && local.source === undefined;
+  if (lacksSource || params.length > 0)
+    throw needed({ params, ...(lacksSource && { source: pipeline.source }) });
+  return {
+    bundles,
+    sources: local.source === undefined ? {} : await sourcesOf(pipeline, local.source, place),
+    cacheHints: Object.fromEntries(withSource.map(({ name }) => [name, unreadSource])),
+  };
+}
+
+/**
+ * Like `sentFilesOf`, for a run that is only previewed. Placeholders stand for its source files.
+ * @throws SkeinError FILES_NEEDED, PIPELINE_INVALID, BUNDLE_FAILED
+ */
+export async function previewFilesOf(
+  pipeline: Pipeline,
+  local: LocalFiles,
+  place: BlobPlace,
+): Promise<SentFiles> {
+  refuseOtherFiles(pipeline);
+  if (pipeline.remote !== undefined)
+    refuse(
+      pipeline,
+      pipeline.origin.sourceSpan,
+      'a remote `source` cannot be combined with local files',
+      'submit the pipeline with `skein run FILE`',
+    );
+  const withSource = pipeline.modules.filter(({ source }) => source !== null);
+  return {
+    bundles: await bundlesOf(pipeline, local),
+    sources: await unfetchedSources(pipeline, place),
+    cacheHints: Object.fromEntries(withSource.map(({ name }) => [name, unreadSource])),
+  };
+}
+
+async function bundlesOf(pipeline: Pipeline, local: LocalFiles): Promise<SentFiles['bundles']> {
   const files = new SentPythonFiles(local);
   const bundling = bundleFiles(pipeline, { sent: { files, directory: files.directory } });
   // An error means nothing while files are missing.
   const [bundled] = await Promise.allSettled([bundling]);
   const python = { listings: [...files.neededListings], files: [...files.neededFiles] };
-  // Large files are requested last, so that they are not uploaded for an invalid pipeline.
   if (python.listings.length + python.files.length > 0) throw needed(python);
   if (bundled.status === 'rejected') throw bundled.reason;
-  const lacksSource = withSource.length > 0 && local.source === undefined;
-  if (lacksSource || params.length > 0)
-    throw needed({ params, ...(lacksSource && { source: pipeline.source }) });
-  return {
-    bundles: bundled.value,
-    sources: local.source === undefined ? {} : await sourcesOf(pipeline, local.source, place),
-    cacheHints: Object.fromEntries(withSource.map(({ name }) => [name, unreadSource])),
-  };
+  return bundled.value;
 }
 
 function needed(needs: object): SkeinError {

@@ -6,12 +6,8 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
+import { IGNORED_BY_DEFAULT, patternsIn, rebased, withoutBraces } from './ignore-patterns.ts';
 
-/**
- * Files that are ignored by default because they may contain secrets. They are uploaded only if git
- * tracks them or `source` names them explicitly.
- */
-const AWAY = ['.git', '.env'];
 /** Like Git, ignore case on systems whose file systems usually do. */
 const options = { ignorecase: process.platform === 'darwin' || process.platform === 'win32' };
 
@@ -61,7 +57,10 @@ export class IgnoreRules {
    * directory that `source` names explicitly.
    */
   static startingAt(folder: string): IgnoreRules {
-    const away = AWAY.map((pattern) => ({ pattern: rebased(pattern, folder), mark: '' }));
+    const away = IGNORED_BY_DEFAULT.map((pattern) => ({
+      pattern: rebased(pattern, folder),
+      mark: '',
+    }));
     return new IgnoreRules([], away, []);
   }
 
@@ -130,29 +129,7 @@ function rulesIfPresent(file: string, folder: string, mark: string): Rule[] {
 }
 
 function rulesOf(file: string, folder: string, mark: string): Rule[] {
-  return readFileSync(file, 'utf8')
-    .replace(/^\ufeff/, '')
-    .split(/\r?\n/)
-    .filter((line) => line.trim() !== '' && !line.startsWith('#'))
-    .map((line) => ({ pattern: rebased(line, folder), mark }));
-}
-
-/**
- * Rewrites a pattern from an ignore file in `folder` so that it is relative to the top directory.
- */
-function rebased(line: string, folder: string): string {
-  if (folder === '') return line;
-  const isNegative = line.startsWith('!');
-  const pattern = isNegative ? line.slice(1) : line;
-  // A slash anywhere but at the end anchors a pattern to its directory.
-  const isBound = /\/(?!\s*$)/.test(pattern);
-  const rest = isBound ? pattern.replace(/^\//, '') : `**/${pattern}`;
-  return `${isNegative ? '!' : ''}/${literal(folder)}/${rest}`;
-}
-
-/** Escapes a path so that, as a pattern, it matches only itself. */
-function literal(where: string): string {
-  return where.replaceAll(/[\\*?[\]!# ]/g, String.raw`\$&`);
+  return patternsIn(readFileSync(file, 'utf8'), folder).map((pattern) => ({ pattern, mark }));
 }
 
 /**
@@ -194,18 +171,4 @@ export function splitClimb(pattern: string): { readonly climb: string; readonly 
   const normal = path.posix.normalize(`${pattern || '.'}/`).replace(/^\.\//, '');
   const [climb] = /^(?:\.\.\/)*/.exec(normal)!;
   return { climb, rest: normal.slice(climb.length, -1) };
-}
-
-/** Expands braces: `*.{c,h}` becomes `*.c` and `*.h`. */
-function withoutBraces(pattern: string): string[] {
-  const braces = /\{([^{}]*,[^{}]*)\}/.exec(pattern);
-  if (braces === null) return [pattern];
-  const [all, choices = ''] = braces;
-  return choices
-    .split(',')
-    .flatMap((choice) =>
-      withoutBraces(
-        pattern.slice(0, braces.index) + choice + pattern.slice(braces.index + all.length),
-      ),
-    );
 }

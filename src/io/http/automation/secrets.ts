@@ -7,7 +7,7 @@ import { SECRET_BYTES_MAX } from '../../../records/automation/secret.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { ClusterSecrets } from '../../../runtime/secrets/cluster-secrets.ts';
 import type { SecretVersion } from '../../../runtime/secrets/list-secrets.ts';
-import { triggersUsing } from '../../automation/secret-users.ts';
+import { triggersBySecret, triggersUsing } from '../../automation/secret-users.ts';
 import { checkSecretName, checkSecretValue } from '../../key/secret-checks.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
@@ -35,6 +35,10 @@ const secretListSchema = z
         conflicts: z
           .array(z.strictObject(versionShape))
           .meta({ description: 'The values that lost in a merge' }),
+        usedBy: z
+          .array(z.string())
+          .exactOptional()
+          .meta({ description: 'The triggers that use the secret, if there are any' }),
       }),
     ),
   })
@@ -81,7 +85,7 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
     'GET',
     '/api/v1/secrets',
     { summary: 'List the secrets, without their values', role: 'runner', answer: secretListSchema },
-    () => presentSecrets(secrets()),
+    () => presentSecrets(secrets(), api),
   );
   route(
     app,
@@ -131,15 +135,31 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
   );
 }
 
-async function presentSecrets(store: ClusterSecrets): Promise<SecretListJson> {
+async function presentSecrets(
+  store: ClusterSecrets,
+  { triggers }: NodeApi,
+): Promise<SecretListJson> {
   const all = await store.list();
+  const users =
+    triggers && all.length > 0
+      ? await triggersBySecret(triggers, { consistency: 'local' })
+      : undefined;
   const byName = Map.groupBy(all, ({ name }) => name);
   const secrets = all.map((secret): SecretListJson['secrets'][number] => {
     const { name, id, keyId: key, conflicts } = secret;
     const usable = conflicts.length === 0 ? 'ok' : 'conflict';
     const state =
       byName.get(name)!.length > 1 ? 'duplicate' : store.hasKey(key) ? usable : 'unreadable';
-    return { name, id, state, ...present(secret), key, conflicts: conflicts.map(present) };
+    const usedBy = users?.get(name);
+    return {
+      name,
+      id,
+      state,
+      ...present(secret),
+      key,
+      conflicts: conflicts.map(present),
+      ...(usedBy && { usedBy: [...usedBy] }),
+    };
   });
   return { count: secrets.length, secrets };
 }

@@ -13,7 +13,7 @@ import { pipelineCheckSchema, type PipelineCheckJson } from '../views/pipelines.
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
 import { accepted } from './runs.ts';
-import { pipelineBodySchema, submitBodySchema } from '../server/schemas.ts';
+import { checkBodySchema, submitBodySchema } from '../server/schemas.ts';
 import { acceptedSchema } from '../views/runs.ts';
 import { SubmissionBodies } from '../server/submission-bodies.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
@@ -85,8 +85,8 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       isAudited: false,
       role: 'runner',
       description:
-        'Returns 200 for valid and invalid pipelines, with the problems, the parameters and the predicted placement (for up to 2,000 modules). Parameters do not need values yet.',
-      body: pipelineBodySchema,
+        'Returns 200 for valid and invalid pipelines, with the problems, the parameters and the predicted placement (for up to 2,000 modules). Parameters do not need values yet. With `local`, the answer has `needs` until all Python files were sent, and source files need not be uploaded.',
+      body: checkBodySchema,
       readsBody: true,
       answer: pipelineCheckSchema,
     },

@@ -244,6 +244,10 @@ export const pipelineBodySchema = z
   })
   .meta({ examples: [textExample] });
 
+export const checkBodySchema = pipelineBodySchema
+  .extend({ local: localFilesSchema.optional() })
+  .meta({ examples: [textExample] });
+
 export const submitBodySchema = z
   .union([
     z.strictObject({ spec: runSpecSchema }),

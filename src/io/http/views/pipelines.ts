@@ -79,6 +79,16 @@ export const pipelineCheckSchema = z
     concurrency: z
       .strictObject({ group: z.string(), cancelInProgress: z.boolean() })
       .exactOptional(),
+    needs: z
+      .strictObject({ listings: z.array(z.string()), files: z.array(z.string()) })
+      .exactOptional()
+      .meta({
+        description: 'With `local`: what to add to it before the pipeline can be validated',
+      }),
+    source: z
+      .array(z.string())
+      .exactOptional()
+      .meta({ description: 'With `local`: the `source` patterns, if a module uses source files' }),
     assumedTools: z.array(z.string()).meta({
       description:
         'Tools that are assumed to exist, because nodes look for them only when a run requires them',
