@@ -43,8 +43,9 @@ interface Spot {
 /**
  * Lays out a graph.
  * @param needs The indexes of each card's dependencies. The graph must be acyclic.
+ * @param rooms The space that each card takes within its layer, in card widths. The default is 1.
  */
-export function layOut(needs: readonly (readonly number[])[]): Layout {
+export function layOut(needs: readonly (readonly number[])[], rooms: readonly number[] = []): Layout {
   const layerOf = layersOf(needs);
   const layers: Spot[][] = Array.from({ length: Math.max(0, ...layerOf) + 1 }, () => []);
   const add = (layer: number, room: number): Spot => {
@@ -52,7 +53,7 @@ export function layOut(needs: readonly (readonly number[])[]): Layout {
     layers[layer]!.push(spot);
     return spot;
   };
-  const spots = layerOf.map((layer) => add(layer, 1));
+  const spots = layerOf.map((layer, card) => add(layer, rooms[card] ?? 1));
   const lines = shortest(needs, layerOf).map(([from, to]) => {
     const way = [spots[from]!];
     for (let layer = layerOf[from]! + 1; layer < layerOf[to]!; layer++)

@@ -7,6 +7,7 @@ import type { RunTableJson } from '../../io/http/views/runs.ts';
 
 export type Phase = RunTableJson['modules']['phase'][number];
 type Terms = NonNullable<RunTableJson['terms']>[number];
+export type Wait = NonNullable<RunTableJson['waits']>[number];
 export type Failure = RunTableJson['failures'][number];
 
 /**
@@ -146,6 +147,7 @@ export class RunModel {
   readonly nodes: string[];
   readonly failures: ReadonlyMap<number, Failure>;
   readonly #terms: ReadonlyMap<number, Terms>;
+  readonly #waits: ReadonlyMap<number, Wait>;
   readonly #hasAllFailures: boolean;
   /** The `foreach` modules that have been expanded. Their items are listed instead. */
   readonly #hidden: ReadonlySet<number>;
@@ -186,6 +188,7 @@ export class RunModel {
     this.#hidden =
       same === undefined ? new Set(modules.itemOf.filter((of) => of !== -1)) : same.#hidden;
     this.#terms = new Map(table.terms?.map((terms) => [terms.module, terms]));
+    this.#waits = new Map(table.waits?.map((wait) => [wait.module, wait]));
     this.#hasAllFailures = table.failures.length >= FAILURES_REPORTED_MAX;
     this.failures = new Map(
       table.failures
@@ -212,6 +215,15 @@ export class RunModel {
    */
   termsOf(position: number): Terms | undefined {
     return this.#terms.get(position) ?? this.#terms.get(this.itemOf[position]!);
+  }
+
+  /** Returns what a `wait` module is waiting for, while its wait is open. */
+  waitOf(position: number): Wait | undefined {
+    return this.phases[position] === 'waiting' ? this.#waits.get(position) : undefined;
+  }
+
+  get openWaits(): Wait[] {
+    return [...this.#waits.keys()].flatMap((position) => this.waitOf(position) ?? []);
   }
 
   nodeOf(position: number): string {
@@ -262,7 +274,8 @@ export class RunModel {
       );
     // Also fetch the table again after a module is cancelled. The whole run may have been cancelled
     // and be cleaning up, and events do not report that.
-    return isAgain || phase === 'cancelled' || (phase === 'failed' && !this.#hasAllFailures);
+    if (isAgain || phase === 'cancelled' || this.#waits.has(position)) return true;
+    return phase === 'failed' && !this.#hasAllFailures;
   }
 
   /**
@@ -304,11 +317,17 @@ export class RunModel {
 
   /**
    * Groups similar failures, because thousands of modules with the same error are one problem to
-   * fix. Larger groups come first, and allowed failures come last.
+   * fix. The earliest failure comes first, because it often causes the others. Allowed failures
+   * come last.
    */
   failureGroups(): FailureGroup[] {
     const groups = new Map<string, { -readonly [key in keyof FailureGroup]: FailureGroup[key] }>();
-    for (const failure of this.failures.values()) {
+    // A module that failed without starting has no time, and is listed after the others.
+    const endOf = ({ module }: Failure): number =>
+      this.startedAt[module] === 0
+        ? Number.MAX_VALUE
+        : this.startedAt[module]! + this.beganMs[module]! + this.durations[module]!;
+    for (const failure of [...this.failures.values()].sort((a, b) => endOf(a) - endOf(b))) {
       const words = lastLine(failure.tail);
       const alike = withoutItem(words, this.titles[failure.module]!).replaceAll(/\d+/g, '0');
       const reason = failure.error?.message ?? failure.note;
@@ -319,9 +338,7 @@ export class RunModel {
         groups.set(key, { first: failure, reason, words, mayFail, modules: [failure.module] });
       else group.modules = [...group.modules, failure.module];
     }
-    return [...groups.values()].toSorted(
-      (a, b) => Number(a.mayFail) - Number(b.mayFail) || b.modules.length - a.modules.length,
-    );
+    return [...groups.values()].toSorted((a, b) => Number(a.mayFail) - Number(b.mayFail));
   }
 }
 

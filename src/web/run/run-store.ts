@@ -9,7 +9,8 @@ import { get, ApiError } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { RedrawScheduler } from '../ui/redraw.ts';
-import { RunModel } from './run-model.ts';
+import { LiveRun } from './live-run.ts';
+import type { RunModel } from './run-model.ts';
 
 /** Minimum delay between fetches of the run table. */
 const AGAIN_MS = 1000;
@@ -31,6 +32,7 @@ export const problem = signal('');
 export function watchRun(run: string): () => void {
   const ended = new AbortController();
   let endEvents: (() => void) | undefined;
+  const live = new LiveRun();
   let isAsking = false;
   let isOutdated = false;
   const pace = new RedrawScheduler(() => {
@@ -44,15 +46,20 @@ export function watchRun(run: string): () => void {
       isOutdated = false;
       const began = performance.now();
       try {
+        live.beginFetch();
         const table = await get('table', run);
         if (ended.signal.aborted) return;
-        openRun.value = { table, model: new RunModel(table, openRun.value?.model) };
+        const { model, isStale } = live.endFetch(table);
+        isOutdated ||= isStale;
+        openRun.value = { table, model };
         problem.value = '';
         if (table.run.finishedAt === null) follow(table);
       } catch (error) {
         if (error instanceof ApiError && error.status < 500) {
+          if (ended.signal.aborted) return;
           problem.value = error.message;
-          return;
+          // A node that is rejoining its cluster may not know a run that it had before.
+          if (openRun.value === undefined) return;
         }
         isOutdated = true;
       }
@@ -62,14 +69,20 @@ export function watchRun(run: string): () => void {
     isAsking = false;
   };
   const follow = ({ run: { runId }, sequence }: RunTableJson): void => {
-    endEvents ??= followEvents(`runs/${runId}/events?final=summary`, {
+    if (endEvents !== undefined) return;
+    live.beginStream(sequence);
+    const restart = (): void => {
+      endEvents = undefined;
+      void load();
+    };
+    endEvents = followEvents(`runs/${runId}/events?final=summary`, {
       after: String(sequence),
       last: 'final',
+      failed: restart,
       events: (events) => {
-        const model = openRun.value?.model;
         for (const { type, data } of events)
-          if (type === 'final' || model?.apply(JSON.parse(data) as RunEventJson) === true)
-            void load();
+          if (type === 'final') restart();
+          else if (live.receive(JSON.parse(data) as RunEventJson)) void load();
         pace.schedule();
       },
     });
@@ -87,6 +100,7 @@ export function watchRun(run: string): () => void {
     endEvents?.();
     endClock();
     pace.end();
+    openRun.value = undefined;
   };
 }
 
