@@ -396,6 +396,16 @@ export interface RunTable {
    * stops those too.
    */
   readonly cleansUp?: boolean;
+  /** The open waits of `wait` modules. Absent if there are none. */
+  readonly waits?: readonly {
+    /** The module's index. */
+    readonly module: number;
+    readonly kind: 'approval' | 'event' | 'duration';
+    readonly event: string;
+    readonly message: string;
+    /** The time from the run's submission until the wait elapses or times out; -1 if never. */
+    readonly endsAfterMs: number;
+  }[];
   /**
    * The requirements of modules that need several slots or particular nodes, or are effectful.
    * Absent in responses from older nodes.

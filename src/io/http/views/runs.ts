@@ -284,6 +284,20 @@ export const runTableSchema = z
       description:
         'Whether the run was cancelled and is running its cleanup modules. A second cancel stops those too',
     }),
+    waits: z
+      .array(
+        z.strictObject({
+          module: count,
+          kind: z.enum(waitKinds),
+          event: z.string(),
+          message: z.string(),
+          endsAfterMs: z.number().meta({
+            description: 'Time from the submission until the wait elapses or times out; -1 if never',
+          }),
+        }),
+      )
+      .exactOptional()
+      .meta({ description: 'The open waits of `wait` modules. Absent if there are none' }),
     past: z
       .strictObject({
         module: column(count),

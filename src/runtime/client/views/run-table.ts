@@ -18,7 +18,7 @@ import { Demands } from './demands.ts';
 import { newestSequence } from '../events/event-feed.ts';
 import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
-import { waitOf } from '../../../core/cell/waits/status.ts';
+import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 
 /** The number of failures included with their log tails. The rest can be requested individually. */
 const FAILURES_SHOWN_MAX = 50;
@@ -71,6 +71,7 @@ export function* runTable(
   const items = new ItemNames();
   const terms: NonNullable<RunTable['terms']>[number][] = [];
   const cleansUp = run.flow?.ending?.cancelled === true;
+  const waits = openWaitsOf(run).map(waitRow);
   const { length } = run.modules;
   let seen = run;
   for (let i = 0; i < length; i++) {
@@ -126,9 +127,17 @@ export function* runTable(
     ...items.named(),
     ...(terms.length === 0 ? {} : { terms }),
     ...(cleansUp ? { cleansUp } : {}),
+    ...(waits.length === 0 ? {} : { waits }),
     past: past.columns,
     failures,
   };
+}
+
+function waitRow(module: ModuleRecord): NonNullable<RunTable['waits']>[number] {
+  const { kind, event, message } = waitOf(module)!;
+  const endsAt = Math.min(elapsesAt(module), timesOutAt(module));
+  const endsAfterMs = endsAt === Infinity ? -1 : Math.max(0, endsAt - module.run.submittedAt);
+  return { module: module.index, kind, event, message, endsAfterMs };
 }
 
 /**
