@@ -1,0 +1,48 @@
+/** Reads and rewrites patterns in the syntax of `.gitignore`. The web UI uses this file too. */
+
+/**
+ * Files that are ignored by default because they may contain secrets. They are uploaded only if git
+ * tracks them or `source` names them explicitly.
+ */
+export const IGNORED_BY_DEFAULT = ['.git', '.env'];
+
+/** Returns the patterns of an ignore file in `folder`, relative to the top directory. */
+export function patternsIn(text: string, folder: string): string[] {
+  return text
+    .replace(/^\ufeff/, '')
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== '' && !line.startsWith('#'))
+    .map((line) => rebased(line, folder));
+}
+
+/**
+ * Rewrites a pattern from an ignore file in `folder` so that it is relative to the top directory.
+ */
+export function rebased(line: string, folder: string): string {
+  if (folder === '') return line;
+  const isNegative = line.startsWith('!');
+  const pattern = isNegative ? line.slice(1) : line;
+  // A slash anywhere but at the end anchors a pattern to its directory.
+  const isBound = /\/(?!\s*$)/.test(pattern);
+  const rest = isBound ? pattern.replace(/^\//, '') : `**/${pattern}`;
+  return `${isNegative ? '!' : ''}/${literal(folder)}/${rest}`;
+}
+
+/** Escapes a path so that, as a pattern, it matches only itself. */
+function literal(where: string): string {
+  return where.replaceAll(/[\\*?[\]!# ]/g, String.raw`\$&`);
+}
+
+/** Expands braces: `*.{c,h}` becomes `*.c` and `*.h`. */
+export function withoutBraces(pattern: string): string[] {
+  const braces = /\{([^{}]*,[^{}]*)\}/.exec(pattern);
+  if (braces === null) return [pattern];
+  const [all, choices = ''] = braces;
+  return choices
+    .split(',')
+    .flatMap((choice) =>
+      withoutBraces(
+        pattern.slice(0, braces.index) + choice + pattern.slice(braces.index + all.length),
+      ),
+    );
+}
