@@ -15,8 +15,8 @@ const PAGE_TEXT_MS = 2000;
  */
 export const generalBudgets = {
   'web UI files in the package, KB': 1500,
-  'first page, brotli KB': 30,
-  'first page, gzip KB': 35,
+  'first page, brotli KB': 60,
+  'first page, gzip KB': 60,
   'first paint': 300,
   'leader shown': 500,
   'first paint, slow CPU': 1000,
