@@ -1,0 +1,31 @@
+/** Describes the state of one module for the graph and the module list. */
+import { nodeNow } from '../api/api.ts';
+import { now } from '../api/cluster.ts';
+import { duration } from '../ui/format.ts';
+import { statuses, type Status } from '../ui/icon.tsx';
+import { stateOf, type RunModel } from './run-model.ts';
+
+export function statusOf(model: RunModel, position: number): Status {
+  if (model.waitOf(position)?.kind === 'approval') return 'approval';
+  const phase = model.phases[position]!;
+  return phase === 'cached' ? phase : stateOf(phase);
+}
+
+/** Returns how long the module ran or has been running, as text. */
+export function timeOf(model: RunModel, position: number): string {
+  const state = stateOf(model.phases[position]!);
+  if (model.startedAt[position] === 0) return '';
+  if (state === 'running') {
+    const elapsed = Math.max(now.value, nodeNow()) - model.startedAt[position]!;
+    return duration(Math.floor(elapsed / 1000) * 1000 || elapsed);
+  }
+  return state === 'done' || state === 'failed' ? duration(model.durations[position]!) : '';
+}
+
+/** Returns the word or the duration that is shown beside a module's status icon. */
+export function captionOf(model: RunModel, position: number): string {
+  const status = statusOf(model, position);
+  if (model.failures.get(position)?.error?.code === 'MODULE_TIMEOUT') return 'Timeout';
+  if (status === 'waiting' && model.waitOf(position) !== undefined) return 'Waiting';
+  return (status === 'cached' ? '' : timeOf(model, position)) || statuses[status][2];
+}

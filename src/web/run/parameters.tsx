@@ -1,0 +1,69 @@
+/** The Parameters tab of a run: its parameter values, its origin and its pipeline file. */
+import type { RunTableJson } from '../../io/http/views/runs.ts';
+import { useQuery } from '../api/use-query.ts';
+import { Button } from '../ui/button.tsx';
+import { Card, Empty } from '../ui/layout.tsx';
+
+type Row = readonly [name: string, value: unknown];
+
+export function Parameters({ table: { run, params } }: { table: RunTableJson }) {
+  const pipeline = useQuery('pipeline', [run.runId]);
+  // The pipeline's values keep the spelling of numbers such as 3.10.
+  const values = Object.entries(params).map(([name, value]): Row => {
+    const spelled = typeof value === 'number' ? pipeline?.params[name] : undefined;
+    return [name, spelled ?? value];
+  });
+  const details: readonly Row[] = [
+    ['Run ID', run.runId],
+    ['Started by', run.startedBy],
+    ['Commit', run.git?.commit],
+    ['Branch', run.git?.branch],
+    ['Tag', run.git?.tag],
+    ['Priority', run.priority],
+    ['Concurrency group', run.concurrency?.group],
+  ];
+  return (
+    <>
+      <div class="columns even">
+        <Card title="Parameters" count={values.length}>
+          {values.length === 0 ? (
+            <Empty icon="settings" title="This run has no parameters" />
+          ) : (
+            <Values rows={values} />
+          )}
+        </Card>
+        <Card title="Details">
+          <Values rows={details.filter(([, value = '']) => value !== '')} />
+        </Card>
+      </div>
+      {typeof pipeline?.text === 'string' ? (
+        <Card
+          title="Pipeline"
+          note={pipeline.file}
+          actions={
+            <Button class="small" role="runner" to={`/new?from=${run.runId}`}>
+              Edit a copy
+            </Button>
+          }
+        >
+          <pre class="pipeline-text">{pipeline.text}</pre>
+        </Card>
+      ) : null}
+    </>
+  );
+}
+
+function Values({ rows }: { rows: readonly Row[] }) {
+  return (
+    <dl class="run-values">
+      {rows.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>
+            <code dir="auto">{typeof value === 'string' ? value : JSON.stringify(value)}</code>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

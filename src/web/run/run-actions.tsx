@@ -1,0 +1,116 @@
+/** The buttons that pause, cancel and re-run a run, and the menu of its other actions. */
+import { signal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import { write } from '../api/writes.tsx';
+import { go } from '../route.ts';
+import { Button } from '../ui/button.tsx';
+import { Icon } from '../ui/icon.tsx';
+
+/**
+ * The ID of the run that was cancelled from this page and is still cleaning up. It lets the button
+ * show "Cancel cleanup" before the run's data is fetched again.
+ */
+const cancelled = signal('');
+
+export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: boolean }) {
+  const { runId, finishedAt, phase, paused } = run;
+  const isCleaning = cleansUp || cancelled.value === runId;
+  const cancelText = isCleaning ? 'Cancel cleanup' : 'Cancel run';
+  const act = (verb: string, body?: unknown) => async (): Promise<void> => {
+    const answer = (await write(`runs/${runId}:${verb}`, body, cancelText)) as RunSummaryJson;
+    if (verb === 'rerun') go(`/runs/${answer.runId}`);
+    if (verb === 'cancel' && answer.finishedAt === null) cancelled.value = runId;
+  };
+  const menu = useRef<HTMLDetailsElement>(null);
+  useEffect(() => {
+    const close = ({ target }: Event): void => {
+      if (!menu.current!.firstElementChild!.contains(target as Node)) menu.current!.open = false;
+    };
+    addEventListener('click', close);
+    return () => removeEventListener('click', close);
+  }, []);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Escape' || !menu.current!.open) return;
+    event.preventDefault();
+    menu.current!.open = false;
+    menu.current!.querySelector('summary')!.focus();
+  };
+  const isSuccess = phase === 'succeeded';
+  /** These buttons move into the menu when the page is narrow. */
+  const secondary = (look: string) =>
+    finishedAt === null ? null : (
+      <>
+        <Button class={look} role="runner" to={`/new?from=${runId}`}>
+          Edit and re-run
+        </Button>
+        {isSuccess ? null : (
+          <Button class={look} role="runner" done="Started a new run" onClick={act('rerun')}>
+            Re-run all
+          </Button>
+        )}
+      </>
+    );
+  return (
+    <div class="actions">
+      {secondary('optional')}
+      {finishedAt === null ? (
+        <>
+          <Button
+            role="runner"
+            icon={paused === null ? 'pause' : 'play'}
+            done={paused === null ? 'Paused. Running modules will finish.' : 'Resumed'}
+            onClick={act(paused === null ? 'pause' : 'resume')}
+          >
+            {paused === null ? 'Pause' : 'Resume'}
+          </Button>
+          <Button
+            class="danger"
+            role="runner"
+            confirm={{
+              title: isCleaning ? 'Cancel the cleanup?' : `Cancel ${run.name} ${run.shortId}?`,
+              text: isCleaning
+                ? 'The cleanup modules are stopped before they finish.'
+                : 'Running modules are stopped, and only cleanup modules still start.',
+              action: cancelText,
+            }}
+            done="Cancelled"
+            onClick={act('cancel')}
+          >
+            {cancelText}
+          </Button>
+        </>
+      ) : (
+        <Button
+          class="primary"
+          role="runner"
+          done="Started a new run"
+          onClick={act('rerun', isSuccess ? undefined : { failedOnly: true })}
+        >
+          {isSuccess ? 'Re-run all' : 'Re-run failed'}
+        </Button>
+      )}
+      <details class="run-menu" ref={menu} onKeyDown={onKeyDown}>
+        <summary class="button square" aria-label="More actions">
+          <Icon name="more" />
+        </summary>
+        <div>
+          {secondary('quiet narrow-only')}
+          {finishedAt === null ? null : (
+            <>
+              <a class="button quiet" href={`/api/v1/runs/${runId}/files?layout=final`} download>
+                Download results
+              </a>
+              <a class="button quiet" href={`/api/v1/runs/${runId}/files`} download>
+                Download all artifacts
+              </a>
+            </>
+          )}
+          <Button class="quiet" to={`/simulator?run=${runId}`}>
+            Open in the simulator
+          </Button>
+        </div>
+      </details>
+    </div>
+  );
+}

@@ -1,0 +1,128 @@
+/** The header of a run's page: its name, status, actions and facts. */
+import type { ComponentChildren } from 'preact';
+import type { RunSummaryJson, RunTableJson } from '../../io/http/views/runs.ts';
+import { now } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
+import { Badge, Bar, Link, Params, stateOfRun } from '../ui/components.tsx';
+import { amount, clock, duration, grouped, roughly, when } from '../ui/format.ts';
+import { Icon, type IconName } from '../ui/icon.tsx';
+import { RunActions } from './run-actions.tsx';
+import type { RunModel } from './run-model.ts';
+import { changes } from './run-store.ts';
+
+const PARAMS_SHOWN = 4;
+const ESTIMATE_EVERY_MS = 3000;
+
+export function RunHeader({
+  model,
+  table: { run, params, cleansUp = false },
+  children,
+}: {
+  model: RunModel;
+  table: RunTableJson;
+  children: ComponentChildren;
+}) {
+  // Subscribe to changes explicitly, because the model is mutated in place.
+  void changes.value;
+  const { counts, size } = model;
+  const { git, finishedAt, submittedAt } = run;
+  const isAsking = model.openWaits.some(({ kind }) => kind === 'approval');
+  const isToday = when(submittedAt, now.value) === clock(submittedAt);
+  const tookMs = (finishedAt === null ? now.value : Date.parse(finishedAt)) - model.submittedAt;
+  return (
+    <header class="run-head">
+      <div class="page-head">
+        <Link class="crumbs" to="/runs">
+          Runs
+        </Link>
+        <span class="crumbs" aria-hidden="true">
+          /
+        </span>
+        <h1>
+          <bdi>{run.name}</bdi> <span class="id">{run.shortId}</span>
+        </h1>
+        <Badge state={run.paused === null ? (isAsking ? 'approval' : stateOfRun(run)) : 'paused'} />
+        <RunActions run={run} cleansUp={cleansUp} />
+      </div>
+      <dl class="facts">
+        <Trigger run={run} />
+        {git === undefined ? null : (
+          <Fact name="Commit">
+            <Icon name="commit" />
+            <code title={git.commit}>{git.commit.slice(0, 7)}</code>
+            <bdi class="clip">{git.tag || git.branch}</bdi>
+            {git.dirty ? <span class="tag">modified</span> : null}
+          </Fact>
+        )}
+        {Object.keys(params).length === 0 ? null : (
+          <Fact name="Parameters" class="wide">
+            <Params params={params} max={PARAMS_SHOWN} />
+          </Fact>
+        )}
+        <Fact name="Started">
+          {isToday ? `Today ${clock(submittedAt, true)}` : when(submittedAt, now.value)}
+        </Fact>
+        {finishedAt === null ? (
+          <>
+            <Fact name="Elapsed">{duration(Math.max(1, Math.floor(tookMs / 1000)) * 1000)}</Fact>
+            {run.phase === 'running' && !isAsking ? <Estimate run={run.runId} /> : null}
+            <Fact name="Progress">
+              <Bar class="short" counts={counts} />
+              {grouped(size - counts.running - counts.ready - counts.waiting)} of{' '}
+              {amount(size, 'module')}
+            </Fact>
+          </>
+        ) : (
+          <Fact name="Duration">{duration(tookMs)}</Fact>
+        )}
+        {run.rerunOf === '' ? null : (
+          <Fact name="Re-run of">
+            <Link class="link" to={`/runs/${run.rerunOf}`}>
+              {run.rerunOf.split('-')[0]}
+            </Link>
+          </Fact>
+        )}
+      </dl>
+      {children}
+    </header>
+  );
+}
+
+function Fact(props: { name: string; class?: string; children: ComponentChildren }) {
+  return (
+    <div class={props.class}>
+      <dt>{props.name}</dt>
+      <dd>{props.children}</dd>
+    </div>
+  );
+}
+
+const triggerKinds: Readonly<Record<string, readonly [IconName, string] | undefined>> = {
+  schedule: ['calendar', 'Schedule'],
+  webhook: ['hook', 'Webhook'],
+  watch: ['folder', 'Watched directory'],
+};
+
+function Trigger({ run: { trigger, startedBy } }: { run: RunSummaryJson }) {
+  if (trigger === undefined && startedBy === undefined) return null;
+  const [icon, word] =
+    trigger === undefined
+      ? (['terminal', 'Manual'] as const)
+      : (triggerKinds[trigger.kind] ?? ['hook', 'Trigger']);
+  return (
+    <Fact name="Trigger">
+      <Icon name={icon} />
+      {word} <bdi class="muted clip">{trigger?.name ?? startedBy}</bdi>
+    </Fact>
+  );
+}
+
+function Estimate({ run }: { run: string }) {
+  const leftMs = useQuery('progress', [run], ESTIMATE_EVERY_MS)?.etaMs ?? 0;
+  if (leftMs < 1000) return null;
+  return (
+    <Fact name="Estimated finish">
+      {when(now.peek() + leftMs, now.peek())} <span class="muted">in about {roughly(leftMs)}</span>
+    </Fact>
+  );
+}
