@@ -211,6 +211,7 @@ async function assemble(
           secretOf,
           version: VERSION,
           token: access.token,
+          sessionSecret: basis.identity.privateKey.raw,
           clusterAccess: new ClusterAccess(runtime),
           httpWorkers: runtime.httpWorkers,
           secrets: new ClusterSecrets(runtime),

@@ -125,6 +125,10 @@ export interface ClusterHealth extends Health {
   readonly online: number;
   /** The names of the nodes that sleep on purpose, if any. They are not in `offline`. */
   readonly asleep?: readonly string[];
+  /** How long this node waits before it continues without a quorum. Absent if it never does. */
+  readonly takeoverMs?: number;
+  /** Set during that wait. If `yields` is true, the node will leave earlier runs to the others. */
+  readonly takeover?: { readonly inSeconds: number; readonly yields: boolean };
   /** The unreachable nodes. `stopped` is true for those that were shut down. */
   readonly offline: readonly {
     readonly nodeId: NodeId;

@@ -40,6 +40,45 @@ test('a Host that is no name of this node is refused: a rebound DNS name reaches
   }
 });
 
+test('the name of the node in a local domain is accepted, but always needs credentials', async () => {
+  const { request } = testServer({
+    allowedHosts: ['Server', 'nas.local', '127.0.0.1'],
+    token: 'secret',
+    isTrusted: async () => true,
+  });
+  const statuses = (host: string): Promise<number[]> =>
+    Promise.all(
+      [{ host }, { host, authorization: 'Bearer secret' }].map(
+        async (headers) => (await request({ url, headers })).statusCode,
+      ),
+    );
+  for (const host of ['server.local:8080', 'SERVER.lan', 'server.home.arpa', 'nas.lan'])
+    assert.deepEqual(await statuses(host), [401, 200], host);
+  for (const host of ['server', 'nas.local'])
+    assert.deepEqual(await statuses(host), [200, 200], host);
+  for (const host of [
+    'other.local',
+    'server.example',
+    'server.local.example',
+    'a.server.lan',
+    '127.lan',
+  ])
+    assert.deepEqual(await statuses(host), [403, 403], host);
+});
+
+test('a browser that uses an unknown name gets a page with the remedy', async () => {
+  const { request } = testServer();
+  const open = (host: string) =>
+    request({ url: '/', headers: { host, accept: 'text/html,application/xhtml+xml' } });
+  const page = await open('ci.example:8080');
+  assert.deepEqual(
+    [page.statusCode, page.headers['content-type']],
+    [403, 'text/html; charset=utf-8'],
+  );
+  assert.match(page.body, /--http-allow-host ci\.example</);
+  assert.match(String((await open('<b>')).headers['content-type']), /json/);
+});
+
 test('who sends no Host is no browser, and may ask what needs no token', async () => {
   const { app } = testServer({ token: 'a-token-of-some-length' });
   const status = async (path: string): Promise<number> =>

@@ -32,6 +32,8 @@ test('every view is the same document, without a token and with a strict policy'
     '/new',
     '/runs',
     '/queue',
+    '/schedules',
+    '/settings',
     '/api',
     '/runs/7f01?state=failed',
   ]) {
@@ -94,6 +96,23 @@ test('whoever has shown the token once needs it no more; a wrong one opens nothi
   assert.equal(await status(own), 401);
 });
 
+test('a session outlasts a restart, but not a change of the token or 12 hours', () => {
+  const init = { node: 'node', token: 'secret', secret: new Uint8Array(32), now: () => 0 };
+  const identity = { name: 'guest', role: 'viewer' } as const;
+  const [cookie = ''] = new Sessions(init).begin(identity, 1000).split(';');
+  const read = (changes: Partial<typeof init>, sent = cookie) =>
+    new Sessions({ ...init, ...changes }).identityOf(sent, 1000);
+  assert.deepEqual(read({}), identity);
+  assert.equal(read({ token: 'another' }), undefined);
+  assert.equal(read({ secret: new Uint8Array(32).fill(1) }), undefined);
+  assert.equal(read({ now: () => 12 * 3_600_000 }), undefined);
+  const raised = Buffer.from(
+    JSON.stringify({ until: 1, identity: { ...identity, role: 'admin' } }),
+  );
+  for (const content of [raised.toString('base64url'), '', 'é'])
+    assert.equal(read({}, cookie.replace(/=[^.]*/, `=${content}`)), undefined);
+});
+
 test('a link logs in once, and for a minute; only who is let in gets one', async () => {
   const { request } = testServer({ token: 'secret', pageUrls: () => ['http://127.0.0.1:8080'] });
   const post = (url: string, payload: object, headers = {}) =>
@@ -108,7 +127,12 @@ test('a link logs in once, and for a minute; only who is let in gets one', async
   const again = await post('session', { login });
   assert.deepEqual([again.statusCode, again.headers['set-cookie']], [403, undefined]);
   let now = 0;
-  const sessions = new Sessions('node', () => now);
+  const sessions = new Sessions({
+    node: 'node',
+    token: '',
+    secret: new Uint8Array(32),
+    now: () => now,
+  });
   const owner = { name: 'ada@anser', role: 'admin' } as const;
   const [soon, late] = [sessions.newLink(owner), sessions.newLink(owner)];
   now = 59_000;

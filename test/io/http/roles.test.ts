@@ -27,6 +27,7 @@ const granted = {
     GET ~/workers ~/workers/{worker}
     GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
     GET /api/distributed/health /api/distributed/execute/{run}
+    GET ~/session
     POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
   worker: `
     POST ~/workers ~/nodes ~/workers/{worker}/heartbeat ~/nodes/{worker}/heartbeat ~/claims

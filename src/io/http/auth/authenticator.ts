@@ -24,6 +24,8 @@ export interface AuthenticatorInit {
   readonly sessions: Sessions;
   /** Returns whether the request came over the Unix socket. */
   readonly isLocalSocket: (request: FastifyRequest) => boolean;
+  /** Returns whether the request is addressed to a name that other devices can spoof. */
+  readonly isSpoofable: (request: FastifyRequest) => boolean;
   /** Returns whether the client is a local program that needs no token. */
   readonly isTrusted: (socket: Socket) => Promise<boolean>;
   /** Returns the uid of a local client, if known. */
@@ -52,7 +54,7 @@ export class Authenticator {
   }
 
   async #identify(request: FastifyRequest): Promise<Identity | undefined> {
-    const { isLocalSocket, isTrusted, token: own } = this.#init;
+    const { isLocalSocket } = this.#init;
     if (isLocalSocket(request)) return this.#owner(this.#user);
     const token = /^Bearer (.+)$/i.exec(request.headers.authorization ?? '')?.[1];
     const identity = token === undefined ? undefined : await this.ofToken(token, request);
@@ -62,8 +64,7 @@ export class Authenticator {
     if (token === undefined || !isClusterToken(token)) {
       const session = await this.#ofSession(request);
       if (session !== undefined) return session;
-      if (own === '' || (!isForwarded(request.headers) && (await isTrusted(request.raw.socket))))
-        return this.#owner(this.#user);
+      if (await this.#needsNoToken(request)) return this.#owner(this.#user);
     }
     if (token === undefined) return undefined;
     throw this.failed(
@@ -77,6 +78,12 @@ export class Authenticator {
         },
       ),
     );
+  }
+
+  async #needsNoToken(request: FastifyRequest): Promise<boolean> {
+    const { isSpoofable, isTrusted, token } = this.#init;
+    if (isSpoofable(request)) return false;
+    return token === '' || (!isForwarded(request.headers) && isTrusted(request.raw.socket));
   }
 
   /** Returns the identity that a token grants, or undefined if the token is not valid. */

@@ -71,12 +71,17 @@ function checkHostAndOrigin(request: FastifyRequest, init: GuardInit): void {
   const { host = '', origin } = request.headers;
   const name = hostName(host);
   // Browsers always send Host. HTTP/1.0 health probes may omit it.
-  if (host !== '' && (name === undefined || !isAllowedHost(name, init.allowedHosts))) {
+  if (
+    host !== '' &&
+    (name === undefined ||
+      !(isAllowedHost(name, init.allowedHosts) || isLanName(name, init.allowedHosts)))
+  ) {
     throw new SkeinError(
       'UNAUTHORISED',
       `The Host header ${quoted(host)} is not a name of this node`,
       {
         hint: 'Use the address of the node (http://127.0.0.1:8080), its --name or host name, or start it with --http-allow-host NAME.',
+        unknownHost: name,
       },
     );
   }
@@ -107,6 +112,19 @@ export function isAllowedHost(name: string, allowed: readonly string[]): boolean
     name === 'localhost' ||
     name.endsWith('.localhost') ||
     allowed.some((own) => own.toLowerCase() === name)
+  );
+}
+
+/**
+ * Whether a name is acceptable only as one of the node's names in a local domain, such as
+ * `server.local`. Nobody can register these domains, but any device on the network can answer for
+ * them. A request to such a name must therefore have credentials, even if it comes from this host.
+ */
+export function isLanName(name: string, allowed: readonly string[]): boolean {
+  const host = /^([^.]+)\.(?:local|lan|home|home\.arpa|internal|localdomain)$/.exec(name)?.[1];
+  return (
+    !isAllowedHost(name, allowed) &&
+    allowed.some((own) => isIP(own) === 0 && own.toLowerCase().split('.')[0] === host)
   );
 }
 

@@ -1,41 +1,44 @@
 /**
- * Cookie sessions for browsers, which cannot send a token with event streams or downloads. Sessions
- * are held in memory and end when the node stops.
+ * Cookie sessions for browsers, which cannot send a token with event streams or downloads. A cookie
+ * holds the signed session, so it outlasts a restart. Changing the node's token changes the signing
+ * key and ends all sessions.
  */
-import { randomBytes } from 'node:crypto';
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { cookieValues } from '../tls/secure-cookie.ts';
 import type { Identity } from './roles.ts';
 
 /** A session lasts 12 hours, so one login covers a working day. */
 const SESSION_S = 12 * 3600;
-const SESSIONS_MAX = 1000;
 /** The lifetime of a login link. It is just long enough to copy the link into a browser. */
 export const LINK_MS = 60_000;
 const LINKS_MAX = 100;
 
-interface Link {
+/** The content of a session or a login link. */
+interface Grant {
   readonly until: number;
   readonly identity: Identity;
 }
 
-interface Session extends Link {
-  /** The uid of the local client that logged in, or undefined if unknown. */
-  readonly user: number | undefined;
+export interface SessionsInit {
+  /** The node ID, which makes the cookie name unique; browsers send cookies to every port of a host. */
+  readonly node: string;
+  /** The node's own token. */
+  readonly token: string;
+  /** A random secret of the node. Without it, a cookie would allow guessing the token offline. */
+  readonly secret: Uint8Array;
+  /** Returns the time in ms since the epoch. */
+  readonly now: () => number;
 }
 
 export class Sessions {
   readonly #cookie: string;
+  readonly #key: Buffer;
   readonly #now: () => number;
-  readonly #sessions = new Map<string, Session>();
-  readonly #links = new Map<string, Link>();
+  readonly #links = new Map<string, Grant>();
 
-  /**
-   * @param node The node ID, which makes the cookie name unique; browsers send cookies to every
-   * port of a host.
-   * @param now Returns the time in ms.
-   */
-  constructor(node: string, now: () => number) {
+  constructor({ node, token, secret, now }: SessionsInit) {
     this.#cookie = `skein-${node.slice(-8)}`;
+    this.#key = createHmac('sha256', secret).update(`skein session\n${token}`).digest();
     this.#now = now;
   }
 
@@ -54,10 +57,9 @@ export class Sessions {
 
   /** Starts a session and returns its `Set-Cookie` header. */
   begin(identity: Identity, user: number | undefined): string {
-    const id = randomBytes(24).toString('base64url');
-    const until = this.#now() + SESSION_S * 1000;
-    addBounded(this.#sessions, SESSIONS_MAX, id, { until, identity, user });
-    return `${this.#cookie}=${id}; Path=/; Max-Age=${SESSION_S}; HttpOnly; SameSite=Strict`;
+    const grant: Grant = { until: this.#now() + SESSION_S * 1000, identity };
+    const value = this.#signed(Buffer.from(JSON.stringify(grant)).toString('base64url'), user);
+    return `${this.#cookie}=${value}; Path=/; Max-Age=${SESSION_S}; HttpOnly; SameSite=Strict`;
   }
 
   /**
@@ -66,20 +68,27 @@ export class Sessions {
    * capture it.
    */
   identityOf(cookies: string, user: number | undefined): Identity | undefined {
-    const id = cookieValues(cookies, this.#cookie).find((value) => this.#sessions.has(value));
-    const session = this.#sessions.get(id ?? '');
-    if (session === undefined) return undefined;
-    if (session.until > this.#now()) return session.user === user ? session.identity : undefined;
-    this.#sessions.delete(id!);
+    for (const value of cookieValues(cookies, this.#cookie)) {
+      const [content = ''] = value.split('.');
+      const [sent, expected] = [Buffer.from(value), Buffer.from(this.#signed(content, user))];
+      if (sent.length !== expected.length || !timingSafeEqual(sent, expected)) continue;
+      const { until, identity } = JSON.parse(Buffer.from(content, 'base64url').toString()) as Grant;
+      if (until > this.#now()) return identity;
+    }
     return undefined;
+  }
+
+  #signed(content: string, user: number | undefined): string {
+    const signature = createHmac('sha256', this.#key).update(`${user}.${content}`);
+    return `${content}.${signature.digest('base64url')}`;
   }
 }
 
 /**
  * Adds an entry to a bounded map. If the map is full, the client's own oldest entry goes first, so
- * that one client cannot log out all others.
+ * that one client cannot displace the entries of all others.
  */
-function addBounded<T extends Link>(map: Map<string, T>, max: number, id: string, entry: T): void {
+function addBounded(map: Map<string, Grant>, max: number, id: string, entry: Grant): void {
   if (map.size >= max) {
     const own = [...map].find(([, { identity }]) => identity.name === entry.identity.name);
     map.delete(own?.[0] ?? map.keys().next().value!);

@@ -2,6 +2,7 @@
  * Builds the HTTP API as a fastify instance without sockets. listen.ts binds it, and tests call it
  * with `inject()`.
  */
+import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import * as z from 'zod';
@@ -17,7 +18,7 @@ import { cacheRoutes } from '../routes/caches.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';
-import { guard, isAdmitted, type GuardInit } from '../auth/guard.ts';
+import { guard, hostName, isAdmitted, isLanName, type GuardInit } from '../auth/guard.ts';
 import { TokenChecker } from '../auth/token-checker.ts';
 import { triggerRoutes } from '../automation/triggers.ts';
 import { receiverRoutes } from '../automation/receivers.ts';
@@ -27,7 +28,8 @@ import { openApiDocument } from './openapi.ts';
 import { metricsRoute } from '../routes/metrics.ts';
 import { clientRoute } from '../client/client-route.ts';
 import { compatRoutes } from '../compat/routes.ts';
-import { redirectBrowsers, webUiRoutes } from './web-files.ts';
+import { sendHostPage } from './host-page.ts';
+import { redirectBrowsers, wantsPage, webUiRoutes } from './web-files.ts';
 import { Sessions } from '../auth/sessions.ts';
 import { sessionRoute } from '../routes/session.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
@@ -85,6 +87,11 @@ export interface HttpInit extends NodeControls {
    * @default ''
    */
   readonly token?: string;
+  /**
+   * The secret from which the key for session cookies is derived.
+   * @default random, so that sessions end with the server
+   */
+  readonly sessionSecret?: Uint8Array;
   /**
    * The cluster's tokens and audit log.
    * @default none
@@ -243,7 +250,12 @@ function protect(app: FastifyInstance, init: HttpInit): GuardInit {
   const { token = '', clusterAccess, localSockets, allowedHosts = [], pageUrls = () => [] } = init;
   const { isTrusted = async () => false, userOf = async () => undefined } = init;
   const { nodeId, name: node } = init.api.status().node;
-  const sessions = new Sessions(nodeId, () => performance.now());
+  const sessions = new Sessions({
+    node: nodeId,
+    token,
+    secret: init.sessionSecret ?? randomBytes(32),
+    now: Date.now,
+  });
   const tokens = clusterAccess && new TokenChecker(clusterAccess);
   const isLocalSocket = ({ raw }: FastifyRequest): boolean =>
     localSockets?.has(raw.socket) === true;
@@ -253,6 +265,7 @@ function protect(app: FastifyInstance, init: HttpInit): GuardInit {
     tokens,
     sessions,
     isLocalSocket,
+    isSpoofable: ({ headers }) => isLanName(hostName(headers.host) ?? '', allowedHosts),
     isTrusted,
     userOf,
   });
@@ -349,6 +362,9 @@ export function answerProblems(
     );
   });
   app.setErrorHandler((error, request, reply) => {
+    const unknownHost = error instanceof SkeinError && error.data['unknownHost'];
+    if (typeof unknownHost === 'string' && wantsPage(request.headers))
+      return sendHostPage(reply, unknownHost);
     const problem = problemOf(error);
     if (problem.status >= 500 && problem.code === undefined) {
       observer.notify({

@@ -39,11 +39,14 @@ export function redirectBrowsers(app: FastifyInstance): void {
     const view = sharedPaths.get(routeOptions.url ?? '');
     if (view === undefined || (method !== 'GET' && method !== 'HEAD')) return undefined;
     reply.header('vary', 'accept');
-    // Some HTTP libraries accept HTML by default, but only browsers also name XHTML.
-    const { accept = '' } = headers;
-    const wantsPage = accept === 'text/html' || /^text\/html\s*,\s*application\/xhtml/.test(accept);
-    return wantsPage ? reply.redirect(view) : undefined;
+    return wantsPage(headers) ? reply.redirect(view) : undefined;
   });
+}
+
+/** Whether a browser is navigating to the URL. */
+export function wantsPage({ accept = '' }: FastifyRequest['headers']): boolean {
+  // Some HTTP libraries accept HTML by default, but only browsers also name XHTML.
+  return accept === 'text/html' || /^text\/html\s*,\s*application\/xhtml/.test(accept);
 }
 
 /**

@@ -16,18 +16,29 @@ export function healthView(
   const offline = nodes
     .filter((one) => isOffline(runtime, one) && !one.asleep)
     .map(({ nodeId, name, stopped = false }) => ({ nodeId, name, stopped }));
+  const coming = quorum ? undefined : runtime.comingTakeover(offline.map(({ nodeId }) => nodeId));
   const health = healthOf({
     isStarting: node.phase === 'seeking' || (node.phase === 'joining' && offline.length === 0),
     damage: node.phase === 'damaged' ? status.advice : '',
     quorum,
     online,
     offline,
-    takeover: quorum ? undefined : runtime.comingTakeover(offline.map(({ nodeId }) => nodeId)),
+    takeover: coming,
     apart: apart && { names: apart.nodes.map(({ name }) => name), yields: apart.yields },
     problems: [...problemsOf(status), ...triggerConflicts(runtime.host.replica?.state)],
   });
   const asleep = nodes.filter((one) => one.asleep).map(({ name }) => name);
-  return { ...health, online: online.length, offline, ...(asleep.length > 0 && { asleep }) };
+  const { init, timing } = runtime.context;
+  return {
+    ...health,
+    online: online.length,
+    offline,
+    ...(asleep.length > 0 && { asleep }),
+    ...(init.takeover !== 'never' && { takeoverMs: timing.stalledMs }),
+    ...(coming && {
+      takeover: { inSeconds: Math.max(1, Math.ceil(coming.inMs / 1000)), yields: coming.yields },
+    }),
+  };
 }
 
 /**
