@@ -18,10 +18,15 @@ import {
   type Field,
 } from './operations.ts';
 import { InlineCodeText } from './ui/components.tsx';
+import { Icon, type Tone } from './ui/icon.tsx';
+import { Card, Empty, Page, PageHeader } from './ui/layout.tsx';
+import { errorText } from './ui/toasts.tsx';
 import { query, setQuery } from './route.ts';
 
 /** Longer responses are truncated to this many characters. */
 const SHOWN_MAX = 20_000;
+
+const methodTones: Readonly<Record<string, Tone>> = { GET: 'run', POST: 'ok', DELETE: 'bad' };
 
 export function ApiPage() {
   const document = useSignal<ApiDocument | string | undefined>(undefined);
@@ -30,18 +35,27 @@ export function ApiPage() {
       .then((response) => response.json() as Promise<ApiDocument>)
       .then(
         (found) => (document.value = found),
-        (error: unknown) => (document.value = String(error)),
+        (error: unknown) => (document.value = errorText(error)),
       );
   }, []);
   const found = document.value;
-  if (found === undefined) return <main aria-busy="true" />;
-  if (typeof found === 'string')
-    return (
-      <main>
-        <p class="reason">{found}</p>
-      </main>
-    );
-  return <Operations document={found} />;
+  return (
+    <Page class="api">
+      <PageHeader title="API reference" note="Any node serves the API for the whole cluster">
+        <a class="button" href="/api/v1/openapi.json" download="skein-openapi.json">
+          <Icon name="download" />
+          OpenAPI document
+        </a>
+      </PageHeader>
+      {typeof found === 'object' ? (
+        <Operations document={found} />
+      ) : (
+        <p class="reason" aria-busy={found === undefined}>
+          {found}
+        </p>
+      )}
+    </Page>
+  );
 }
 
 function Operations({ document }: { document: ApiDocument }) {
@@ -53,33 +67,30 @@ function Operations({ document }: { document: ApiDocument }) {
     ({ group }) => group,
   );
   return (
-    <main class="api">
-      <h1>API</h1>
-      <p>
-        Any node serves the API for the whole cluster. The commands below work on the node's host
-        for the user who runs the node. Other users must add{' '}
-        <code>-H "authorization: Bearer $SKEIN_HTTP_TOKEN"</code>.{' '}
-        <a href="/api/v1/openapi.json" download="skein-openapi.json">
-          OpenAPI document
-        </a>
+    <>
+      <p class="soft">
+        The commands below work on the node’s host for the user who runs the node. Other users must
+        add <code>-H "authorization: Bearer $SKEIN_HTTP_TOKEN"</code>.
       </p>
-      <input
-        type="search"
-        aria-label="Search operations"
-        placeholder={`Search ${all.length} operations`}
-        value={wanted}
-        onInput={(event) => setQuery({ find: event.currentTarget.value })}
-      />
-      {groups.size === 0 ? <p class="soft">No matching operations.</p> : null}
+      <label class="field search">
+        <Icon name="search" />
+        <input
+          type="search"
+          aria-label="Search operations"
+          placeholder={`Search ${all.length} operations`}
+          value={wanted}
+          onInput={(event) => setQuery({ find: event.currentTarget.value })}
+        />
+      </label>
+      {groups.size === 0 ? <Empty icon="search" title="No matching operations" /> : null}
       {[...groups].map(([group, operations]) => (
-        <section key={group} aria-labelledby={`group-${group}`}>
-          <h2 id={`group-${group}`}>{group}</h2>
+        <Card key={group} title={group} count={operations.length}>
           {operations.map((operation) => (
             <Operation key={operation.id} operation={operation} schemas={schemas} />
           ))}
-        </section>
+        </Card>
       ))}
-    </main>
+    </>
   );
 }
 
@@ -94,7 +105,8 @@ function Operation({ operation, schemas }: { operation: ApiOperation; schemas: S
       }}
     >
       <summary>
-        <b class={`method ${method.toLowerCase()}`}>{method}</b> <code>{path}</code>{' '}
+        <Icon name="right" />
+        <b class={`method ${methodTones[method] ?? 'warn'}`}>{method}</b> <code>{path}</code>{' '}
         <span class="soft">
           <InlineCodeText text={summary} />
         </span>
@@ -151,8 +163,13 @@ function Curl({ text }: { text: string }) {
       <pre ref={line} tabIndex={0}>
         {text}
       </pre>
-      <button type="button" onClick={() => (isCopied.value = copyText(line.current!))}>
-        {isCopied.value ? '✓ Copied' : 'Copy'}
+      <button
+        type="button"
+        class="button small"
+        onClick={() => (isCopied.value = copyText(line.current!))}
+      >
+        <Icon name={isCopied.value ? 'check' : 'copy'} />
+        {isCopied.value ? 'Copied' : 'Copy'}
       </button>
     </div>
   );
@@ -178,7 +195,7 @@ function Ask({ path }: { path: string }) {
   };
   return (
     <>
-      <button type="button" onClick={() => void look()}>
+      <button type="button" class="button small" onClick={() => void look()}>
         Send request
       </button>
       {answer.value === '' ? null : (
@@ -195,10 +212,11 @@ function Fields({ title, fields }: { title: string; fields: readonly Field[] }) 
   return (
     <>
       <h3>{title}</h3>
-      <ul class="fields">
+      <ul class="api-fields">
         {fields.map(({ name, depth, type, text }, at) => (
           <li key={at} style={{ marginLeft: `${depth}rem` }}>
-            <code>{name}</code> <span class="soft">{type}</span> <InlineCodeText text={text} />
+            <code>{name}</code> <span class="muted small">{type}</span>{' '}
+            <InlineCodeText text={text} />
           </li>
         ))}
       </ul>

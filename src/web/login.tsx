@@ -5,6 +5,8 @@
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import { apiPost } from './api/api.ts';
+import { Logo } from './ui/icon.tsx';
+import { errorText } from './ui/toasts.tsx';
 
 /** The error message of the last login attempt. */
 export const loginError = signal('');
@@ -17,28 +19,34 @@ export function Login() {
       await apiPost('session', { token: field.value.trim() });
       location.reload();
     } catch (error) {
-      loginError.value = error instanceof Error ? error.message : String(error);
+      loginError.value = errorText(error);
     }
   };
   return (
-    <main>
-      <form class="login" onSubmit={submit}>
-        <h1>Log in to this node</h1>
-        <p>
-          Enter a token from <code>skein token create</code>, or the one in the file{' '}
-          <code>http.token</code>, next to the cluster key on the node's host. The user who runs the
-          node needs no token in a browser on that host.
-        </p>
-        <label>
-          Token <input name="token" type="password" autocomplete="current-password" required />
+    <main class="login">
+      <form class="card stack" onSubmit={submit}>
+        <Logo />
+        <h1>Log in to Skein</h1>
+        <label class="form-row">
+          Token
+          <span class={loginError.value === '' ? 'field' : 'field invalid'}>
+            <input name="token" type="password" autocomplete="current-password" required />
+          </span>
         </label>
-        <button type="submit">Log in</button>
         {loginError.value === '' ? null : (
           <p role="alert" class="reason">
             {loginError.value}
           </p>
         )}
+        <button type="submit" class="button primary">
+          Log in
+        </button>
       </form>
+      <p class="soft">
+        No token? Run <code>skein open --print</code> on the node for a login link, or ask an
+        administrator for a token from <code>skein token create</code>. The node’s own token is in
+        the file <code>http.token</code>, next to the cluster key.
+      </p>
     </main>
   );
 }

@@ -9,19 +9,23 @@ import { Overview } from './overview/overview.tsx';
 import { path } from './route.ts';
 import { Run } from './run/run.tsx';
 import { loadViewer } from './api/viewer.ts';
-import { Sidebar, TabBar } from './shell/navigation.tsx';
+import { Sidebar, TabBar, TopBar } from './shell/navigation.tsx';
 import { Sprite } from './ui/icon.tsx';
+import { PageNotice } from './ui/layout.tsx';
+import { StaleBanner } from './shell/health-banner.tsx';
 import { Toasts } from './ui/toasts.tsx';
 
 const NewRunPart = lazy(() => import('./new-run/new-run.tsx'));
 const MachinesPart = lazy(() => import('./nodes/nodes.tsx'));
 const ApiPart = lazy(() => import('./api-page.tsx'));
-const OverlayPart = lazy(() => import('./ui/finder.tsx'));
+const OverlayPart = lazy(() => import('./shell/finder.tsx'));
 const QueuePart = lazy(() => import('./overview/queue.tsx'));
 const RunsPart = lazy(() => import('./overview/runs.tsx'));
 const SchedulesPart = lazy(() => import('./schedules/schedules.tsx'));
 const SettingsPart = lazy(() => import('./settings/settings.tsx'));
 const SimulatorPart = lazy(() => import('./simulator/simulator-page.tsx'));
+
+const staleBanner = <StaleBanner />;
 
 function App() {
   if (isLockedOut.value)
@@ -34,7 +38,10 @@ function App() {
   return (
     <div class={isUnresponsive.value ? 'app stale' : 'app'}>
       <Sidebar />
-      <View />
+      <TopBar />
+      <PageNotice.Provider value={staleBanner}>
+        <View />
+      </PageNotice.Provider>
       <TabBar />
       <Toasts />
       <Sprite />

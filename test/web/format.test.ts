@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ago, amount, bytes, duration, leftText } from '../../src/web/ui/format.ts';
+import { ago, amount, bytes, duration, leftText, when } from '../../src/web/ui/format.ts';
 
 test('durations have two parts at most', () => {
   const cases: readonly (readonly [number, string])[] = [
-    [0, '0 ms'],
-    [850, '850 ms'],
-    [4200, '4.2 s'],
-    [59_999, '1 min'],
-    [200_000, '3 min 20 s'],
-    [7_500_000, '2 h 5 min'],
-    [7_205_000, '2 h'],
-    [3 * 86_400_000 + 4 * 3_600_000 + 61_000, '3 d 4 h'],
+    [0, '0ms'],
+    [850, '850ms'],
+    [4200, '4.2s'],
+    [42_300, '42s'],
+    [59_999, '1m 00s'],
+    [185_000, '3m 05s'],
+    [7_500_000, '2h 05m'],
+    [3 * 86_400_000 + 4 * 3_600_000 + 61_000, '3d 4h'],
   ];
   assert.deepEqual(
     cases.map(([ms]) => duration(ms)),
@@ -28,8 +28,23 @@ test('sizes and ages', () => {
     '123 MB',
   ]);
   const at = '2026-03-01T12:00:00.000Z';
-  assert.equal(ago(at, Date.parse(at) + 90_400), '1 min 30 s ago');
+  assert.equal(ago(at, Date.parse(at) + 90_400), '2 min ago');
   assert.equal(ago(null, 0), '');
+});
+
+test('a time names its day unless it is today', () => {
+  const now = new Date(2026, 2, 10, 14, 32).getTime();
+  const times = [
+    new Date(2026, 2, 10, 9, 5),
+    new Date(2026, 2, 11, 2),
+    new Date(2026, 1, 3, 8),
+    new Date(2025, 1, 3),
+  ];
+  assert.deepEqual(
+    times.map((time) => when(time.getTime(), now)),
+    ['09:05', 'Wed 02:00', '3 Feb 08:00', '3 Feb 2025'],
+  );
+  assert.equal(when(null, now), '');
 });
 
 test('amounts are grouped by thousands', () => {

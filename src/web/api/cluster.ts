@@ -42,6 +42,7 @@ export function watchCluster(): void {
   const heard = (): void => {
     heardAt = performance.now();
     unresponsiveSince.value = 0;
+    isLockedOut.value = false;
   };
   const lost = (): void => {
     if (unresponsiveSince.value === 0)
@@ -87,9 +88,9 @@ export function watchCluster(): void {
     isRefreshing = false;
   };
   const tick = (): void => {
-    // Do nothing while the user is not logged in. Logging in reloads the page, which restarts the
-    // updates.
-    if (isLockedOut.value) return;
+    // Logging in reloads the page, which restarts the updates. A page that was logged in keeps
+    // trying, because a node that has just restarted may not have loaded the cluster's tokens yet.
+    if (isLockedOut.value && status.value === undefined) return;
     if (document.hidden) {
       endEvents?.();
       endEvents = undefined;

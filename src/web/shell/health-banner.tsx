@@ -1,19 +1,171 @@
-/** The banner that explains a problem of the cluster. */
-import { status } from '../api/cluster.ts';
+/** The banners that say what is wrong with the cluster, what still works and what to do. */
+import type { StatusJson } from '../../io/http/views/cluster.ts';
+import { isUnresponsive, nodes, now, status } from '../api/cluster.ts';
+import { viewer } from '../api/viewer.ts';
+import { write } from '../api/writes.tsx';
+import { path } from '../route.ts';
+import { Button } from '../ui/button.tsx';
+import { InlineCodeText } from '../ui/components.tsx';
+import { amount, roughly, when } from '../ui/format.ts';
+import { StatusIcon } from '../ui/icon.tsx';
 import { Banner } from '../ui/layout.tsx';
+import { dismissed, health, lastSeen, returned } from './health-store.ts';
+import { listed, onlineNames, remedy, unconfirmed } from './health.ts';
 
-/** Renders nothing while the cluster is healthy. Overview passes `major` for the detailed form. */
-export function HealthBanner(_: { major?: boolean }) {
-  const health = status.value?.health;
-  if (health === undefined || health.severity === 'ok') return null;
+/** Appears on every page while its data is out of date. */
+export function StaleBanner() {
+  const { isStale, state, heading, text } = health.value;
+  if (!isStale) return null;
+  const other = isUnresponsive.value ? otherNode() : undefined;
   return (
-    <Banner state={health.severity === 'error' ? 'offline' : 'warning'} title={health.summary}>
-      {health.details.join(' ')}
+    <Banner
+      state={state}
+      title={heading}
+      actions={
+        other && (
+          <a class="button small" href={other.url}>
+            Open on {other.name}
+          </a>
+        )
+      }
+    >
+      {text}
     </Banner>
+  );
+}
+
+/** Returns the address of this page on another node that the browser can probably reach. */
+function otherNode(): { readonly name: string; readonly url: string } | undefined {
+  const loopback = /^https?:\/\/(?:127\.|localhost\b|\[::1\])/;
+  const all = nodes.value
+    .filter(({ self, state }) => !self && state === 'alive')
+    .flatMap(({ name, capabilities }) =>
+      (capabilities.httpUrls ?? []).map((url) => ({ name, url })),
+    )
+    .filter(({ url }) => /^https?:\/\//.test(url) && url !== location.origin);
+  const found =
+    all.find(({ url }) => !loopback.test(url)) ??
+    (loopback.test(location.origin) ? all[0] : undefined);
+  return found && { name: found.name, url: `${found.url}${location.pathname}${location.search}` };
+}
+
+/** Renders nothing while the cluster is healthy. `major` selects the detailed form. */
+export function HealthBanner({ major = false }: { major?: boolean }) {
+  const { isStale, state, heading, text } = health.value;
+  const known = status.value;
+  if (isStale || known?.health === undefined) return null;
+  if (heading === '') return <Returned />;
+  if (heading === dismissed.value) return null;
+  if (major && known.health.code === 'node-offline') return <Outage status={known} />;
+  const troubles = known.troubles?.map((one) => `${one.name}: ${one.text}.`).join(' ') ?? '';
+  return (
+    <Banner state={state} title={heading} actions={<Actions status={known} />}>
+      <InlineCodeText text={text || troubles} />
+    </Banner>
+  );
+}
+
+function Returned() {
+  if (returned.value === undefined) return null;
+  const { name, offlineMs } = returned.value;
+  return (
+    <Banner state="succeeded" title={`${name} is back online`}>
+      It was offline for {roughly(offlineMs)}.
+    </Banner>
+  );
+}
+
+function Actions({ status: known }: { status: StatusJson }) {
+  const { code, offline } = known.health!;
+  const [absent] = unconfirmed(known, nodes.value);
+  if (absent !== undefined)
+    return (
+      <Button
+        class="small danger"
+        role="admin"
+        confirm={{
+          title: `Is ${absent.name} really off?`,
+          text: 'Exclusive modules will stop waiting for it. If it is still running, they may run twice. Confirm only after you have checked the node itself.',
+          action: 'It is off',
+        }}
+        done={`Confirmed that ${absent.name} is off.`}
+        onClick={() => write(`nodes/${absent.nodeId}:vouch`, { by: viewer.value?.name })}
+      >
+        Confirm {absent.name} is off…
+      </Button>
+    );
+  const only = offline.length === 1 ? offline[0] : undefined;
+  return (
+    <>
+      {path.value === '/machines' ? null : (
+        <Button
+          class="small"
+          to={only ? `/machines?machine=${encodeURIComponent(only.name)}` : '/machines'}
+        >
+          {only ? 'View node' : 'View nodes'}
+        </Button>
+      )}
+      {code === 'node-offline' || code === 'degraded' ? (
+        <Button class="small" onClick={() => (dismissed.value = health.value.heading)}>
+          Dismiss
+        </Button>
+      ) : null}
+    </>
+  );
+}
+
+function Outage({ status: known }: { status: StatusJson }) {
+  const report = known.health!;
+  const lost = nodes.value.filter(({ nodeId }) => lastSeen.value.has(nodeId));
+  const slots = lost.reduce((sum, { capabilities }) => sum + capabilities.slots, 0);
+  const gpus = lost.reduce(
+    (sum, { capabilities }) => sum + (capabilities.gpuDevices?.length ?? 0),
+    0,
+  );
+  const capacity = [slots > 0 && amount(slots, 'slot'), gpus > 0 && amount(gpus, 'GPU')].filter(
+    (part) => part !== false,
+  );
+  const [seenAt] = lost.length === 1 ? lastSeen.value.values() : [];
+  return (
+    <section class="banner major bad">
+      <StatusIcon state="offline" class="large" label="" />
+      <div>
+        <h2>{report.summary}</h2>
+        {seenAt === undefined ? null : (
+          <span class="soft">
+            Last seen at {when(seenAt, now.value)}, {roughly(now.value - seenAt)} ago
+          </span>
+        )}
+      </div>
+      <div class="actions">
+        <Actions status={known} />
+      </div>
+      <dl>
+        <div>
+          <dt>Still working</dt>
+          <dd>Runs continue on {listed(onlineNames(report, nodes.value))}.</dd>
+        </div>
+        <div>
+          <dt>Affected</dt>
+          <dd>
+            {capacity.length === 0
+              ? ''
+              : `${listed(capacity)} ${slots + gpus === 1 ? 'is' : 'are'} unavailable. `}
+            {known.lossesTolerated > 0
+              ? 'The cluster can tolerate another failure.'
+              : 'Another failure could pause runs.'}
+          </dd>
+        </div>
+        <div>
+          <dt>What to do</dt>
+          <dd>{remedy(report)}</dd>
+        </div>
+      </dl>
+    </section>
   );
 }
 
 /** Returns the sentence about fault tolerance that the Nodes page shows, or '' if unhealthy. */
 export function healthSentence(): string {
-  return status.value?.health?.severity === 'ok' ? status.value.advice : '';
+  return health.value.state === 'online' ? health.value.text : '';
 }

@@ -1,17 +1,34 @@
 /** The sidebar, and the top bar and tab bar that replace it on phones. */
-import { status } from '../api/cluster.ts';
+import type { ComponentChildren } from 'preact';
+import { runs, status } from '../api/cluster.ts';
+import { viewer } from '../api/viewer.ts';
 import { mainPages, toolPages, type pages } from '../pages.ts';
 import { follow, path } from '../route.ts';
-import { Link } from '../ui/components.tsx';
-import { Icon, Logo } from '../ui/icon.tsx';
+import { Badge, Link } from '../ui/components.tsx';
+import { grouped } from '../ui/format.ts';
+import { Icon, Logo, statuses, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
+import { health } from './health-store.ts';
 
-function PageLink({ page: [to, name, icon] }: { page: (typeof pages)[number] }) {
-  const isCurrent = to === `/${path.value.split('/')[1]}`;
+/** The tab bar has room for this many pages. The others are under "More". */
+export const TABS_SHOWN = 4;
+
+function isCurrent(to: string): boolean {
+  return to === `/${path.value.split('/')[1]}`;
+}
+
+export function PageLink({
+  page: [to, name, icon],
+  children,
+}: {
+  page: (typeof pages)[number];
+  children?: ComponentChildren;
+}) {
   return (
-    <a href={to} aria-current={isCurrent ? 'page' : undefined} onClick={follow}>
+    <a href={to} aria-current={isCurrent(to) ? 'page' : undefined} onClick={follow}>
       <Icon name={icon} />
       {name}
+      {children}
     </a>
   );
 }
@@ -32,7 +49,9 @@ export function Sidebar() {
       </button>
       <nav class="nav" aria-label="Main">
         {mainPages.map((page) => (
-          <PageLink key={page[0]} page={page} />
+          <PageLink key={page[0]} page={page}>
+            <Mark to={page[0]} />
+          </PageLink>
         ))}
       </nav>
       <nav class="nav secondary" aria-label="Tools">
@@ -40,17 +59,102 @@ export function Sidebar() {
           <PageLink key={page[0]} page={page} />
         ))}
       </nav>
-      <p class="sidebar-foot">{status.value?.health?.summary}</p>
+      <HealthCard />
+      <Connection />
     </aside>
+  );
+}
+
+/** Shows the count or the warning sign at the end of a link. */
+function Mark({ to }: { to: string }) {
+  const known = status.value;
+  if (known === undefined) return null;
+  if (to === '/machines' && health.value.state === 'offline')
+    return <StatusIcon state="offline" label="" />;
+  if (to === '/queue' && known.queuePaused !== null)
+    return <span class="tally paused">Paused</span>;
+  const count =
+    to === '/runs' ? known.runs.live : to === '/queue' ? queuedCount(known.runs.live) : 0;
+  return count === 0 ? null : (
+    <span class="tally" aria-hidden="true">
+      {grouped(count)}
+    </span>
+  );
+}
+
+/** Counts the queued modules. Returns 0 if the recent runs do not include every run in progress. */
+function queuedCount(liveCount: number): number {
+  const live = (runs.value ?? []).filter(({ finishedAt }) => finishedAt === null);
+  return live.length < liveCount ? 0 : live.reduce((sum, { modules }) => sum + modules.ready, 0);
+}
+
+function HealthCard() {
+  const { state, title, note } = health.value;
+  return (
+    <div role="status" aria-label="Cluster health">
+      <Link to="/machines" class={`health ${statuses[state][1]}`}>
+        <span class="row">
+          <StatusIcon state={state} label="" />
+          <b>{title}</b>
+        </span>
+        <span class="sub">{note}</span>
+      </Link>
+    </div>
+  );
+}
+
+function Connection() {
+  const name = status.value?.node.name;
+  const role = viewer.value?.role ?? 'admin';
+  return (
+    <p class="sidebar-foot">
+      {name && `Connected to ${name}${role === 'admin' ? '' : ` as a ${role}`}`}
+    </p>
+  );
+}
+
+export function TopBar() {
+  const { state, title } = health.value;
+  return (
+    <header class="topbar">
+      {/^\/runs\/./.test(path.value) ? (
+        <Link to="/runs" class="brand">
+          <Icon name="left" class="large" />
+          Runs
+        </Link>
+      ) : (
+        <Link to="/" class="brand">
+          <Logo />
+          Skein
+        </Link>
+      )}
+      <Link to="/machines" class="push row">
+        <Badge state={state}>
+          <span class="clip">{title.replace(/ (?:is|are|nodes?)(?= (?:on|off)line$)/, '')}</span>
+        </Badge>
+      </Link>
+      <button
+        type="button"
+        class="button square quiet"
+        aria-label="Search"
+        onClick={() => (overlay.value = 'find')}
+      >
+        <Icon name="search" />
+      </button>
+    </header>
   );
 }
 
 export function TabBar() {
   return (
     <nav class="tabbar" aria-label="Main">
-      {mainPages.map((page) => (
+      {mainPages.slice(0, TABS_SHOWN).map((page) => (
         <PageLink key={page[0]} page={page} />
       ))}
+      <button type="button" aria-haspopup="dialog" onClick={() => (overlay.value = 'more')}>
+        <Icon name="more" />
+        More
+      </button>
     </nav>
   );
 }

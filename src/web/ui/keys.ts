@@ -1,8 +1,8 @@
 /** Keyboard shortcuts that work on every page. */
 import { signal } from '@preact/signals';
 
-/** The open dialog: search, keyboard shortcuts, or '' for none. */
-export const overlay = signal<'find' | 'keys' | ''>('');
+/** The open dialog: search, keyboard shortcuts, the phone's menu, or '' for none. */
+export const overlay = signal<'find' | 'keys' | 'more' | ''>('');
 
 addEventListener('keydown', (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented) return;

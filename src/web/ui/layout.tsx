@@ -1,8 +1,12 @@
 /** The building blocks of a page: its frame and header, cards, tabs, banners and empty states. */
-import type { ComponentChildren } from 'preact';
+import { createContext, type ComponentChildren } from 'preact';
+import { useContext } from 'preact/hooks';
 import { follow } from '../route.ts';
 import { grouped } from './format.ts';
 import { Icon, statuses, StatusIcon, type IconName, type Status } from './icon.tsx';
+
+/** Content for the top of every page. */
+export const PageNotice = createContext<ComponentChildren>(null);
 
 /** The root of every view. A drawer is rendered after it, as its sibling. */
 export function Page({
@@ -14,7 +18,10 @@ export function Page({
 }) {
   return (
     <main class="page">
-      <div class={`content ${look}`}>{children}</div>
+      <div class={`content ${look}`}>
+        {useContext(PageNotice)}
+        {children}
+      </div>
     </main>
   );
 }

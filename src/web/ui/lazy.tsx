@@ -22,7 +22,7 @@ export function lazy<Part>(
     }, []);
     if (state.value === 'failed')
       return (
-        <p class="reason">
+        <p class="reason load-failed" role="alert">
           This view failed to load. The node may be down or may have been upgraded. Reload the page.
         </p>
       );

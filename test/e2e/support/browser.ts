@@ -74,9 +74,9 @@ export async function openAddress(address: string, width = 1200): Promise<Tab> {
 export async function assertAccessible(page: Page): Promise<void> {
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    // Stale data is shown faded on purpose. On a busy machine, wait for fresh data before checking
+    // Stale data is shown in grey on purpose. On a busy machine, wait for fresh data before checking
     // contrast.
-    await page.locator('.old').waitFor({ state: 'detached' });
+    await page.locator('.stale').waitFor({ state: 'detached' });
     const found = await page.evaluate(`${axe}; axe.run().then(({ violations }) =>
       violations.map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html).join(' ')))`);
     assert.deepEqual(found, [], colorScheme);
@@ -86,8 +86,9 @@ export async function assertAccessible(page: Page): Promise<void> {
 /** Asserts that the page does not scroll horizontally. */
 export async function assertFits(page: Page): Promise<void> {
   const wider = await page.evaluate(`(() => {
-    const { scrollWidth, clientWidth } = document.documentElement;
-    if (scrollWidth <= clientWidth) return [];
+    const { clientWidth } = document.documentElement;
+    const frames = [...document.querySelectorAll('html, main')];
+    if (frames.every((frame) => frame.scrollWidth <= frame.clientWidth)) return [];
     return [...document.querySelectorAll('main *')]
       .filter((element) => element.getBoundingClientRect().right > clientWidth)
       .map((element) => element.outerHTML.slice(0, 100));

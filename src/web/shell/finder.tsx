@@ -1,48 +1,57 @@
 /**
- * The global search dialog for pages, runs, nodes and the open run's modules, and the keyboard
- * shortcuts dialog.
+ * The global search dialog for pages, runs, nodes and the open run's modules, the keyboard
+ * shortcuts dialog, and the menu of the phone's tab bar.
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { apiFetch } from '../api/api.ts';
 import { nodes, runs } from '../api/cluster.ts';
-import { overlay } from './keys.ts';
+import { stateOfRun } from '../ui/components.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { Icon, StatusIcon } from '../ui/icon.tsx';
+import { overlay } from '../ui/keys.ts';
+import { PageLink, TABS_SHOWN } from './navigation.tsx';
 import { pages } from '../pages.ts';
-import { go } from '../route.ts';
+import { go, path } from '../route.ts';
 import { openRun } from '../run/run-store.ts';
 
 const OF_EACH = 8;
 
 interface Found {
+  readonly icon: ComponentChildren;
   readonly what: string;
   readonly name: string;
   readonly to: string;
 }
 
 export function Overlay() {
+  if (overlay.value === 'more') return <More />;
   return overlay.value === 'keys' ? <Keys /> : <Finder />;
 }
 
-/** A modal dialog, which keeps the keyboard focus until it is closed. */
-function Dialog({ label, children }: { label: string; children: ComponentChildren }) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current!.showModal(), []);
+function close(): void {
+  overlay.value = '';
+}
+
+function More() {
+  useEffect(() => {
+    const from = path.peek();
+    return path.subscribe((to) => to !== from && close());
+  }, []);
   return (
-    <dialog
-      ref={dialog}
-      class="overlay"
-      aria-label={label}
-      onClose={() => (overlay.value = '')}
-      onClick={(event) => {
-        // A click on the backdrop has the dialog itself as its target.
-        if (event.target === event.currentTarget) event.currentTarget.close();
-      }}
-    >
-      {children}
-    </dialog>
+    <Dialog title="More" class="more" onClose={close}>
+      <nav class="nav" aria-label="More pages">
+        {pages.slice(TABS_SHOWN).map((page) => (
+          <PageLink key={page[0]} page={page} />
+        ))}
+      </nav>
+      <button type="button" class="button" onClick={close}>
+        Close
+      </button>
+    </Dialog>
   );
 }
 
@@ -52,9 +61,8 @@ function Finder() {
   const found = foundFor(text.value.trim(), useRuns(text.value.trim()));
   const chosen = Math.min(at.value, found.length - 1);
   const open = (to: string): void => {
-    overlay.value = '';
+    close();
     go(to);
-    scrollTo(0, 0);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
@@ -65,27 +73,33 @@ function Finder() {
     document.getElementById(`found-${at.value}`)?.scrollIntoView({ block: 'nearest' });
   };
   return (
-    <Dialog label="Search">
-      <input
-        type="search"
-        role="combobox"
-        // Suggestions come from the list below, not from a native datalist.
-        list={undefined}
-        aria-label="Search runs, modules, nodes and pages by name"
-        aria-expanded
-        aria-controls="found"
-        aria-activedescendant={`found-${chosen}`}
-        placeholder="Search runs, modules, nodes and pages"
-        value={text.value}
-        onInput={(event) => {
-          text.value = event.currentTarget.value;
-          at.value = 0;
-        }}
-        onKeyDown={onKeyDown}
-      />
-      {found.length === 0 ? <p class="soft">No results.</p> : null}
+    <Dialog title="Search" class="finder" onClose={close}>
+      <div class="finder-input">
+        <Icon name="search" />
+        <input
+          type="text"
+          autocomplete="off"
+          spellcheck={false}
+          role="combobox"
+          // Suggestions come from the list below, not from a native datalist.
+          list={undefined}
+          aria-label="Search runs, modules, nodes and pages by name"
+          aria-expanded
+          aria-controls="found"
+          aria-activedescendant={chosen < 0 ? undefined : `found-${chosen}`}
+          placeholder="Search runs, modules, nodes and pages"
+          value={text.value}
+          onInput={(event) => {
+            text.value = event.currentTarget.value;
+            at.value = 0;
+          }}
+          onKeyDown={onKeyDown}
+        />
+        <kbd aria-hidden="true">Esc</kbd>
+      </div>
+      {found.length === 0 ? <p class="empty-state">No results.</p> : null}
       <ul id="found" role="listbox" aria-label="Results">
-        {found.map(({ what, name, to }, index) => (
+        {found.map(({ icon, what, name, to }, index) => (
           <li
             key={to}
             id={`found-${index}`}
@@ -93,7 +107,8 @@ function Finder() {
             aria-selected={index === chosen}
             onClick={() => open(to)}
           >
-            {name} <span class="soft">{what}</span>
+            {icon}
+            <bdi class="clip">{name}</bdi> <span class="soft small push clip">{what}</span>
           </li>
         ))}
       </ul>
@@ -133,11 +148,17 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
           const { shortId } = open.table.run;
           const to = `/runs/${shortId}?module=${encodeURIComponent(name)}`;
           const title = open.model.titles[position]!;
-          return { what: `module in ${open.table.run.name}`, name: title, to };
+          return {
+            icon: <Icon name="box" />,
+            what: `module in ${open.table.run.name}`,
+            name: title,
+            to,
+          };
         });
   return [
     modules,
-    known.map(({ name, shortId }): Found => ({
+    known.map(({ name, shortId, phase }): Found => ({
+      icon: <StatusIcon state={stateOfRun({ phase })} label="" />,
       what: `run ${shortId}`,
       name,
       to: `/runs/${shortId}`,
@@ -145,11 +166,16 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
     nodes.value
       .filter(({ name }) => wanted !== '' && hasIt(name))
       .map(({ name }): Found => {
-        return { what: 'node', name, to: `/machines?machine=${encodeURIComponent(name)}` };
+        return {
+          icon: <Icon name="nodes" />,
+          what: 'node',
+          name,
+          to: `/machines?machine=${encodeURIComponent(name)}`,
+        };
       }),
     pages
       .filter(([, name]) => hasIt(name))
-      .map(([to, name]): Found => ({ what: 'page', name, to })),
+      .map(([to, name, icon]): Found => ({ icon: <Icon name={icon} />, what: 'page', name, to })),
   ].flatMap((list) => list.slice(0, OF_EACH));
 }
 
@@ -157,15 +183,14 @@ const keys = [
   ['/', 'Search runs, modules, nodes and pages'],
   ['?', 'Show keyboard shortcuts'],
   ['Tab', 'Move to the next control'],
-  ['← → ↑ ↓', 'Move between modules in a chart, or between the recent runs of a pipeline'],
+  ['← → ↑ ↓', 'Move between the items of a chart or list'],
   ['Enter', 'Open the selected item'],
-  ['Esc', 'Close this dialog'],
+  ['Esc', 'Close a dialog'],
 ] as const;
 
 function Keys() {
   return (
-    <Dialog label="Keyboard shortcuts">
-      <h2>Keyboard shortcuts</h2>
+    <Dialog title="Keyboard shortcuts" onClose={close}>
       <dl class="keys">
         {keys.map(([key, text]) => (
           <div key={key}>
@@ -176,9 +201,11 @@ function Keys() {
           </div>
         ))}
       </dl>
-      <form method="dialog">
-        <button type="submit">Close</button>
-      </form>
+      <div class="actions">
+        <button type="button" class="button" onClick={close}>
+          Close
+        </button>
+      </div>
     </Dialog>
   );
 }

@@ -1,0 +1,89 @@
+/** Tests the wording of each state of the cluster's health. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { healthOf, type HealthFacts } from '../../src/core/plan/explain/health.ts';
+import { describeHealth, type HealthStatus } from '../../src/web/shell/health.ts';
+
+interface Case {
+  readonly facts?: Partial<HealthFacts>;
+  readonly health?: Partial<NonNullable<HealthStatus['health']>>;
+  readonly status?: Partial<HealthStatus>;
+}
+
+/** Describes a cluster whose nodes are named by single letters. */
+function described(up: string, down: string, { facts, health, status }: Case = {}): string {
+  const online = up.split('');
+  const offline = down.split('').map((name) => ({ nodeId: name, name, stopped: false }));
+  const report = healthOf({
+    isStarting: false,
+    damage: '',
+    quorum: true,
+    problems: [],
+    online,
+    offline,
+    ...facts,
+  });
+  const { state, title, note, heading, text } = describeHealth(
+    {
+      lossesTolerated: 0,
+      standbys: [],
+      health: { ...report, details: [], online: online.length, offline, ...health },
+      ...(facts?.apart && {
+        apart: {
+          nodes: facts.apart.names.map((name) => ({ nodeId: name, name })),
+          yields: facts.apart.yields,
+        },
+      }),
+      ...status,
+    },
+    online.map((name) => ({ name, state: 'alive' })),
+  );
+  return [state, title, note, heading, text.trim()].join('|');
+}
+
+test('a healthy cluster promises only the failures that it can survive', () => {
+  const status = { standbys: [{ nodeId: 'b', name: 'b', alive: true }] };
+  const health = { takeoverMs: 15_000 };
+  assert.deepEqual(
+    [
+      described('a', ''),
+      described('ab', '', { status, health }),
+      described('ab', '', { status }),
+      described('ab', '', { health }),
+      described('abc', '', { status: { lossesTolerated: 1 } }),
+      described('abcde', '', { status: { lossesTolerated: 2 } }),
+    ],
+    [
+      'online|1 node online|Ready to run||Add a second node to keep running if this one fails.',
+      'online|2 nodes online|Tolerates 1 failure||If either node fails, the other takes over in about 15 seconds.',
+      'online|2 nodes online|Ready to run||If the leader fails, runs wait until it returns.',
+      'online|2 nodes online|Ready to run||If the leader fails, runs wait until it returns.',
+      'online|3 nodes online|Tolerates 1 failure||Runs continue if any one node fails.',
+      'online|5 nodes online|Tolerates 2 failures||Runs continue if any two nodes fail.',
+    ],
+  );
+});
+
+test('a problem says what happened and what still works', () => {
+  const facts = { quorum: false };
+  assert.deepEqual(
+    [
+      described('ab', 'c'),
+      described('a', 'b', { facts, health: { takeover: { inSeconds: 7, yields: false } } }),
+      described('a', 'bc', { facts, health: { takeover: { inSeconds: 1, yields: true } } }),
+      described('a', 'bc', { facts }),
+      described('a', 'b', { facts: { apart: { names: ['b'], yields: false } } }),
+      described('ab', '', { facts: { apart: { names: ['b'], yields: false } } }),
+      described('a', 'bc', { facts: { apart: { names: ['b', 'c'], yields: true } } }),
+    ],
+    [
+      'offline|c is offline|2 of 3 nodes online|c is offline|Runs continue on a and b. Check its power and network. It will rejoin automatically.',
+      'warning|Taking over in 7s|Can’t reach b|Can’t reach b. This node takes over in 7 seconds.|No new modules start until then.',
+      'warning|On its own in 1s|1 of 3 nodes reachable|Can’t reach b or c. This node continues alone in 1 second.|It will accept new runs. Earlier runs wait for the other nodes.',
+      'warning|Reconnecting…|1 of 3 nodes reachable|Can’t reach b or c|No new modules start until enough nodes are in contact.',
+      'offline|b is offline|1 of 2 nodes online|b is offline. This node has taken over.|Runs continue here. Exclusive modules that may still be running on b are on hold.',
+      'warning|2 nodes online|Merging…|b is back online|The runs of both sides are being merged.',
+      'offline|This node is cut off|1 of 3 nodes reachable|This node is cut off from b and c|They may still be working. New runs start here; earlier runs wait. Everything merges when the network is back.',
+    ],
+  );
+});
