@@ -1,0 +1,58 @@
+/** The Graph tab of a run: what needs an answer, the graph, the failures and the queue. */
+import type { RunTableJson } from '../../../io/http/views/runs.ts';
+import { Icon, StatusIcon } from '../../ui/icon.tsx';
+import { amount } from '../../ui/format.ts';
+import { Banner } from '../../ui/layout.tsx';
+import { lazy } from '../../ui/lazy.tsx';
+import type { RunModel } from '../run-model.ts';
+import { changes } from '../run-store.ts';
+import { Failures } from './failures.tsx';
+import { Graph } from './graph.tsx';
+import { QueuedModules } from './queued-modules.tsx';
+
+const WaitsPart = lazy(() => import('./waits.tsx'));
+
+export function GraphTab({
+  model,
+  table: { run },
+  chosen,
+}: {
+  model: RunModel;
+  table: RunTableJson;
+  chosen: string;
+}) {
+  // Subscribe to changes explicitly, because the model is mutated in place.
+  void changes.value;
+  const { failed, ready } = model.counts;
+  const isLive = run.finishedAt === null;
+  const hasWaits = model.openWaits.length > 0;
+  // The cards for waits and failures say more than the run's reason.
+  const isExplained = hasWaits || (run.phase === 'failed' && model.failures.size > 0);
+  return (
+    <>
+      {run.reason === '' || isExplained ? null : (
+        <Banner
+          state={run.phase === 'failed' || run.phase === 'cancelled' ? run.phase : 'info'}
+          title={run.reason.replace(/^[a-z]+(?= |$)/, (word) => word[0]!.toUpperCase() + word.slice(1))}
+        />
+      )}
+      {hasWaits ? <WaitsPart>{({ Waits }) => <Waits model={model} run={run} />}</WaitsPart> : null}
+      {model.failures.size === 0 ? null : (
+        <button
+          type="button"
+          class="banner bad jump"
+          onClick={() => document.querySelector('.failure')?.scrollIntoView()}
+        >
+          <StatusIcon state="failed" label="" />
+          <span class="clip">
+            <b class="toned">{amount(failed, 'module')} failed.</b> Jump to the log
+          </span>
+          <Icon name="down" />
+        </button>
+      )}
+      <Graph model={model} chosen={chosen} />
+      <Failures model={model} />
+      {isLive && ready > 0 ? <QueuedModules model={model} /> : null}
+    </>
+  );
+}

@@ -1,0 +1,97 @@
+/** Shows the open waits of a run, and lets the user approve or reject. */
+import { useSignal } from '@preact/signals';
+import type { RunSummaryJson } from '../../../io/http/views/runs.ts';
+import { now } from '../../api/cluster.ts';
+import { can } from '../../api/viewer.ts';
+import { write } from '../../api/writes.tsx';
+import { Button } from '../../ui/button.tsx';
+import { amount, roughly, when } from '../../ui/format.ts';
+import { StatusIcon } from '../../ui/icon.tsx';
+import { Banner } from '../../ui/layout.tsx';
+import type { RunModel, Wait } from '../run-model.ts';
+
+const WAITS_SHOWN = 10;
+
+export function Waits({ model, run }: { model: RunModel; run: RunSummaryJson }) {
+  const waits = model.openWaits.sort(
+    (a, b) => Number(b.kind === 'approval') - Number(a.kind === 'approval'),
+  );
+  return (
+    <>
+      {waits.slice(0, WAITS_SHOWN).map((wait) => {
+        const name = model.names[wait.module]!;
+        const endsAt = model.submittedAt + wait.endsAfterMs;
+        const expiry = wait.endsAfterMs < 0 ? '' : `Expires in ${roughly(endsAt - now.value)}`;
+        if (wait.kind === 'approval')
+          return <Approval key={name} runId={run.runId} name={name} wait={wait} expiry={expiry} />;
+        const what =
+          wait.kind === 'event' ? `for the event ${wait.event}` : `until ${when(endsAt, now.value)}`;
+        return (
+          <Banner key={name} state="pending" title={`${name} is waiting ${what}`}>
+            <bdi>{wait.message}</bdi>{' '}
+            {wait.kind === 'event' ? (
+              <>
+                Send it with{' '}
+                <code>
+                  skein runs signal {run.shortId} {wait.event}
+                </code>
+                . {expiry}
+              </>
+            ) : null}
+          </Banner>
+        );
+      })}
+      {waits.length > WAITS_SHOWN ? (
+        <p class="muted">and {amount(waits.length - WAITS_SHOWN, 'more wait')}</p>
+      ) : null}
+    </>
+  );
+}
+
+function Approval(props: { runId: string; name: string; wait: Wait; expiry: string }) {
+  const { runId, name, wait, expiry } = props;
+  const comment = useSignal('');
+  const answer = (verb: string) => () =>
+    write(`runs/${runId}/modules/${encodeURIComponent(name)}:${verb}`, { comment: comment.value });
+  return (
+    <section class="card ask approval run-approval">
+      <header class="card-head">
+        <StatusIcon state="approval" label="" />
+        <h2>Approval needed</h2>
+        <span class="small push">{expiry}</span>
+      </header>
+      <div class="card-body row wrap">
+        <p>
+          <b dir="auto">{wait.message || `Approve ${name}?`}</b>
+          <span class="sub">
+            The modules after <bdi>{name}</bdi> wait for your answer.
+          </span>
+        </p>
+        <label class="field">
+          <input
+            aria-label={`Comment on ${name}`}
+            placeholder="Comment (optional)"
+            disabled={!can('runner')}
+            onInput={(event) => (comment.value = event.currentTarget.value)}
+          />
+        </label>
+        <Button class="primary" role="runner" done={`Approved ${name}`} onClick={answer('approve')}>
+          Approve
+        </Button>
+        <Button
+          class="danger"
+          role="runner"
+          confirm={{
+            title: `Reject ${name}?`,
+            text: 'The module fails, and the answer cannot be changed.',
+            action: 'Reject',
+          }}
+          done={`Rejected ${name}`}
+          onClick={answer('reject')}
+        >
+          Reject
+        </Button>
+      </div>
+    </section>
+  );
+}
