@@ -2,7 +2,7 @@
 import { signal, type Signal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Canvas } from '../ui/canvas.ts';
-import { timeOf } from './module-list.tsx';
+import { timeOf } from './module-status.ts';
 import { Badge } from '../ui/components.tsx';
 import { setQuery } from '../route.ts';
 import { stateOf, type RunModel } from './run-model.ts';

@@ -45,7 +45,10 @@ interface Spot {
  * @param needs The indexes of each card's dependencies. The graph must be acyclic.
  * @param rooms The space that each card takes within its layer, in card widths. The default is 1.
  */
-export function layOut(needs: readonly (readonly number[])[], rooms: readonly number[] = []): Layout {
+export function layOut(
+  needs: readonly (readonly number[])[],
+  rooms: readonly number[] = [],
+): Layout {
   const layerOf = layersOf(needs);
   const layers: Spot[][] = Array.from({ length: Math.max(0, ...layerOf) + 1 }, () => []);
   const add = (layer: number, room: number): Spot => {

@@ -4,7 +4,7 @@ import { useQuery } from '../api/use-query.ts';
 import { FileList } from './files.tsx';
 import { logPath } from '../logs/log-reader.ts';
 import { LogView } from '../logs/log-view.tsx';
-import { timeOf } from './module-list.tsx';
+import { timeOf } from './module-status.ts';
 import { Badge } from '../ui/components.tsx';
 import { setQuery } from '../route.ts';
 import { ModuleSpecDetails } from './module-spec.tsx';

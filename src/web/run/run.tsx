@@ -6,11 +6,11 @@ import { path, query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
 import { Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
+import { GraphTab } from './graph/graph-tab.tsx';
 import { useMatching } from './module-filter.ts';
 import { RunHeader } from './run-header.tsx';
 import type { RunModel } from './run-model.ts';
 import { currentModel, openRun, problem, watchRun } from './run-store.ts';
-import { StepsView } from './steps-view.tsx';
 
 const ModulesPart = lazy(() => import('./module-list.tsx'));
 
@@ -38,11 +38,7 @@ interface Tab {
 }
 
 const tabs: readonly Tab[] = [
-  {
-    id: 'graph',
-    label: 'Graph',
-    View: ({ model, chosen }) => <StepsView model={model} step={query('step')} chosen={chosen} />,
-  },
+  { id: 'graph', label: 'Graph', View: GraphTab },
   {
     id: 'modules',
     label: 'Modules',

@@ -80,7 +80,9 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
                 <ModuleLink name={model.names[module]!}>{model.titles[module]}</ModuleLink>
               </span>
             ))}
-            {others.length > OTHERS_SHOWN ? ` and ${grouped(others.length - OTHERS_SHOWN)} more` : ''}
+            {others.length > OTHERS_SHOWN
+              ? ` and ${grouped(others.length - OTHERS_SHOWN)} more`
+              : ''}
           </span>
           {first.error?.keptDirectory === undefined ? null : (
             <span class="sub">

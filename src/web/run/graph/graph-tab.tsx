@@ -33,7 +33,10 @@ export function GraphTab({
       {run.reason === '' || isExplained ? null : (
         <Banner
           state={run.phase === 'failed' || run.phase === 'cancelled' ? run.phase : 'info'}
-          title={run.reason.replace(/^[a-z]+(?= |$)/, (word) => word[0]!.toUpperCase() + word.slice(1))}
+          title={run.reason.replace(
+            /^[a-z]+(?= |$)/,
+            (word) => word[0]!.toUpperCase() + word.slice(1),
+          )}
         />
       )}
       {hasWaits ? <WaitsPart>{({ Waits }) => <Waits model={model} run={run} />}</WaitsPart> : null}

@@ -106,11 +106,16 @@ export function Graph({ model, chosen }: { model: RunModel; chosen: string }) {
       )}
       <div class="graph" ref={frame} onKeyDown={onKeyDown}>
         {drawing === undefined ? null : (
-          <div style={{ width: `${drawing.width * scale}px`, height: `${drawing.height * scale}px` }}>
+          <div
+            style={{ width: `${drawing.width * scale}px`, height: `${drawing.height * scale}px` }}
+          >
             <div class={drawing.isDown ? 'drawing down' : 'drawing'} style={{ scale: `${scale}` }}>
               <svg class="edges" width="1" height="1" aria-hidden="true">
                 {drawing.edges.map(({ from, to, path, head }) => (
-                  <g key={`${from} ${to}`} class={[shown[from], shown[to]].includes(own) ? 'lit' : ''}>
+                  <g
+                    key={`${from} ${to}`}
+                    class={[shown[from], shown[to]].includes(own) ? 'lit' : ''}
+                  >
                     <path d={path} class={isSkipped(steps[to]!, model) ? 'unused' : ''} />
                     <path d={head} />
                   </g>
@@ -143,8 +148,18 @@ export function Graph({ model, chosen }: { model: RunModel; chosen: string }) {
           ))}
       </ul>
       <div class="canvas-tools">
-        <Button class="square small" icon="minus" label="Zoom out" onClick={zoomTo(scale / ZOOM.step)} />
-        <Button class="square small" icon="plus" label="Zoom in" onClick={zoomTo(scale * ZOOM.step)} />
+        <Button
+          class="square small"
+          icon="minus"
+          label="Zoom out"
+          onClick={zoomTo(scale / ZOOM.step)}
+        />
+        <Button
+          class="square small"
+          icon="plus"
+          label="Zoom in"
+          onClick={zoomTo(scale * ZOOM.step)}
+        />
         <Button class="square small" icon="fit" label="Fit to view" onClick={zoomTo(fit)} />
       </div>
     </section>

@@ -25,7 +25,9 @@ export function Waits({ model, run }: { model: RunModel; run: RunSummaryJson }) 
         if (wait.kind === 'approval')
           return <Approval key={name} runId={run.runId} name={name} wait={wait} expiry={expiry} />;
         const what =
-          wait.kind === 'event' ? `for the event ${wait.event}` : `until ${when(endsAt, now.value)}`;
+          wait.kind === 'event'
+            ? `for the event ${wait.event}`
+            : `until ${when(endsAt, now.value)}`;
         return (
           <Banner key={name} state="pending" title={`${name} is waiting ${what}`}>
             <bdi>{wait.message}</bdi>{' '}
