@@ -65,6 +65,8 @@ export interface RunSummary {
   readonly trigger?: { readonly name: string; readonly kind: string; readonly time: number };
   /** The parameters on one short line. Absent if the run has none. */
   readonly paramSummary?: string;
+  /** The first failed module of a failed run, by its display name, and the start of its error. */
+  readonly failure?: { readonly module: string; readonly code: string; readonly message: string };
   /**
    * The first 10 modules that wait for approval. Absent if there are none. Times are in Unix
    * milliseconds, and `expiresAt` is 0 if the module has no timeout.

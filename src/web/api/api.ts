@@ -2,6 +2,7 @@
  * The web UI's HTTP client for the node that serves it. The response types are shared with the
  * server.
  */
+import type { TriggerListJson } from '../../io/http/automation/trigger-views.ts';
 import type { BlobFilesJson } from '../../io/http/views/blobs.ts';
 import type {
   ActivityJson,
@@ -34,6 +35,7 @@ export interface ApiResponses {
   readonly loss: NodeLossJson;
   readonly join: JoinJson;
   readonly runs: RunListJson;
+  readonly triggers: TriggerListJson;
   readonly table: RunTableJson;
   readonly progress: RunProgressJson;
   readonly module: ModuleJson;
@@ -54,6 +56,7 @@ export const paths = {
   activity: () => 'activity',
   loss: (node: string) => `nodes/${encodeURIComponent(node)}/loss`,
   join: () => 'join',
+  triggers: () => 'triggers',
   runs: () => 'runs?limit=50',
   table: (run: string) => `runs/${encodeURIComponent(run)}/table`,
   progress: (run: string) => `runs/${encodeURIComponent(run)}/progress`,

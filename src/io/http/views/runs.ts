@@ -69,6 +69,13 @@ export const runSummaryShape = {
   paramSummary: z.string().exactOptional().meta({
     description: 'The parameters on one line of at most 200 characters. Absent if there are none',
   }),
+  failure: z
+    .strictObject({ module: z.string(), code: z.string(), message: z.string() })
+    .exactOptional()
+    .meta({
+      description:
+        'For a failed run: the display name of its first failed module, and up to 200 characters of the error',
+    }),
   approvals: z
     .array(
       z.strictObject({ module: z.string(), message: z.string(), since: time, expiresAt: time }),
@@ -292,7 +299,8 @@ export const runTableSchema = z
           event: z.string(),
           message: z.string(),
           endsAfterMs: z.number().meta({
-            description: 'Time from the submission until the wait elapses or times out; -1 if never',
+            description:
+              'Time from the submission until the wait elapses or times out; -1 if never',
           }),
         }),
       )
@@ -401,6 +409,7 @@ export function presentSummary(run: RunSummary): RunSummaryJson {
     ...(startedBy !== undefined && { startedBy }),
     ...(run.trigger && { trigger: { ...run.trigger, time: timeText(run.trigger.time) } }),
     ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
+    ...(run.failure && { failure: { ...run.failure } }),
     ...(run.approvals && {
       approvals: run.approvals.map((approval) => ({
         ...approval,

@@ -2,8 +2,8 @@
 import { jobOf } from './job-view.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
-import { isExcused, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
-import { itemName, titleField } from '../../../core/cell/state/item-names.ts';
+import { isExcused, isFault, conditionFieldsOf } from '../../../core/cell/state/conditions.ts';
+import { itemName, moduleTitle, titleField } from '../../../core/cell/state/item-names.ts';
 import { runToCompletion, type Slice } from '../../../core/lib/slice.ts';
 import { hiddenIn, shownTotal } from '../../../core/cell/state/foreach.ts';
 import { aheadOf } from '../../../core/cell/state/groups.ts';
@@ -110,11 +110,26 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     rerunOf: run.rerunOfId,
     ...starterOf(run),
     ...(paramSummary(run.spec) !== '' && { paramSummary: paramSummary(run.spec) }),
+    ...failureOf(run),
     ...approvalsField(run),
     ...concurrencyOf(state, run),
     ...gitOf(run),
     ...jobOf(state, run),
   };
+}
+
+const FAILURE_LENGTH_MAX = 200;
+
+function failureOf(run: RunRecord): Pick<RunSummary, 'failure'> {
+  if (run.phase !== 'failed') return {};
+  // The error of an item says more than that of its `foreach` module.
+  const failed = run.modules.find(
+    (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
+  );
+  const error = shownError(failed?.outcome?.error);
+  if (failed === undefined || error === null) return {};
+  const message = error.message.slice(0, FAILURE_LENGTH_MAX).toWellFormed();
+  return { failure: { module: moduleTitle(failed), code: error.code, message } };
 }
 
 function starterOf({ startedBy, spec }: RunRecord): Pick<RunSummary, 'startedBy' | 'trigger'> {
