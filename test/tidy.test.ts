@@ -260,6 +260,7 @@ const exceptions = new Set([
   'sim/history/http-client.ts → src/cli/client/client.ts',
   // Small and without anything of Node.js: the page reads files and makes keys as the command line does.
   'src/web/logs/log-text.ts → src/core/lib/terminal-text.ts',
+  'src/web/run/results/sweep.ts → src/cli/output/result-table.ts',
   'src/web/logs/log-window.ts → src/core/lib/json-text.ts',
   'src/web/logs/log-window.ts → src/core/lib/terminal-text.ts',
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',

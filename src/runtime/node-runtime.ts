@@ -605,11 +605,6 @@ export class NodeRuntime {
     const { replica } = this;
     if (replica === undefined) return;
     const news = events.length > 0 ? events : memberEvents(replica, index);
-    for (const event of news)
-      if (event.type === 'led') {
-        const led = { node: event.node, at: replica.logNow };
-        this.#leaders = [...this.#leaders.slice(1 - LEADERS_KEPT), led];
-      }
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
       if (event.type === 'closed') this.#finder.closed(event.senior);
@@ -618,7 +613,20 @@ export class NodeRuntime {
     }
   }
 
+  /**
+   * Records a change of leader. The log cannot tell this, because a node that catches up from a
+   * snapshot never applies the leader's first entry.
+   */
+  #noteLeader(): void {
+    const { replica } = this;
+    if (replica === undefined) return;
+    const node = this.host.hasLiveLeader() ? this.#finder.target().node : '';
+    if (node === this.#leaders.at(-1)?.node) return;
+    this.#leaders = [...this.#leaders.slice(1 - LEADERS_KEPT), { node, at: replica.logNow }];
+  }
+
   #tick(): void {
+    this.#noteLeader();
     this.#finder.tick();
     this.discovery.forgetOld();
     this.host.tick();

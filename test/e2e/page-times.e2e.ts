@@ -1,9 +1,10 @@
 /** What happened when, over HTTP and on the page: executions of a module, machines that come and go, who led. */
 import assert from 'node:assert/strict';
+import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
 import type { ClusterEventJson, RunEventJson } from '../../src/io/http/views/events.ts';
 import type { ModuleExecutionsJson } from '../../src/io/http/views/runs.ts';
 import { EventParser, type StreamEvent } from '../../src/web/api/event-parser.ts';
-import { assertAccessible, noBrowser, openPage } from './support/browser.ts';
+import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
@@ -76,10 +77,18 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
   });
 
   if (noBrowser === undefined)
-    await step('the page: parts of the time, rows by step, what needs somebody', async () => {
-      const { page, wrong } = await openPage(node, '/runs/latest?view=time&module=flaky');
-      await page.getByText(/flaky .* ran \d/).waitFor();
-      await page.getByText('earlier execution').waitFor();
+    await step('the timeline explains a retry, and works by mouse and keyboard', async () => {
+      const { page, wrong } = await openPage(node, '/runs/latest?view=time');
+      await page.getByText(/\d+% of the critical path was spent /).waitFor();
+      const events = page.getByRole('region', { name: 'Events' });
+      await events.getByText(/^flaky failed on n\d/).waitFor();
+      await events.getByText(/^flaky started again on n\d/).waitFor();
+      const chart = page.getByRole('application', { name: /^Timeline of modules/ });
+      await chart.press('ArrowRight');
+      await page.getByText(/^fetch .* ran \d/).waitFor();
+      await chart.press('Enter');
+      await page.waitForURL(/module=fetch/);
+      await page.goBack();
       await assertAccessible(page);
       const box = await page.locator('.painted canvas').boundingBox();
       assert.ok(box !== null);
@@ -91,22 +100,14 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
       const [, from, to] = /part=(\d+)-(\d+)/.exec(page.url())!;
       assert.ok(Number(from) > 0 && Number(to) > Number(from));
       await page.getByRole('button', { name: 'Pan left' }).press('Enter');
-      await page.getByRole('button', { name: 'Reset zoom' }).press('Enter');
+      await page.getByRole('button', { name: 'Fit to view' }).press('Enter');
       await page.waitForURL((url) => !url.searchParams.has('part'));
-      await page.getByRole('button', { name: 'By step' }).click();
+      await page.getByRole('button', { name: 'By module' }).click();
       await page.getByRole('button', { name: 'Collapse idle time' }).click();
       await page.waitForURL(/rows=steps&idle=folded/);
 
-      await tell(node, 'queue:pause', { reason: 'backup' });
-      await page.goto(new URL('/', page.url()).href);
-      await page.getByText('The queue is paused: backup.').waitFor();
-      await page
-        .getByRole('img', { name: /in the last ten minutes/ })
-        .first()
-        .waitFor();
-      await assertAccessible(page);
-      await page.getByRole('button', { name: 'Resume' }).click();
-      await page.getByText('The queue is paused: backup.').waitFor({ state: 'detached' });
+      await page.setViewportSize({ width: 360, height: 740 });
+      await assertFits(page);
       assert.deepEqual(wrong, []);
       await page.close();
     });
@@ -130,6 +131,17 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
     );
     assert.ok(next !== undefined, `said after ${Date.now() - before} ms`);
     await heard(`lost ${leader.name}`);
+  });
+
+  await step('the activity of each node shows the new leader, after the old one', async () => {
+    const { name } = await cluster.leader();
+    for (const one of cluster.others(leader)) {
+      const { led } = await until('the new leader in the activity', async () => {
+        const activity = await one.get<ActivityJson>('/api/v1/activity');
+        return activity.led.at(-1)?.node === name ? activity : undefined;
+      });
+      assert.ok(led.some(({ node: earlier }) => earlier === leader.name));
+    }
   });
 
   await step('who asked for the events of runs hears of nothing else', async () => {

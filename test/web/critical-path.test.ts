@@ -1,18 +1,18 @@
-/** Tests the critical path of a run and the advice derived from it. */
+/** Tests the critical path of a run and the summary derived from it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { moduleOf, timesOf } from '../../src/web/run/executions.ts';
-import { advice, criticalPath } from '../../src/web/run/critical-path.ts';
+import { moduleOf, timesOf } from '../../src/web/run/timeline/executions.ts';
+import { criticalPath, summaryOf } from '../../src/web/run/timeline/critical-path.ts';
 import { runOf, type TestModule } from './support/run.ts';
 
 function told(modules: readonly TestModule[]): readonly [path: string, words: string] {
   const model = runOf(modules);
   const times = timesOf(model, 0);
   const path = criticalPath(model, times);
-  const words = advice(model, times, path);
+  const words = summaryOf(model, times, path);
   return [
     path.map((execution) => model.names[moduleOf(model, execution)]).join(' '),
-    words === undefined ? '' : `${words.text}${words.name}${words.rest}`,
+    words === undefined ? '' : `${words.headline} ${words.detail}`,
   ];
 }
 
@@ -31,7 +31,7 @@ test('a module that runs alone dominates the critical path', () => {
     ]),
     [
       'split encode-4 merge',
-      '75 % of the time was spent in merge, which ran alone on one slot. Splitting it up would let it use the other slots.',
+      '75% of the critical path was spent running merge. That is 75ms of 100ms.',
     ],
   );
 });
@@ -57,31 +57,38 @@ test('a chain of short modules is reported as a group', () => {
   }));
   assert.equal(
     told(chain)[1],
-    '100 % of the time was spent in step, a chain of 50 modules that ran in sequence.',
+    '100% of the critical path was spent running 50 step modules in sequence. That is 500ms of 500ms.',
   );
 });
 
-test('waiting for a slot is distinguished from other waits', () => {
-  const queue = Array.from({ length: 40 }, (_, i) => ({
-    name: `m${i}`,
-    from: 10 * Math.floor(i / 2),
-    to: 10 * Math.floor(i / 2) + 10,
-  }));
+test('a wait is measured, and its cause is not guessed', () => {
+  // Three modules share one slot. Start times alone cannot tell this from a paused queue.
   assert.equal(
-    told(queue)[1],
-    '95 % of the time was spent waiting for a free slot. More slots would shorten the run.',
-  );
-  assert.match(
-    told([
-      { name: 'a', from: 0, to: 10 },
-      { name: 'b', from: 0, to: 10 },
-      { name: 'late', needs: ['a'], from: 90, to: 100 },
-    ])[1],
-    /^80 % of the time was spent waiting\. Ready modules were held up by other runs, a pause or/,
+    told([0, 1, 2].map((i) => ({ name: `train-${i}`, from: 100 * i, to: 100 * i + 100 })))[1],
+    '67% of the critical path was spent waiting to start. That is 200ms of 300ms. The longest wait, 200ms, was before train-2.',
   );
 });
 
-test('a run that has not started has no critical path and no advice', () => {
+test('no speed-up is promised if another module takes as long', () => {
+  assert.equal(
+    told([
+      { name: 'lint', from: 0, to: 99 },
+      { name: 'test', from: 0, to: 100 },
+      { name: 'ship', needs: ['test'] },
+    ])[1],
+    '100% of the critical path so far was spent running test. That is 100ms of 100ms.',
+  );
+});
+
+test('a dependency that ran again later is not on the path before its dependent', () => {
+  const [path] = told([
+    { name: 'build', from: 50, to: 60 },
+    { name: 'test', needs: ['build'], from: 10, to: 100 },
+  ]);
+  assert.equal(path, 'test');
+});
+
+test('a run that has not started has no critical path and no summary', () => {
   assert.deepEqual(told([{ name: 'a' }]), ['', '']);
 });
 
@@ -94,7 +101,7 @@ test('retries and file transfers are reported when they dominate', () => {
     ]),
     [
       'first last last',
-      '58 % of the time was spent on executions of last that had to be repeated.',
+      '58% of the critical path was spent on executions of last that were repeated. That is 58ms of 100ms.',
     ],
   );
   assert.deepEqual(
@@ -102,9 +109,6 @@ test('retries and file transfers are reported when they dominate', () => {
       { name: 'first', from: 0, to: 10 },
       { ...last, from: 10, fetchedMs: 60 },
     ]),
-    [
-      'first last',
-      '60 % of the time was spent fetching files. Smaller files or a faster network would shorten the run.',
-    ],
+    ['first last', '60% of the critical path was spent fetching inputs. That is 60ms of 100ms.'],
   );
 });

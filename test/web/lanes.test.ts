@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { Bars } from '../../src/web/run/bars.ts';
-import { timesOf } from '../../src/web/run/executions.ts';
-import { lanesOf } from '../../src/web/run/lanes.ts';
+import { Bars } from '../../src/web/run/timeline/bars.ts';
+import { timesOf } from '../../src/web/run/timeline/executions.ts';
+import { lanesOf } from '../../src/web/run/timeline/lanes.ts';
 import { Squares } from '../../src/web/run/squares.ts';
-import { TimeAxis } from '../../src/web/run/time-axis.ts';
+import { TimeAxis } from '../../src/web/run/timeline/time-axis.ts';
 import { runOf, submittedAt, type TestModule } from './support/run.ts';
 
 const idle = new Map<string, number>();

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { idleTimes, moved, TimeAxis, zoomed } from '../../src/web/run/time-axis.ts';
+import { idleTimes, moved, TimeAxis, zoomed } from '../../src/web/run/timeline/time-axis.ts';
 
 const spans = fc
   .array(fc.integer({ min: 0, max: 100_000 }), { minLength: 0, maxLength: 12 })

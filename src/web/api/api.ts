@@ -16,6 +16,7 @@ import type {
 import type { RunProgressJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunTableJson } from '../../io/http/views/runs.ts';
 import type { ModuleDefinitionJson, RunPipelineJson } from '../../io/http/views/specs.ts';
+import type { RunResultsJson } from '../../io/http/views/results.ts';
 import type { ProblemJson } from '../../io/http/views/common.ts';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type {
@@ -38,6 +39,7 @@ export interface ApiResponses {
   readonly triggers: TriggerListJson;
   readonly table: RunTableJson;
   readonly progress: RunProgressJson;
+  readonly results: RunResultsJson;
   readonly module: ModuleJson;
   readonly explanation: ModuleExplanationJson;
   readonly kept: RunExplanationJson;
@@ -59,6 +61,7 @@ export const paths = {
   triggers: () => 'triggers',
   runs: () => 'runs?limit=50',
   table: (run: string) => `runs/${encodeURIComponent(run)}/table`,
+  results: (run: string) => `runs/${encodeURIComponent(run)}/results`,
   progress: (run: string) => `runs/${encodeURIComponent(run)}/progress`,
   module: (run: string, module: string) =>
     `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}`,

@@ -184,14 +184,14 @@ function Named({
   const painted = pointed.value ?? model.positionOf(chosen);
   if (painted === undefined)
     return (
-      <p class="named soft" role="status">
-        Hover over a module to see its name. Click to open it.
+      <p class="named muted" role="status">
+        Point at a module for its details, or select it to open it.
       </p>
     );
   const module = moduleOf(painted);
   return (
     <p class="named" role="status">
-      {model.titles[module]} <Badge state={stateOf(model.phases[module]!)} />{' '}
+      <bdi>{model.titles[module]}</bdi> <Badge state={stateOf(model.phases[module]!)} />{' '}
       <span class="soft">{say(painted)}</span>
     </p>
   );
@@ -230,6 +230,20 @@ function prepared(canvas: HTMLCanvasElement, width: number, height: number): Can
   draw.setTransform(ratio, 0, 0, ratio, 0, 0);
   draw.clearRect(0, 0, width, height);
   const style = getComputedStyle(canvas);
-  draw.font = `12px ${style.fontFamily}`;
-  return { draw, width, colour: (name) => style.getPropertyValue(`--${name}`).trim() };
+  const families = { font: style.fontFamily, 'font-mono': style.getPropertyValue('--font-mono') };
+  const colours = new Map<string, string>();
+  const colour = (name: string): string => {
+    if (!colours.has(name)) {
+      // A canvas does not understand `light-dark()`, so the browser resolves it as a text colour.
+      canvas.style.color = `var(--${name})`;
+      colours.set(name, style.color);
+    }
+    return colours.get(name)!;
+  };
+  return {
+    draw,
+    width,
+    colour,
+    font: (weight, sizePx, family = 'font') => `${weight} ${sizePx}px ${families[family]}`,
+  };
 }

@@ -7,14 +7,15 @@ import { Link } from '../ui/components.tsx';
 import { Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { GraphTab } from './graph/graph-tab.tsx';
-import { useMatching } from './module-filter.ts';
 import { RunHeader } from './run-header.tsx';
 import type { RunModel } from './run-model.ts';
 import { currentModel, openRun, problem, watchRun } from './run-store.ts';
 
 const ModulesPart = lazy(() => import('./module-list.tsx'));
 
-const TimelinePart = lazy(() => import('./timeline-view.tsx'));
+const TimelinePart = lazy(() => import('./timeline/timeline-view.tsx'));
+
+const ResultsPart = lazy(() => import('./results/results-view.tsx'));
 
 const DrawerPart = lazy(() => import('./module-panel.tsx'));
 
@@ -40,6 +41,18 @@ interface Tab {
 const tabs: readonly Tab[] = [
   { id: 'graph', label: 'Graph', View: GraphTab },
   {
+    id: 'results',
+    label: 'Results',
+    isOffered: ({ model }) => model.size < model.names.length,
+    View: ({ model, table: { run } }) => (
+      <ResultsPart>
+        {({ ResultsView }) => (
+          <ResultsView model={model} name={run.name} isLive={run.finishedAt === null} />
+        )}
+      </ResultsPart>
+    ),
+  },
+  {
     id: 'modules',
     label: 'Modules',
     count: ({ model }) => model.size,
@@ -47,7 +60,15 @@ const tabs: readonly Tab[] = [
       <ModulesPart>{({ ModuleList }) => <ModuleList model={model} chosen={chosen} />}</ModulesPart>
     ),
   },
-  { id: 'timeline', label: 'Timeline', View: TimelineTab },
+  {
+    id: 'timeline',
+    label: 'Timeline',
+    View: ({ model, table }) => (
+      <TimelinePart>
+        {({ TimelineView }) => <TimelineView model={model} finishedAt={table.run.finishedAt} />}
+      </TimelinePart>
+    ),
+  },
   {
     id: 'parameters',
     label: 'Parameters',
@@ -56,18 +77,6 @@ const tabs: readonly Tab[] = [
     ),
   },
 ];
-
-function TimelineTab({ model, table, chosen }: TabProps) {
-  const positions = useMatching(model);
-  const isLive = table.run.finishedAt === null;
-  return (
-    <TimelinePart>
-      {({ TimelineView }) => (
-        <TimelineView run={model.runId} {...{ model, isLive, positions, chosen }} />
-      )}
-    </TimelinePart>
-  );
-}
 
 export function Run({ id }: { id: string }) {
   // A layout effect starts the request before the first paint, so that loading and painting

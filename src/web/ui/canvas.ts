@@ -10,8 +10,9 @@ export interface Pen {
   strokeStyle: unknown;
   globalAlpha: number;
   lineWidth: number;
+  font: string;
   fillRect(x: number, y: number, width: number, height: number): void;
-  strokeRect(x: number, y: number, width: number, height: number): void;
+  roundRect(x: number, y: number, width: number, height: number, radius: number): void;
   fillText(text: string, x: number, y: number): void;
   measureText(text: string): { readonly width: number };
   setLineDash(lengths: number[]): void;
@@ -19,6 +20,10 @@ export interface Pen {
   moveTo(x: number, y: number): void;
   lineTo(x: number, y: number): void;
   stroke(): void;
+  fill(): void;
+  clip(): void;
+  save(): void;
+  restore(): void;
 }
 
 export interface Canvas {
@@ -26,6 +31,8 @@ export interface Canvas {
   readonly width: number;
   /** Returns the value of a colour variable from the style sheet. */
   readonly colour: (name: string) => string;
+  /** Returns a CSS font in one of the style sheet's families. */
+  readonly font: (weight: number, sizePx: number, family?: 'font' | 'font-mono') => string;
 }
 
 /**

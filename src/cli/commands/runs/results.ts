@@ -1,7 +1,5 @@
 /** `skein runs results`: the values of a sweep as a table. */
 import { Option } from 'commander';
-import type { Json } from '../../../core/cell/spec/types.ts';
-import { own } from '../../../core/lib/own.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunResultsJson } from '../../../io/http/views/results.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
@@ -10,9 +8,15 @@ import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import type { DocumentedCommand } from '../../help/documented-command.ts';
 import { line, type CliIo } from '../../io.ts';
 import { RESULT_COLUMNS_MAX } from '../../limits.ts';
-import { csv } from '../../output/csv.ts';
 import { printList } from '../../output/output.ts';
-import type { Column } from '../../output/table.ts';
+import {
+  columnsOf,
+  ordered,
+  resultsCsv,
+  sweepRows,
+  type ResultColumn,
+  type ResultRow,
+} from '../../output/result-table.ts';
 
 const formats = ['table', 'csv', 'json', 'yaml', 'jsonl'] as const;
 
@@ -21,8 +25,6 @@ interface ResultsFlags extends EndpointFlags {
   readonly sort?: string;
   readonly reverse?: boolean;
 }
-
-type Row = RunResultsJson['rows'][number];
 
 export function addResults(runs: DocumentedCommand, context: CommandContext): void {
   withNode(
@@ -76,13 +78,7 @@ async function printResults(
     sort === undefined ? undefined : columnNamed(columns, sort),
     reverse,
   );
-  if (output === 'csv')
-    io.stdout.writeData(
-      csv([
-        columns.map(({ head }) => head),
-        ...rows.map((row) => columns.map(({ cell }) => cell(row))),
-      ]),
-    );
+  if (output === 'csv') io.stdout.writeData(resultsCsv(columns, rows));
   else
     printList(io, output, {
       whole: { ...all, rows },
@@ -100,19 +96,7 @@ async function printResults(
   return exitCodes.runFailed;
 }
 
-/** Selects the modules with items, if there are any, and of those the ones that report values. */
-function sweepRows(rows: readonly Row[]): readonly Row[] {
-  const items = rows.filter(({ name, module }) => name !== module);
-  const candidates = items.length > 0 ? items : rows;
-  const reporting = new Set(candidates.filter(hasValues).map(({ module }) => module));
-  return reporting.size > 0 ? candidates.filter(({ module }) => reporting.has(module)) : candidates;
-}
-
-function hasValues({ values, valuesDropped }: Row): boolean {
-  return valuesDropped || Object.keys(values).length > 0;
-}
-
-function rowsOfModule(rows: readonly Row[], name: string): readonly Row[] {
+function rowsOfModule(rows: readonly ResultRow[], name: string): readonly ResultRow[] {
   const found = rows.filter(({ module }) => module === name);
   if (found.length > 0) return found;
   throw new SkeinError('MODULE_NOT_FOUND', `The run has no results of a module named ${name}`, {
@@ -120,35 +104,7 @@ function rowsOfModule(rows: readonly Row[], name: string): readonly Row[] {
   });
 }
 
-/** Returns the columns. A key or value whose name is taken gets a prefix, as in `outputs.phase`. */
-function columnsOf(rows: readonly Row[], itemKeys: readonly string[]): Column<Row>[] {
-  const taken = new Set(['module', 'phase', 'seconds']);
-  const column = (part: 'item' | 'values', key: string): Column<Row> => {
-    const head = taken.has(key) ? `${part === 'item' ? 'item' : 'outputs'}.${key}` : key;
-    taken.add(head);
-    return { head, cell: (row) => cellText(own(row[part], key)) };
-  };
-  const used = new Set(rows.flatMap(({ item }) => Object.keys(item)));
-  const outputs = new Set(rows.flatMap(({ values }) => Object.keys(values)));
-  return [
-    { head: 'module', cell: ({ name }) => name },
-    ...itemKeys.filter((key) => used.has(key)).map((key) => column('item', key)),
-    ...[...outputs].sort().map((key) => column('values', key)),
-    { head: 'phase', cell: ({ phase }) => phase },
-    {
-      head: 'seconds',
-      cell: ({ phase, durationMs }) =>
-        phase === 'cached' || durationMs === 0 ? '' : (durationMs / 1000).toFixed(1),
-    },
-  ];
-}
-
-function cellText(value: Json | undefined): string {
-  if (value === undefined || value === null) return '';
-  return typeof value === 'string' ? value : JSON.stringify(value);
-}
-
-function columnNamed(columns: readonly Column<Row>[], name: string): Column<Row> {
+function columnNamed(columns: readonly ResultColumn[], name: string): ResultColumn {
   const found = columns.find(({ head }) => head === name);
   if (found !== undefined) return found;
   const known = columns.slice(0, RESULT_COLUMNS_MAX).map(({ head }) => head);
@@ -157,24 +113,4 @@ function columnNamed(columns: readonly Column<Row>[], name: string): Column<Row>
     `--sort: there is no column ${name}; the columns are ${known.join(', ')}`,
     { hint: 'Column names are case-sensitive.' },
   );
-}
-
-/** Sorts numbers by value. In both directions text, such as `nan`, follows them, and empty cells come last. */
-function ordered(
-  rows: readonly Row[],
-  by: Column<Row> | undefined,
-  reverse: boolean,
-): readonly Row[] {
-  if (by === undefined) return reverse ? rows.toReversed() : rows;
-  const texts = new Intl.Collator('en', { numeric: true });
-  const keyed = rows.map((row) => {
-    const text = by.cell(row).trim();
-    const number = Number(text);
-    return { row, text, number, rank: text === '' ? 2 : Number.isFinite(number) ? 0 : 1 };
-  });
-  keyed.sort((a, b) => {
-    const order = a.rank === 0 ? a.number - b.number : texts.compare(a.text, b.text);
-    return a.rank - b.rank || (reverse ? -order : order);
-  });
-  return keyed.map(({ row }) => row);
 }

@@ -24,8 +24,8 @@ const BARS_MAX = 5000;
  */
 const MODULE_STEPS = 5;
 
-/** When each node became leader, oldest first. */
-export type Leaders = readonly { readonly node: NodeId; readonly at: number }[];
+/** When each node became leader, oldest first. The node is '' while no leader was known. */
+export type Leaders = readonly { readonly node: NodeId | ''; readonly at: number }[];
 
 export function* activity(
   state: CellState,
@@ -62,11 +62,10 @@ export function* activity(
       if (slice.spent(MODULE_STEPS)) yield undefined;
     }
   }
-  const led = leaders.map(({ node, at }, index) => ({
-    node: nodeName(state, node),
-    from: Math.max(since, at),
-    to: leaders[index + 1]?.at ?? now,
-  }));
+  const led = leaders.flatMap(({ node, at }, index) => {
+    const to = leaders[index + 1]?.at ?? now;
+    return node === '' ? [] : { node: nodeName(state, node), from: Math.max(since, at), to };
+  });
   return {
     since,
     now,

@@ -1,24 +1,27 @@
 /** The geometry of a run's timeline: the position of each execution's bar, and hit testing. */
 import type { Times } from './executions.ts';
 import type { Lane } from './lanes.ts';
-import type { Arrow, Box } from './squares.ts';
+import type { Arrow, Box } from '../squares.ts';
 import type { TimeAxis } from './time-axis.ts';
 
-const AXIS_PX = 22;
+/** The height of the time axis, which is above the rows. */
+export const AXIS_PX = 42;
 const LANE_PX_MIN = 3;
-const LANE_PX_MAX = 20;
-const LANES_HEIGHT_WANTED = 420;
+const LANE_PX_MAX = 44;
+const LANES_HEIGHT_WANTED = 380;
 /**
  * The vertical gap in pixels between groups of timeline rows. Each group belongs to one node or one
  * step.
  */
-const GAP_PX = 6;
+export const GAP_PX = 20;
 /** The pointer selects a bar from up to this many pixels away. */
 const REACH_PX = 4;
 
 export class Bars {
   readonly lanes: readonly Lane[];
   readonly laneHeight: number;
+  /** The height of a bar, which leaves a gap to the next row. */
+  readonly barHeight: number;
   readonly height: number;
   readonly times: Times;
   readonly axis: TimeAxis;
@@ -34,13 +37,14 @@ export class Bars {
     this.laneHeight = Math.round(
       Math.min(LANE_PX_MAX, Math.max(LANE_PX_MIN, LANES_HEIGHT_WANTED / Math.max(1, lanes.length))),
     );
-    let top = 0;
+    this.barHeight = this.laneHeight - Math.max(1, 2 * Math.floor(this.laneHeight / 11));
+    let top = AXIS_PX + GAP_PX / 2;
     this.#tops = lanes.map(({ name }, index) => {
       if (index > 0 && lanes[index - 1]!.name !== name) top += GAP_PX;
       top += this.laneHeight;
       return top - this.laneHeight;
     });
-    this.height = top + AXIS_PX;
+    this.height = top + GAP_PX / 2;
     this.#laneOf = new Int32Array(times.from.length).fill(-1);
     this.#indexOf = new Int32Array(times.from.length);
     for (let lane = 0; lane < lanes.length; lane++) {
@@ -52,8 +56,9 @@ export class Bars {
     }
   }
 
+  /** Returns the top edge of the bars in a lane. */
   topOf(lane: number): number {
-    return this.#tops[lane]!;
+    return this.#tops[lane]! + Math.floor((this.laneHeight - this.barHeight) / 2);
   }
 
   /**
@@ -72,7 +77,7 @@ export class Bars {
       x: start,
       y: this.topOf(lane),
       width: Math.max(1, Math.min(width, end) - start),
-      height: this.laneHeight,
+      height: this.barHeight,
     };
   }
 

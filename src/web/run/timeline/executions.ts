@@ -1,5 +1,5 @@
 /** Computes when each execution of a run was queued, fetched its files and ran. */
-import { stateOf, type RunModel, type State } from './run-model.ts';
+import { stateOf, type RunModel, type State } from '../run-model.ts';
 
 /**
  * The timestamps of a run's executions, in ms since the epoch. Each array is indexed by execution

@@ -3,8 +3,8 @@
  * step (a group of similar modules; see steps.ts).
  */
 import { moduleOf, nodeOf, type Times } from './executions.ts';
-import type { RunModel } from './run-model.ts';
-import { stepsOf } from './steps.ts';
+import type { RunModel } from '../run-model.ts';
+import { stepsOf } from '../steps.ts';
 
 export interface Lane {
   /** The name of the node or step. Lanes with the same name are adjacent. */
@@ -15,8 +15,7 @@ export interface Lane {
 
 /**
  * Returns lanes grouped by node. Each node gets as many lanes as it had concurrent executions.
- * @param slots The slot count of each node. Unused slots get empty lanes, so that idle capacity is
- * visible.
+ * @param slots The minimum number of lanes of each node. Lanes that are not needed stay empty.
  */
 export function lanesOf(model: RunModel, times: Times, slots: ReadonlyMap<string, number>): Lane[] {
   const groups = new Groups();
