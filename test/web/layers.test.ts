@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { layOut } from '../../src/web/run/layers.ts';
+import { layOut } from '../../src/web/run/graph/layers.ts';
 
 test('a chain is a straight line', () => {
   const { cards, lines, layers, width } = layOut([[], [0], [1]]);

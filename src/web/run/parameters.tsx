@@ -3,13 +3,15 @@ import type { RunTableJson } from '../../io/http/views/runs.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Button } from '../ui/button.tsx';
 import { Card, Empty } from '../ui/layout.tsx';
+import { shownParams } from './run-params.ts';
 
 type Row = readonly [name: string, value: unknown];
 
-export function Parameters({ table: { run, params } }: { table: RunTableJson }) {
+export function Parameters({ table }: { table: RunTableJson }) {
+  const { run } = table;
   const pipeline = useQuery('pipeline', [run.runId]);
   // The pipeline's values keep the spelling of numbers such as 3.10.
-  const values = Object.entries(params).map(([name, value]): Row => {
+  const values = Object.entries(shownParams(table)).map(([name, value]): Row => {
     const spelled = typeof value === 'number' ? pipeline?.params[name] : undefined;
     return [name, spelled ?? value];
   });

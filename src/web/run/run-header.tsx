@@ -8,6 +8,7 @@ import { amount, clock, duration, grouped, roughly, when } from '../ui/format.ts
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
 import type { RunModel } from './run-model.ts';
+import { shownParams } from './run-params.ts';
 import { changes } from './run-store.ts';
 
 const PARAMS_SHOWN = 4;
@@ -15,7 +16,7 @@ const ESTIMATE_EVERY_MS = 3000;
 
 export function RunHeader({
   model,
-  table: { run, params, cleansUp = false },
+  table,
   children,
 }: {
   model: RunModel;
@@ -24,6 +25,8 @@ export function RunHeader({
 }) {
   // Subscribe to changes explicitly, because the model is mutated in place.
   void changes.value;
+  const { run, cleansUp = false } = table;
+  const params = shownParams(table);
   const { counts, size } = model;
   const { git, finishedAt, submittedAt } = run;
   const isAsking = model.openWaits.some(({ kind }) => kind === 'approval');
@@ -100,7 +103,8 @@ function Fact(props: { name: string; class?: string; children: ComponentChildren
 const triggerKinds: Readonly<Record<string, readonly [IconName, string] | undefined>> = {
   schedule: ['calendar', 'Schedule'],
   webhook: ['hook', 'Webhook'],
-  watch: ['folder', 'Watched directory'],
+  files: ['folder', 'Watched directory'],
+  manual: ['terminal', 'Manual'],
 };
 
 function Trigger({ run: { trigger, startedBy } }: { run: RunSummaryJson }) {

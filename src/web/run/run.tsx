@@ -98,6 +98,7 @@ export function Run({ id }: { id: string }) {
   if (model === undefined)
     return (
       <Page>
+        <PageHeader title="Run" />
         <p class="muted" role="status">
           Loading the run…
         </p>

@@ -1,6 +1,6 @@
 /**
- * The cards of the graph. A card shows one module, a matrix as a grid, a short list of similar
- * modules, or the totals of a long one.
+ * The cards of the graph. A card shows one module, a matrix as a grid, or a group of similar
+ * modules: as a list, as tiles or, if there are many, as totals.
  */
 import { useMemo } from 'preact/hooks';
 import { setQuery } from '../../route.ts';
@@ -19,11 +19,12 @@ import { MATRIX_ITEMS_MAX, matrixOf, type Matrix } from './matrix.ts';
 const LISTED_MAX = 12;
 /** Longer lists have two columns. */
 const COLUMN_ROWS_MAX = 6;
+const TILES_PER_ROW = 10;
 /** These sizes in pixels mirror the style sheet. The widths of characters are estimates. */
-const PX = { head: 39, row: 36, column: 104, letter: 7.6, code: 6.8 };
+const PX = { head: 39, row: 36, column: 104, tile: 28, letter: 7.6, code: 6.8 };
 
 export type Shape =
-  | { readonly kind: 'module' | 'totals' }
+  | { readonly kind: 'module' | 'tiles' | 'totals' }
   | { readonly kind: 'list'; readonly labels: readonly string[] }
   | { readonly kind: 'matrix'; readonly matrix: Matrix };
 
@@ -37,7 +38,7 @@ export function shapeOf({ members }: Step, model: RunModel): Shape {
   });
   const matrix = matrixOf(labels);
   if (matrix !== undefined) return { kind: 'matrix', matrix };
-  return members.length <= LISTED_MAX ? { kind: 'list', labels } : { kind: 'totals' };
+  return members.length <= LISTED_MAX ? { kind: 'list', labels } : { kind: 'tiles' };
 }
 
 function clamped(min: number, value: number, max: number): number {
@@ -68,6 +69,11 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
     }
     case 'totals':
       return { width: fitted(clamped(250, step.name.length * PX.letter + 170, 340)), height: 92 };
+    case 'tiles':
+      return {
+        width: TILES_PER_ROW * PX.tile + 14,
+        height: PX.head + Math.ceil(step.members.length / TILES_PER_ROW) * PX.tile + 14,
+      };
     case 'list': {
       const columns = shape.labels.length > COLUMN_ROWS_MAX ? 2 : 1;
       const width = columns * clamped(150, longest(shape.labels) * PX.code + 108, 280) + 18;
@@ -117,7 +123,6 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
   const opener = (module: number) =>
     ({
       type: 'button',
-      'aria-label': `${model.titles[module]!}: ${statuses[statusOf(model, module)][2]}`,
       'aria-current': model.names[module] === chosen ? true : undefined,
       onClick: () => setQuery({ module: model.names[module]! }, true),
     }) as const;
@@ -125,9 +130,9 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
     const status = statusOf(model, first);
     return (
       <button {...opener(first)} class={`module is-${status}`} style={style} title={tip}>
-        <StatusIcon state={status} label="" />
+        <StatusIcon state={status} />
         <span>
-          <b class="clip">{model.titles[first]}</b>
+          <b class="clip">{model.titles[first]}</b>{' '}
           <span class="sub clip">
             {status === 'approval' ? 'Approval' : captionOf(model, first)}
             {terms === '' ? '' : ` · ${terms}`}
@@ -145,9 +150,13 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
         class={`cell ${statuses[status][1]}`}
         title={model.titles[module]}
       >
-        <StatusIcon state={status} label="" />
-        {label === undefined ? null : <code class="clip grow">{label}</code>}
-        <span class="clip">{captionOf(model, module)}</span>
+        <span class="hidden-label">{model.titles[module]}</span> <StatusIcon state={status} />{' '}
+        {label === undefined ? null : (
+          <code class="clip grow" aria-hidden="true">
+            {label}
+          </code>
+        )}
+        {shape.kind === 'tiles' ? null : <span class="clip">{captionOf(model, module)}</span>}
       </button>
     );
   };
@@ -214,6 +223,8 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
         <div class={members.length > COLUMN_ROWS_MAX ? 'group-cells paired' : 'group-cells'}>
           {members.map((module, index) => cell(module, shape.labels[index]))}
         </div>
+      ) : shape.kind === 'tiles' ? (
+        <div class="group-cells tiles">{members.map((module) => cell(module))}</div>
       ) : (
         <div class="group-totals">
           <Bar counts={counts} />

@@ -1,5 +1,5 @@
 /** Computes the pixel positions of the graph's cards and edges. This file does not use the DOM. */
-import { layOut } from '../layers.ts';
+import { layOut } from './layers.ts';
 import type { Box } from '../squares.ts';
 
 export type Size = Pick<Box, 'width' | 'height'>;

@@ -1,6 +1,7 @@
 /** The Graph tab of a run: what needs an answer, the graph, the failures and the queue. */
 import type { RunTableJson } from '../../../io/http/views/runs.ts';
-import { Icon, StatusIcon } from '../../ui/icon.tsx';
+import { InlineCodeText } from '../../ui/components.tsx';
+import { Icon, statuses, StatusIcon } from '../../ui/icon.tsx';
 import { amount } from '../../ui/format.ts';
 import { Banner } from '../../ui/layout.tsx';
 import { lazy } from '../../ui/lazy.tsx';
@@ -28,16 +29,13 @@ export function GraphTab({
   const hasWaits = model.openWaits.length > 0;
   // The cards for waits and failures say more than the run's reason.
   const isExplained = hasWaits || (run.phase === 'failed' && model.failures.size > 0);
+  const status = run.phase === 'running' ? 'info' : run.phase;
   return (
     <>
       {run.reason === '' || isExplained ? null : (
-        <Banner
-          state={run.phase === 'failed' || run.phase === 'cancelled' ? run.phase : 'info'}
-          title={run.reason.replace(
-            /^[a-z]+(?= |$)/,
-            (word) => word[0]!.toUpperCase() + word.slice(1),
-          )}
-        />
+        <Banner state={status} title={statuses[status][2]}>
+          <InlineCodeText text={run.reason} />
+        </Banner>
       )}
       {hasWaits ? <WaitsPart>{({ Waits }) => <Waits model={model} run={run} />}</WaitsPart> : null}
       {model.failures.size === 0 ? null : (
