@@ -1,16 +1,18 @@
 /** Renders lines of a module's output. */
-import type { Line } from './log-text.ts';
+import { isErrorLine, type Line } from './log-text.ts';
 
 export function Lines({ lines }: { lines: readonly Line[] }) {
   return (
-    <pre>
+    <ol class="log">
       {lines.map((line, index) => (
-        <div key={index}>
-          <Spans line={line} />
-          {'\n'}
-        </div>
+        <li key={index} class={isErrorLine(line) ? 'error' : ''}>
+          <span>
+            <Spans line={line} />
+            {'\n'}
+          </span>
+        </li>
       ))}
-    </pre>
+    </ol>
   );
 }
 

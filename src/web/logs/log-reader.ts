@@ -3,7 +3,7 @@
  * user scrolls.
  */
 import { signal } from '@preact/signals';
-import type { LogEventJson, LogHitsJson } from '../../io/http/views/events.ts';
+import type { LogEventJson } from '../../io/http/views/events.ts';
 import { apiFetch, ApiError } from '../api/api.ts';
 import { EventParser } from '../api/event-parser.ts';
 import { followEvents } from '../api/event-stream.ts';
@@ -35,9 +35,19 @@ const nothing: LogView = {
   problem: '',
 };
 
+/** Identifies a log, or the part of it between two log positions. */
+export interface LogSource {
+  readonly run: string;
+  readonly module: string;
+  /** The service whose log this is, or '' for the module's own log. */
+  readonly service: string;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
+
 export class LogReader {
   readonly view = signal<LogView>(nothing);
-  readonly #path: string;
+  readonly #source: LogSource;
   #window = new LogWindow();
   #stop: () => void = () => undefined;
   /**
@@ -47,8 +57,8 @@ export class LogReader {
   isAtEnd = true;
   #turn = 0;
 
-  constructor(run: string, module: string) {
-    this.#path = logPath(run, module);
+  constructor(source: LogSource) {
+    this.#source = source;
   }
 
   /**
@@ -60,10 +70,10 @@ export class LogReader {
     this.#window = new LogWindow();
     this.view.value = nothing;
     this.isAtEnd = place === '';
-    if (place === '') this.#follow(`tail=${LINES}`, Infinity);
+    if (place === '') this.#follow({ tail: String(LINES), after: this.#source.from }, Infinity);
     else
       void this.#before(place, LINES / 4).then((turn) => {
-        if (turn === this.#turn) this.#follow(`after=${place}`, LINES);
+        if (turn === this.#turn) this.#follow({ after: place }, LINES);
       });
   }
 
@@ -84,7 +94,7 @@ export class LogReader {
   /** Loads the lines after the last loaded line. */
   later(): void {
     if (this.view.peek().isLive || this.view.peek().isLoading) return;
-    this.#follow(`after=${this.#window.next}`, LINES);
+    this.#follow({ after: this.#window.next }, LINES);
   }
 
   close(): void {
@@ -105,7 +115,8 @@ export class LogReader {
     const turn = this.#turn;
     this.#change({ isLoading: true });
     try {
-      const response = await apiFetch(`${this.#path}?before=${place}&tail=${lines}`, {
+      const range = { after: this.#source.from, before: place, tail: String(lines) };
+      const response = await apiFetch(logPath(this.#source, { ...range, timestamps: 'true' }), {
         headers: { accept: 'text/event-stream' },
       });
       const events = new EventParser()
@@ -122,10 +133,11 @@ export class LogReader {
 
   /**
    * Whether the start of the log has been loaded. That is the case if the node returned no lines,
-   * or if it returned fewer than requested and the first is at byte 0.
+   * or if it returned fewer than requested and the first is where the source starts.
    */
   #isWhole(found: number, wanted: number): boolean {
-    return found === 0 || (found < wanted && this.#window.start.endsWith('.0'));
+    const { start } = this.#window;
+    return found === 0 || start === this.#source.from || (found < wanted && start.endsWith('.0'));
   }
 
   /**
@@ -133,12 +145,14 @@ export class LogReader {
    * @param linesMax Streaming stops after this many lines of existing output, until more are
    * requested.
    */
-  #follow(query: string, linesMax: number): void {
+  #follow(query: LogQuery, linesMax: number): void {
     this.#stop();
     const { added } = this.#window;
     let isCaughtUp = false;
     this.#change({ isLive: true, isOver: false });
-    const stop = followEvents(`${this.#path}?follow=true&${query}`, {
+    const { to } = this.#source;
+    const end = to === undefined ? { follow: 'true' } : { before: to };
+    const stop = followEvents(logPath(this.#source, { ...query, ...end, timestamps: 'true' }), {
       after: '',
       last: 'final',
       events: (events) => {
@@ -166,20 +180,22 @@ export class LogReader {
     });
     this.#stop = stop;
   }
-
-  /** Searches the whole log on the node, including the parts that are not loaded. */
-  async find(text: string, wanted: AbortSignal): Promise<LogHitsJson> {
-    const response = await apiFetch(`${this.#path}/hits?text=${encodeURIComponent(text)}`, {
-      signal: wanted,
-    });
-    return (await response.json()) as LogHitsJson;
-  }
 }
 
 function textOf(error: unknown): string {
   return error instanceof ApiError ? error.message : 'The node did not respond.';
 }
 
-export function logPath(run: string, module: string): string {
-  return `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/log`;
+type LogQuery = Readonly<Record<string, string | undefined>>;
+
+/** Returns the API path of a log, or of its search results or outline. */
+export function logPath(
+  { run, module, service }: LogSource,
+  query: LogQuery = {},
+  route: '' | '/hits' | '/outline' = '',
+): string {
+  const search = new URLSearchParams();
+  for (const [name, value = ''] of Object.entries({ service, ...query }))
+    if (value !== '') search.set(name, value);
+  return `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/log${route}?${search.toString()}`;
 }

@@ -4,14 +4,17 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { LogHitsJson } from '../../io/http/views/events.ts';
-import type { LogReader } from './log-reader.ts';
+import { apiFetch } from '../api/api.ts';
+import { Button } from '../ui/button.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { logPath, type LogSource } from './log-reader.ts';
 import { query, setQuery } from '../route.ts';
 import { amount, grouped } from '../ui/format.ts';
 
 /** Debounce delay between the last keystroke and the search request. */
 const TYPING_MS = 250;
 
-export function LogSearch({ reader }: { reader: LogReader }) {
+export function LogSearch({ source }: { source: LogSource }) {
   const text = query('text');
   const line = query('line');
   const found = useSignal<LogHitsJson | undefined>(undefined);
@@ -23,7 +26,10 @@ export function LogSearch({ reader }: { reader: LogReader }) {
     const wanted = new AbortController();
     const look = async (): Promise<void> => {
       try {
-        const hits = await reader.find(text, wanted.signal);
+        const response = await apiFetch(logPath(source, { text }, '/hits'), {
+          signal: wanted.signal,
+        });
+        const hits = (await response.json()) as LogHitsJson;
         found.value = hits;
         const last = hits.places.at(-1);
         if (last !== undefined && !hits.places.includes(query('line'))) setQuery({ line: last });
@@ -37,45 +43,55 @@ export function LogSearch({ reader }: { reader: LogReader }) {
       clearTimeout(timer);
       wanted.abort();
     };
-  }, [reader, text]);
+  }, [source.run, source.module, source.service, text]);
   const { count = 0, lines = 0, places = [] } = found.value ?? {};
   const at = places.indexOf(line);
   const go = (step: number): void => {
     if (places.length > 0) setQuery({ line: places[(at + step + places.length) % places.length]! });
   };
+  const status = (): string => {
+    if (problem.value !== '') return problem.value;
+    if (found.value === undefined) return 'Searching…';
+    const matches = amount(count, 'match', 'matches');
+    if (lines < 2) return matches;
+    const current = grouped(lines - places.length + at + 1);
+    return `${matches} in ${grouped(lines)} lines${at === -1 ? '' : ` (${current} of ${grouped(lines)})`}`;
+  };
   return (
     <search class="log-search">
-      <input
-        type="search"
-        aria-label="Search the log"
-        placeholder="Search the log"
-        value={text}
-        onInput={({ currentTarget }) => setQuery({ text: currentTarget.value })}
-        onKeyDown={(event) => {
-          if (event.key === 'Enter') go(event.shiftKey ? 1 : -1);
-        }}
-      />
+      <label class="field small">
+        <Icon name="search" />
+        <input
+          type="search"
+          aria-label="Search the log"
+          placeholder="Search"
+          value={text}
+          onInput={({ currentTarget }) => setQuery({ text: currentTarget.value })}
+          onKeyDown={(event) => {
+            if (event.key === 'Enter') go(event.shiftKey ? 1 : -1);
+          }}
+        />
+      </label>
       {text === '' ? null : (
-        <>
-          <button
-            type="button"
-            aria-label="Previous match"
+        <div class="log-matches">
+          <span class="muted small" role="status">
+            {status()}
+          </span>
+          <Button
+            class="square quiet small"
+            icon="up"
+            label="Previous match"
             disabled={lines < 2}
             onClick={() => go(-1)}
-          >
-            ↑
-          </button>
-          <button type="button" aria-label="Next match" disabled={lines < 2} onClick={() => go(1)}>
-            ↓
-          </button>
-          <span class="soft" role="status">
-            {problem.value !== ''
-              ? problem.value
-              : found.value === undefined
-                ? 'Searching…'
-                : `${amount(count, 'match', 'matches')}${lines > 1 ? ` in ${grouped(lines)} lines` : ''}${at === -1 || lines < 2 ? '' : ` (${grouped(lines - places.length + at + 1)} of ${grouped(lines)})`}`}
-          </span>
-        </>
+          />
+          <Button
+            class="square quiet small"
+            icon="down"
+            label="Next match"
+            disabled={lines < 2}
+            onClick={() => go(1)}
+          />
+        </div>
       )}
     </search>
   );
@@ -94,7 +110,7 @@ export function highlightMatches(box: HTMLElement, wanted: string): void {
   const small = wanted.toLowerCase();
   for (let node = texts.nextNode(); node !== null; node = texts.nextNode()) {
     const text = node.nodeValue!.toLowerCase();
-    if (text.length !== node.nodeValue!.length) continue;
+    if (node.parentElement?.tagName === 'TIME' || text.length !== node.nodeValue!.length) continue;
     for (let at = text.indexOf(small); at !== -1; at = text.indexOf(small, at + small.length)) {
       const range = new Range();
       range.setStart(node, at);

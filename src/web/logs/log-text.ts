@@ -24,6 +24,12 @@ export function linesOf(text: string): Line[] {
   return lines.map(lineOf);
 }
 
+/** Whether a line begins in red, which is how most tools mark an error. */
+export function isErrorLine(line: Line): boolean {
+  const first = line.find(({ text }) => text.trim() !== '');
+  return first !== undefined && /\bansi-(?:bright-)?red(?: |$)/.test(first.look);
+}
+
 function lineOf(line: string): Line {
   const seen = withOnlyColours(collapseOverwrites(line));
   if (!seen.includes('\u001b')) return [{ text: printable(seen), look: '' }];

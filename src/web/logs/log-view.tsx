@@ -5,10 +5,11 @@
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { Spans } from './log-lines.tsx';
-import { LogReader } from './log-reader.ts';
-import { LogSearch, highlightMatches } from './log-search.tsx';
-import { linesOf } from './log-text.ts';
+import { LogReader, type LogSource } from './log-reader.ts';
+import { highlightMatches } from './log-search.tsx';
+import { isErrorLine, linesOf } from './log-text.ts';
 import { noteBetween, logPositionOf, type LogBlock } from './log-window.ts';
+import { clock } from '../ui/format.ts';
 import { isUnmodifiedClick, query, setQuery } from '../route.ts';
 
 /**
@@ -20,8 +21,18 @@ const MORE_PX = 600;
 /** Longer lines are truncated to this many characters. */
 const LINE_SHOWN = 10_000;
 
-export function LogView({ run, module, title }: { run: string; module: string; title: string }) {
-  const reader = useRef(new LogReader(run, module)).current;
+/** The caller must give each source its own key. */
+export function LogView({
+  source,
+  title,
+  chosen,
+}: {
+  source: LogSource;
+  title: string;
+  /** The position of the line to show, or '' for the end. */
+  chosen: string;
+}) {
+  const reader = useRef(new LogReader(source)).current;
   const box = useRef<HTMLDivElement>(null);
   /**
    * The top visible line and its offset, used to keep the scroll position when earlier lines are
@@ -30,9 +41,8 @@ export function LogView({ run, module, title }: { run: string; module: string; t
   const anchor = useRef<{ readonly line: HTMLElement; readonly top: number } | undefined>(
     undefined,
   );
-  const chosen = query('line');
   const text = query('text');
-  const { blocks, executions, isWhole, isLive, isLoading, problem } = reader.view.value;
+  const { blocks, executions, isWhole, isLive, isOver, isLoading, problem } = reader.view.value;
 
   useLayoutEffect(() => {
     if (chosen !== '' && reader.has(chosen)) return;
@@ -68,50 +78,49 @@ export function LogView({ run, module, title }: { run: string; module: string; t
     setQuery({ line: '' });
     reader.open('');
   };
+  // The notes between attempts are left to the list of steps if this is only a part of the log.
+  const noteOf: typeof noteBetween = source.from === undefined ? noteBetween : () => '';
   return (
-    <>
-      <LogSearch reader={reader} />
+    <div class="log-view">
       <div
         class="log"
         ref={box}
         onScroll={onScroll}
         role="region"
         aria-label={`Logs of ${title}`}
+        aria-busy={isLoading}
         tabIndex={0}
       >
         {isWhole || blocks.length === 0 ? null : (
-          <button type="button" class="link" onClick={() => void reader.earlier()}>
+          <button type="button" class="log-note" onClick={() => void reader.earlier()}>
             Load earlier lines
           </button>
         )}
-        {problem === '' ? null : <p class="reason">{problem}</p>}
-        {blocks.length === 0 && problem === '' && !isLoading ? (
-          <p class="soft">No output yet.</p>
-        ) : null}
-        {executions.map((execution, at) => {
-          const { fence } = execution;
-          const own = blocks.filter((block) => block.fence === fence);
-          const note = noteBetween(executions[at - 1], execution);
-          return (
-            <section key={fence}>
-              {note === '' ? null : <p class="note">{note}</p>}
-              {own.length === 0 ? null : <pre>{own.map(drawn)}</pre>}
-            </section>
-          );
-        })}
-        <Last text={noteBetween(executions.at(-1), undefined)} />
+        {problem === '' ? null : <p class="log-note error">{problem}</p>}
+        {blocks.length > 0 || problem !== '' ? null : (
+          <p class="log-note">
+            {isLoading ? 'Loading…' : isOver ? 'No output.' : 'No output yet.'}
+          </p>
+        )}
+        {executions.map((execution, at) => (
+          <div key={execution.fence}>
+            <Note text={noteOf(executions[at - 1], execution)} />
+            {blocks.filter((block) => block.fence === execution.fence).map(drawn)}
+          </div>
+        ))}
+        <Note text={noteOf(executions.at(-1), undefined)} />
       </div>
       {isLive ? null : (
-        <button type="button" class="to-end" onClick={toEnd}>
+        <button type="button" class="button small to-end" onClick={toEnd}>
           Jump to end
         </button>
       )}
-    </>
+    </div>
   );
 }
 
-function Last({ text }: { text: string }) {
-  return text === '' ? null : <p class="note">{text}</p>;
+function Note({ text }: { text: string }) {
+  return text === '' ? null : <p class="log-note attempt">{text}</p>;
 }
 
 const known = new WeakMap<LogBlock, VNode>();
@@ -125,24 +134,28 @@ function drawn(block: LogBlock): VNode {
 
 function draw({ fence, lines }: LogBlock): VNode {
   return (
-    <div key={logPositionOf(fence, lines[0]!.offset)}>
-      {lines.map(({ offset, text }, at) => {
+    <ol key={logPositionOf(fence, lines[0]!.offset)}>
+      {lines.map(({ offset, text, at }, index) => {
+        const [line = []] = linesOf(text.slice(0, LINE_SHOWN));
         const place = logPositionOf(fence, offset);
         return (
-          <div key={at} data-place={place}>
+          <li key={index} data-place={place} class={isErrorLine(line) ? 'error' : undefined}>
             <a
               href={addressOf(place)}
               onClick={(event) => choose(event, place)}
               tabIndex={-1}
               aria-label="Link to this line"
             />
-            <Spans line={linesOf(text.slice(0, LINE_SHOWN))[0] ?? []} />
-            {text.length > LINE_SHOWN ? ' …' : ''}
-            {'\n'}
-          </div>
+            {at === undefined ? null : <time dateTime={at}>{clock(at, true)}</time>}
+            <span>
+              <Spans line={line} />
+              {text.length > LINE_SHOWN ? ' …' : ''}
+              {'\n'}
+            </span>
+          </li>
         );
       })}
-    </div>
+    </ol>
   );
 }
 

@@ -10,6 +10,8 @@ export interface LogLine {
   /** The byte offset of the line in the execution's output. */
   readonly offset: number;
   readonly text: string;
+  /** When the line was printed, in ISO 8601 form. It is absent if the log has no timestamps. */
+  readonly at?: string;
 }
 
 /**
@@ -185,9 +187,9 @@ export class LogWindow {
     this.#executions.set(fence, event.type === 'lost' ? { ...known, lost: event.why } : known);
   }
 
-  #add(fence: number, { offset, text }: LogLine): void {
+  #add(fence: number, { offset, text, at }: LogLine): void {
     const last = this.#blocks.at(-1);
-    const line = { offset, text };
+    const line = { offset, text, ...(at !== undefined && { at }) };
     if (last?.fence === fence && last.lines.length < BLOCK_LINES)
       this.#blocks[this.#blocks.length - 1] = { fence, lines: [...last.lines, line] };
     else this.#blocks.push({ fence, lines: [line] });
@@ -207,14 +209,22 @@ interface Part extends LogLine {
 }
 
 function partsOf(event: Extract<LogEventJson, { type: 'output' }>): Part[] {
-  const { offset, next, text, base64 = '' } = event;
+  const { offset, next, text, base64 = '', times = [] } = event;
   const parts = text === undefined ? textsOf(bytesOf(base64)) : textsOf(text);
   // If the text's length does not match the event's byte range, the text is a marker for omitted
   // output. Every line of the marker gets the offset at which the omission starts.
   const length = parts.reduce((sum, part) => sum + part.bytes, 0);
   let at = offset;
+  let mark = 0;
   return parts.map((part) => {
-    const own = { offset: at, text: part.text, isEnded: part.isEnded };
+    while ((times[mark + 1]?.offset ?? Infinity) <= at) mark++;
+    const time = times[mark];
+    const own = {
+      offset: at,
+      text: part.text,
+      isEnded: part.isEnded,
+      ...(time && { at: time.at }),
+    };
     if (length === next - offset) at += part.bytes;
     return own;
   });

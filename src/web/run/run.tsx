@@ -17,7 +17,9 @@ const TimelinePart = lazy(() => import('./timeline/timeline-view.tsx'));
 
 const ResultsPart = lazy(() => import('./results/results-view.tsx'));
 
-const DrawerPart = lazy(() => import('./module-panel.tsx'));
+const DrawerPart = lazy(() => import('./drawer/drawer.tsx'));
+const LogsPart = lazy(() => import('../logs/run-logs.tsx'));
+const ArtifactsPart = lazy(() => import('./artifacts/run-artifacts.tsx'));
 
 const ParametersPart = lazy(() => import('./parameters.tsx'));
 
@@ -70,6 +72,18 @@ const tabs: readonly Tab[] = [
     ),
   },
   {
+    id: 'logs',
+    label: 'Logs',
+    View: ({ model }) => <LogsPart>{({ RunLogs }) => <RunLogs model={model} />}</LogsPart>,
+  },
+  {
+    id: 'artifacts',
+    label: 'Artifacts',
+    View: ({ model }) => (
+      <ArtifactsPart>{({ RunArtifacts }) => <RunArtifacts model={model} />}</ArtifactsPart>
+    ),
+  },
+  {
     id: 'parameters',
     label: 'Parameters',
     View: ({ table }) => (
@@ -118,9 +132,7 @@ export function Run({ id }: { id: string }) {
         <current.View {...props} />
       </Page>
       {chosen === '' ? null : (
-        <DrawerPart>
-          {({ ModulePanel }) => <ModulePanel run={model.runId} model={model} name={chosen} />}
-        </DrawerPart>
+        <DrawerPart>{({ Drawer }) => <Drawer model={model} name={chosen} />}</DrawerPart>
       )}
     </>
   );

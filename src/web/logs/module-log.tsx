@@ -1,0 +1,208 @@
+/** The logs of a module: its steps, of which one is open, and the log of each of its services. */
+import { useSignal } from '@preact/signals';
+import { Fragment } from 'preact';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
+import type { LogEventJson, LogOutlineJson } from '../../io/http/views/events.ts';
+import { apiFetch } from '../api/api.ts';
+import { now } from '../api/cluster.ts';
+import { query, setQuery } from '../route.ts';
+import { clock, duration } from '../ui/format.ts';
+import { Icon, StatusIcon, type Status } from '../ui/icon.tsx';
+import { outlineOf, sectionToOpen, type LogOutline, type LogSection } from './log-outline.ts';
+import { logPath, type LogSource } from './log-reader.ts';
+import { LogSearch } from './log-search.tsx';
+import { LogView } from './log-view.tsx';
+
+const OUTLINE_EVERY_MS = 1000;
+/** A log without steps is polled less often once it has been polled this many times. */
+const EAGER_POLLS = 30;
+const PLAIN_EVERY_MS = 10_000;
+
+interface ModuleLogProps {
+  readonly run: string;
+  readonly module: string;
+  readonly title: string;
+  readonly isRunning: boolean;
+  readonly failedStep: string | undefined;
+}
+
+/** The caller must give each module its own key. */
+export function ModuleLog({ run, module, title, isRunning, failedStep }: ModuleLogProps) {
+  const outline = useOutline(run, module, isRunning);
+  const services = outline?.services ?? [];
+  const service = services.find((name) => name === query('service')) ?? '';
+  const source = { run, module, service };
+  const content = () => {
+    if (outline === undefined) return <div class="log-view" aria-busy="true" />;
+    if (service === '' && outline.sections.length > 0)
+      return <Steps {...{ source, title, outline, isRunning, failedStep }} />;
+    const shown = service === '' ? title : `service ${service}`;
+    return <LogView key={service} source={source} title={shown} chosen={query('line')} />;
+  };
+  return (
+    <div class="module-log">
+      <div class="log-tools">
+        {services.length === 0 ? null : (
+          <div class="segmented small" role="group" aria-label="Log">
+            {['', ...services].map((name) => (
+              <button
+                key={name}
+                type="button"
+                aria-pressed={name === service}
+                onClick={() => setQuery({ service: name, line: '' })}
+              >
+                {name === '' ? 'Module' : `Service: ${name}`}
+              </button>
+            ))}
+          </div>
+        )}
+        {outline && <LogSearch source={source} />}
+        <a
+          class="button square quiet small"
+          href={`/api/v1/${logPath(source)}`}
+          download={`${service === '' ? module : `${module}-${service}`}.log`}
+          aria-label="Download log"
+          title="Download log"
+        >
+          <Icon name="download" />
+        </a>
+      </div>
+      {content()}
+    </div>
+  );
+}
+
+/** Loads the outline of a log, and polls for further steps while the module runs. */
+function useOutline(run: string, module: string, isRunning: boolean): LogOutline | undefined {
+  const outline = useSignal<LogOutline | undefined>(undefined);
+  useEffect(() => {
+    const wanted = new AbortController();
+    let events: readonly LogEventJson[] = [];
+    let after = '';
+    let polls = 0;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const poll = async (): Promise<void> => {
+      try {
+        const path = logPath({ run, module, service: '' }, { after }, '/outline');
+        const response = await apiFetch(path, { signal: wanted.signal });
+        const found = (await response.json()) as LogOutlineJson;
+        const all = after === '' ? found.events : [...events, ...found.events];
+        events = [...new Map(all.map((event) => [JSON.stringify(event), event])).values()];
+        outline.value = outlineOf(events);
+        if (outline.value.sections.length > 0) after = found.next || after;
+      } catch {
+        // The log is shown without steps, and its own request reports the error.
+        if (!wanted.signal.aborted) outline.value ??= outlineOf([]);
+      }
+      if (!isRunning || wanted.signal.aborted) return;
+      const isPlain = after === '' && ++polls > EAGER_POLLS;
+      timer = setTimeout(() => void poll(), isPlain ? PLAIN_EVERY_MS : OUTLINE_EVERY_MS);
+    };
+    void poll();
+    return () => {
+      wanted.abort();
+      clearTimeout(timer);
+    };
+  }, [run, module, isRunning]);
+  return outline.value;
+}
+
+function Steps({
+  source,
+  title,
+  outline: { sections, note },
+  isRunning,
+  failedStep,
+}: Pick<ModuleLogProps, 'title' | 'isRunning' | 'failedStep'> & {
+  source: LogSource;
+  outline: LogOutline;
+}) {
+  const line = query('line');
+  /** The ID of the section that the user has opened, or '' if they have closed all. */
+  const picked = useSignal<string | undefined>(undefined);
+  const suggested = sectionToOpen(sections, line, failedStep)?.id;
+  const open = line === '' ? (picked.value ?? suggested) : suggested;
+  // The section of a linked line stays open when the link is cleared.
+  useLayoutEffect(() => {
+    if (line !== '') picked.value = suggested;
+  }, [line, suggested]);
+  useLayoutEffect(
+    () => document.querySelector('.log-steps .log-view')?.scrollIntoView({ block: 'nearest' }),
+    [open],
+  );
+  const toggle = (id: string): void => {
+    picked.value = id === open ? '' : id;
+    setQuery({ line: '' });
+  };
+  return (
+    <div class="log-steps">
+      {sections.map((section) => {
+        const { id, from, to } = section;
+        return (
+          <Fragment key={id}>
+            {section.note === '' ? null : <p class="log-attempt">{section.note}</p>}
+            <Step
+              section={section}
+              isRunning={isRunning && to === undefined}
+              isOpen={id === open}
+              onClick={() => toggle(id)}
+            />
+            {id === open ? (
+              <LogView key={to} source={{ ...source, from, to }} title={title} chosen={line} />
+            ) : null}
+          </Fragment>
+        );
+      })}
+      {note === '' ? null : <p class="log-attempt">{note}</p>}
+    </div>
+  );
+}
+
+const statusOfResult = {
+  success: 'succeeded',
+  failure: 'failed',
+  cancelled: 'cancelled',
+  skipped: 'skipped',
+} as const satisfies Record<string, Status>;
+
+function Step({
+  section: { name, at, end, from },
+  isRunning,
+  isOpen,
+  onClick,
+}: {
+  section: LogSection;
+  isRunning: boolean;
+  isOpen: boolean;
+  onClick: () => void;
+}) {
+  const length = (): string => {
+    if (end?.result === 'skipped') return 'Skipped';
+    if (end?.durationMs !== undefined) return duration(end.durationMs);
+    if (!isRunning || at === undefined) return '';
+    return duration(Math.max(1, Math.floor((now.value - Date.parse(at)) / 1000)) * 1000);
+  };
+  return (
+    <button
+      type="button"
+      class="log-step"
+      aria-expanded={from === undefined ? undefined : isOpen}
+      disabled={from === undefined}
+      onClick={onClick}
+    >
+      <Icon name="right" />
+      {end?.result !== undefined ? (
+        <StatusIcon state={statusOfResult[end.result]} />
+      ) : isRunning ? (
+        <StatusIcon state="running" />
+      ) : (
+        <Icon name="terminal" class="muted" />
+      )}
+      <bdi class="grow clip" title={name}>
+        {name}
+      </bdi>
+      <span class="num desktop-only">{clock(at ?? null, true)}</span>
+      <span class="num">{length()}</span>
+    </button>
+  );
+}

@@ -1,0 +1,193 @@
+/** Lists the artifacts of some modules, and previews the selected file. */
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import type { BlobFilesJson } from '../../../io/http/views/blobs.ts';
+import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import { useJson } from '../../api/use-json.ts';
+import { query, setQuery } from '../../route.ts';
+import { amount, bytes, grouped } from '../../ui/format.ts';
+import { Icon } from '../../ui/icon.tsx';
+import { Empty } from '../../ui/layout.tsx';
+import { contentUrl, isImage, Preview, type ArtifactFile } from './preview.tsx';
+
+const THUMBNAIL_BYTES_MAX = 4_000_000;
+/** The number of modules, or of files in a directory, that is added to the list at a time. */
+const PAGE = 100;
+/** A directory with more files can only be downloaded as a whole. */
+const LISTED_MAX = 20_000;
+/** The directories of this many modules are open at first. */
+const OPEN_MODULES = 6;
+
+export interface ArtifactGroup extends Pick<ModuleJson, 'name' | 'files'> {
+  /** The heading above the module's artifacts, or '' for none. */
+  readonly title: string;
+}
+
+/** A file's ID is `MODULE/OUTPUT`, followed by its path if it is in a directory. */
+interface Selection {
+  readonly id: string;
+  readonly show: (file: ArtifactFile) => void;
+}
+
+export function ArtifactBrowser({ groups }: { groups: readonly ArtifactGroup[] }) {
+  const wanted = query('file');
+  const wantedAt = groups.findIndex(({ name }) => wanted.startsWith(`${name}/`));
+  const shown = useSignal(PAGE);
+  const file = useSignal<ArtifactFile | undefined>(undefined);
+  const [first] = groups;
+  const selection = {
+    id: wantedAt === -1 ? `${first!.name}/${Object.keys(first!.files)[0]}` : wanted,
+    show: (selected: ArtifactFile) => void (file.value = selected),
+  };
+  const count = Math.max(shown.value, wantedAt + 1);
+  return (
+    <>
+      <div class="browser-list">
+        {groups.slice(0, count).map(({ name, title, files }, at) => (
+          <div key={name}>
+            {title === '' ? null : (
+              <p class="browser-heading clip">
+                <bdi>{title}</bdi>
+              </p>
+            )}
+            {Object.entries(files).map(([output, artifact]) => {
+              const id = `${name}/${output}`;
+              return artifact.kind === 'tree' ? (
+                <Directory
+                  key={output}
+                  {...{ id, output, artifact, selection }}
+                  startsOpen={at < OPEN_MODULES || at === wantedAt}
+                />
+              ) : (
+                <FileRow key={output} id={id} file={artifact} selection={selection} />
+              );
+            })}
+          </div>
+        ))}
+        <More left={groups.length - count} onClick={() => (shown.value = count + PAGE)} />
+      </div>
+      {file.value === undefined ? (
+        <Empty icon="file" title="Select a file to preview it" />
+      ) : (
+        <Preview file={file.value} />
+      )}
+    </>
+  );
+}
+
+function More({ left, onClick }: { left: number; onClick: () => void }) {
+  return left <= 0 ? null : (
+    <button type="button" class="browser-row link" onClick={onClick}>
+      Show more ({grouped(left)} left)
+    </button>
+  );
+}
+
+function FileRow({
+  id,
+  file,
+  selection,
+}: {
+  id: string;
+  file: ArtifactFile;
+  selection: Selection;
+}) {
+  const isSelected = id === selection.id;
+  const isBroken = useSignal(false);
+  useEffect(() => {
+    if (isSelected) selection.show(file);
+  }, [isSelected, file.cid]);
+  return (
+    <button
+      type="button"
+      class="browser-row"
+      aria-current={isSelected}
+      title={file.name}
+      onClick={() => setQuery({ file: id })}
+    >
+      {isImage(file) && file.size <= THUMBNAIL_BYTES_MAX && !isBroken.value ? (
+        <img loading="lazy" src={contentUrl(file)} alt="" onError={() => (isBroken.value = true)} />
+      ) : (
+        <Icon name="file" class="muted" />
+      )}
+      <bdi class="grow clip">{file.name}</bdi>
+      <span class="num muted small">{bytes(file.size)}</span>
+    </button>
+  );
+}
+
+function Directory({
+  id,
+  output,
+  artifact: { cid, size, count, details },
+  selection,
+  startsOpen,
+}: {
+  id: string;
+  output: string;
+  artifact: ModuleJson['files'][string];
+  selection: Selection;
+  startsOpen: boolean;
+}) {
+  const isOpen = useSignal(startsOpen);
+  const zip = new URLSearchParams({ name: output, as: 'zip' });
+  if (details !== undefined) zip.set('details', details.cid);
+  return (
+    <>
+      <div class="browser-directory">
+        <button
+          type="button"
+          class="browser-row"
+          aria-expanded={isOpen.value}
+          onClick={() => (isOpen.value = !isOpen.value)}
+        >
+          <Icon name="folder" class="muted" />
+          <bdi class="grow clip">{output}</bdi>
+          <span class="num muted small">
+            {amount(count, 'file')}, {bytes(size)}
+          </span>
+        </button>
+        <a
+          class="button square quiet small"
+          href={`/api/v1/blobs/${cid}/content?${zip.toString()}`}
+          download
+          aria-label={`Download ${output}.zip`}
+          title={`Download ${output}.zip`}
+        >
+          <Icon name="download" />
+        </a>
+      </div>
+      {!isOpen.value ? null : count > LISTED_MAX ? (
+        <p class="browser-note">This directory has too many files to list.</p>
+      ) : (
+        <DirectoryFiles id={id} cid={cid} selection={selection} />
+      )}
+    </>
+  );
+}
+
+function DirectoryFiles({ id, cid, selection }: { id: string; cid: string; selection: Selection }) {
+  const { value, problem } = useJson<BlobFilesJson>(`blobs/${cid}/files`);
+  const shown = useSignal(PAGE);
+  if (value === undefined) return <p class="browser-note">{problem ?? 'Loading…'}</p>;
+  const { files } = value;
+  // Selecting a directory selects its first file.
+  const selected = selection.id === id ? `${id}/${files[0]?.path}` : selection.id;
+  const count = Math.max(
+    shown.value,
+    files.findIndex(({ path }) => `${id}/${path}` === selected) + 1,
+  );
+  return (
+    <div class="browser-files">
+      {files.slice(0, count).map((file) => (
+        <FileRow
+          key={file.path}
+          id={`${id}/${file.path}`}
+          file={{ ...file, name: file.path }}
+          selection={{ ...selection, id: selected }}
+        />
+      ))}
+      <More left={files.length - count} onClick={() => (shown.value = count + PAGE)} />
+    </div>
+  );
+}

@@ -1,0 +1,49 @@
+/** Shows a module's command as it was written, its services, environment variables and limits. */
+import type { ModuleDefinitionJson } from '../../../io/http/views/specs.ts';
+import { duration } from '../../ui/format.ts';
+import { Values } from './values.tsx';
+
+export function CommandPane({ spec, terms }: { spec: ModuleDefinitionJson; terms: string }) {
+  const { kind, command, written, services = [], variables, inputs, timeoutMs } = spec;
+  const expressions = variables.filter(({ name }) => /^SKEIN_EXPR_\d+$/.test(name));
+  const own = variables.filter(({ name }) => !/^SKEIN_(?:EXPR|SERVICE|READY)_\d+$/.test(name));
+  const isFunction = kind === 'bundle' || kind === 'registered' || kind === 'python';
+  return (
+    <>
+      <Script title={isFunction ? 'Function' : 'Command'} text={written ?? command} />
+      {services.map(({ name, command: text }) => (
+        <Script key={name} title={`Service: ${name}`} text={text || "(the image's entrypoint)"} />
+      ))}
+      <Values
+        title="Expressions"
+        rows={expressions.flatMap((each) =>
+          each.value === null ? [] : [[each.written, each.value]],
+        )}
+      />
+      <Values
+        title="Environment variables"
+        rows={own.map((each) => [each.name, each.value ?? each.written])}
+      />
+      <Values title="Inputs" rows={inputs.map(({ variable, from }) => [variable, from])} />
+      <Values
+        title="Settings"
+        isProse
+        rows={[
+          ['Condition', terms],
+          ['Max attempts', String(spec.attempts)],
+          ['Timeout', timeoutMs === 0 ? 'None' : `${duration(timeoutMs)} per attempt`],
+          ['Grace period', duration(spec.graceMs)],
+        ]}
+      />
+    </>
+  );
+}
+
+function Script({ title, text }: { title: string; text: string }) {
+  return (
+    <section>
+      <h3>{title}</h3>
+      <pre class="drawer-script">{text}</pre>
+    </section>
+  );
+}

@@ -1,0 +1,148 @@
+/** The header of the module drawer: the module's name, its result and its key figures. */
+import type { ComponentChildren } from 'preact';
+import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import { now } from '../../api/cluster.ts';
+import { setQuery } from '../../route.ts';
+import { Button } from '../../ui/button.tsx';
+import { InlineCodeText, Link } from '../../ui/components.tsx';
+import { bytes, clock, duration } from '../../ui/format.ts';
+import { statuses, StatusIcon, type Status } from '../../ui/icon.tsx';
+import { stateOf, type RunModel } from '../run-model.ts';
+import { changes } from '../run-store.ts';
+import { Progress, WaitingReason } from './notices.tsx';
+
+export function closeDrawer(): void {
+  setQuery({ module: '', pane: '', service: '' }, true);
+}
+
+export function CloseButton() {
+  return <Button class="square quiet small" icon="close" label="Close" onClick={closeDrawer} />;
+}
+
+export function DrawerHead({
+  model,
+  position,
+  module,
+  attempts,
+}: {
+  model: RunModel;
+  position: number;
+  module: ModuleJson | undefined;
+  /** The maximum number of attempts, if it is known. */
+  attempts: number | undefined;
+}) {
+  void changes.value;
+  const [name, title, phase] = [
+    model.names[position]!,
+    model.titles[position]!,
+    model.phases[position]!,
+  ];
+  const state = stateOf(phase);
+  const status: Status =
+    module?.waitsFor === 'approval' ? 'approval' : phase === 'cached' ? phase : state;
+  const [, tone, word] = statuses[status];
+  const parent = model.names[model.itemOf[position]!];
+  const item = parent === undefined || title === name ? '' : title.slice(parent.length + 2, -1);
+  const [node, startedAt, attempt] = [
+    model.nodeOf(position),
+    model.startedAt[position]!,
+    model.attempts[position]!,
+  ];
+  const length =
+    state === 'running' && startedAt !== 0
+      ? Math.floor((now.value - startedAt) / 1000) * 1000
+      : model.durations[position]!;
+  const { exitCode = null, memoryUsed = 0, error, note = '' } = module ?? {};
+  const hasExitCode = state === 'failed' && (exitCode ?? 0) !== 0;
+  // The exit code already says what a message that only repeats it would say.
+  const message =
+    hasExitCode && /exit code \d+$/.test(error?.message ?? '') ? '' : (error?.message ?? note);
+  const isWaiting = state === 'waiting' || state === 'ready';
+  return (
+    <header class="drawer-head">
+      <div class="row top">
+        <StatusIcon state={status} class="large" label="" />
+        <h2 class="grow" id="module" aria-label={title} title={name}>
+          <bdi>{item === '' ? title : parent}</bdi>
+          {item === ''
+            ? null
+            : item.split(', ').map((part, at) => (
+                <bdi key={at} class="param">
+                  {part}
+                </bdi>
+              ))}
+        </h2>
+        {state === 'failed' && model.counts.failed > 1 ? (
+          <OtherFailures model={model} position={position} />
+        ) : null}
+        <CloseButton />
+      </div>
+      <dl class="facts">
+        <Fact name={isWaiting || state === 'running' ? 'Status' : 'Result'}>
+          <span class={`toned ${tone}`}>{hasExitCode ? `Exit code ${exitCode}` : word}</span>
+        </Fact>
+        <Fact name="Node">
+          {node !== '' && (
+            <Link class="link" to={`/machines?machine=${encodeURIComponent(node)}`}>
+              {node}
+            </Link>
+          )}
+        </Fact>
+        <Fact name="Started" class="desktop-only">
+          {startedAt !== 0 && clock(startedAt, true)}
+        </Fact>
+        <Fact name="Duration">{length > 0 && duration(length)}</Fact>
+        <Fact name="Attempt">
+          {attempt > 0 &&
+            startedAt !== 0 &&
+            (attempts === undefined ? attempt : `${attempt} of ${attempts}`)}
+        </Fact>
+        <Fact name="Peak memory" class="desktop-only">
+          {memoryUsed > 0 && bytes(memoryUsed)}
+        </Fact>
+      </dl>
+      {isWaiting ? (
+        <WaitingReason key={state} run={model.runId} module={name} />
+      ) : state === 'running' ? (
+        <Progress run={model.runId} module={name} />
+      ) : message === '' ? null : (
+        <p class={`drawer-notice ${state === 'failed' ? 'bad' : 'idle'}`}>
+          <InlineCodeText text={message} />
+        </p>
+      )}
+    </header>
+  );
+}
+
+/** Renders nothing if `children` is false. */
+function Fact({
+  name,
+  class: look,
+  children,
+}: {
+  name: string;
+  class?: string;
+  children: ComponentChildren;
+}) {
+  return children === false ? null : (
+    <div class={look}>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </div>
+  );
+}
+
+function OtherFailures({ model, position }: { model: RunModel; position: number }) {
+  const go = (step: number): void => {
+    const failed = model.matching({ text: '', state: 'failed' });
+    const next = failed.at((failed.indexOf(position) + step) % failed.length)!;
+    setQuery({ module: model.names[next]! }, true);
+  };
+  const look = 'square quiet small desktop-only';
+  return (
+    <>
+      <Button class={look} icon="up" label="Previous failure" onClick={() => go(-1)} />
+      <Button class={look} icon="down" label="Next failure" onClick={() => go(1)} />
+    </>
+  );
+}

@@ -1,0 +1,52 @@
+/** Shows where a module ran: each execution, its memory use, and which nodes hold its artifacts. */
+import { memoryAdvice, memoryCell } from '../../../core/lib/memory-text.ts';
+import type { ModuleExecutionsJson, ModuleJson } from '../../../io/http/views/runs.ts';
+import { paths } from '../../api/api.ts';
+import { useJson } from '../../api/use-json.ts';
+import { clock, duration } from '../../ui/format.ts';
+import { Empty } from '../../ui/layout.tsx';
+import { Values } from './values.tsx';
+
+const outcomes: Readonly<Record<string, string>> = { lost: 'node lost', returned: 'requeued' };
+
+export function NodePane({ run, module }: { run: string; module: ModuleJson }) {
+  const { name, node, phase, fence, holders, copy, error, limits } = module;
+  const path = `${paths.module(run, name)}/executions`;
+  const { executions = [] } = useJson<ModuleExecutionsJson>(path, `${phase} ${fence}`).value ?? {};
+  if (node === '' && executions.length === 0)
+    return <Empty icon="nodes" title="This module has not run on a node" />;
+  return (
+    <>
+      <Values
+        title="Placement"
+        isProse
+        rows={[
+          ['Node', node],
+          ['Hedged copy on', copy?.node ?? ''],
+          ['Peak memory', [memoryCell(module), memoryAdvice(module)].filter(Boolean).join(': ')],
+          ['Limits', limits.map(({ key, max }) => `${key} (at most ${max})`).join(', ')],
+          [
+            'Files stored on',
+            holders.map((one) => (one.alive ? one.node : `${one.node} (offline)`)).join(', '),
+          ],
+          ['Working directory', error?.keptDirectory ?? ''],
+        ]}
+      />
+      <Values
+        title="Executions"
+        isProse
+        rows={executions.map((each, index) => [
+          `${index + 1}. ${each.node}`,
+          [
+            clock(each.claimedAt, true),
+            outcomes[each.state] ?? each.state,
+            each.code,
+            each.durationMs === 0 ? '' : duration(each.durationMs),
+          ]
+            .filter(Boolean)
+            .join(' · '),
+        ])}
+      />
+    </>
+  );
+}
