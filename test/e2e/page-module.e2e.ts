@@ -178,6 +178,9 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     await drawer.getByText('echo "installed ${{ params.version }}"').waitFor();
     await drawer.getByText('echo listening;').waitFor();
     assert.doesNotMatch((await drawer.textContent())!, /SKEIN_(?:EXPR|SERVICE)|skein_/);
+    await drawer.getByRole('button', { name: 'Re-run from here' }).click();
+    await page.waitForURL(({ pathname }) => !pathname.includes(failed));
+    await log.getByText('<b>broken</b>').waitFor();
     await page.keyboard.press('Escape');
     await drawer.waitFor({ state: 'detached' });
     assert.deepEqual(wrong, []);

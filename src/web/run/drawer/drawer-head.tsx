@@ -7,6 +7,7 @@ import { Button } from '../../ui/button.tsx';
 import { InlineCodeText, Link } from '../../ui/components.tsx';
 import { bytes, clock, duration } from '../../ui/format.ts';
 import { statuses, StatusIcon, type Status } from '../../ui/icon.tsx';
+import { useMatrixKeys } from '../graph/matrix-keys.ts';
 import { stateOf, type RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
 import { Progress, WaitingReason } from './notices.tsx';
@@ -57,6 +58,8 @@ export function DrawerHead({
   // The exit code already says what a message that only repeats it would say.
   const message =
     hasExitCode && /exit code \d+$/.test(error?.message ?? '') ? '' : (error?.message ?? note);
+  const values = item === '' ? [] : item.split(', ');
+  const keys = useMatrixKeys(model, values.length > 1)?.get(name);
   const isWaiting = state === 'waiting' || state === 'ready';
   return (
     <header class="drawer-head">
@@ -64,13 +67,12 @@ export function DrawerHead({
         <StatusIcon state={status} class="large" label="" />
         <h2 class="grow" id="module" aria-label={title} title={name}>
           <bdi>{item === '' ? title : parent}</bdi>
-          {item === ''
-            ? null
-            : item.split(', ').map((part, at) => (
-                <bdi key={at} class="param">
-                  {part}
-                </bdi>
-              ))}
+          {values.map((value, at) => (
+            <span key={at} class="param">
+              {keys?.length === values.length ? <i>{keys[at]}=</i> : null}
+              <bdi>{value}</bdi>
+            </span>
+          ))}
         </h2>
         {state === 'failed' && model.counts.failed > 1 ? (
           <OtherFailures model={model} position={position} />
