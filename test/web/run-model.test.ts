@@ -158,7 +158,7 @@ test('failures with the same last line are grouped', () => {
   );
   assert.deepEqual(
     model.failureGroups().map(({ modules }) => modules),
-    [[3, 4], [0]],
+    [[0], [3, 4]],
   );
   const named = new RunModel(
     table({
