@@ -41,10 +41,10 @@ export interface Canvas {
  */
 export const paints: Readonly<Record<State, readonly [colour: string, strength: number]>> = {
   failed: ['bad', 1],
-  running: ['accent', 0.9],
-  ready: ['soft', 0.55],
-  waiting: ['soft', 0.2],
-  done: ['ok', 0.4],
-  skipped: ['soft', 0.3],
-  cancelled: ['soft', 0.3],
+  running: ['run', 0.9],
+  ready: ['idle', 0.55],
+  waiting: ['idle', 0.2],
+  done: ['ok', 0.45],
+  skipped: ['idle', 0.3],
+  cancelled: ['idle', 0.3],
 };

@@ -5,7 +5,8 @@ import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { NOTE } from './ledger.ts';
 
 interface ModuleText {
-  readonly run: string;
+  readonly run?: string;
+  readonly wait?: { readonly message: string };
   readonly needs?: readonly string[];
   readonly if?: string;
   readonly effectful?: boolean;

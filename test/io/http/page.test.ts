@@ -20,7 +20,7 @@ for (const [name, text] of Object.entries({
   'index.html.gz': 'less small',
   'page-AB12.js.gz': gzipSync('program'),
   'secret.txt': 'not of the page',
-  'files.json': '["index.html","page-AB12.js","pictures-CD34.js"]',
+  'files.json': '["index.html","page-AB12.js","timeline-view-CD34.js"]',
 }))
   writeFileSync(path.join(folder, name), text);
 
@@ -56,8 +56,8 @@ test('the modules of a run are asked for with its page, by who is let in', async
     (await request({ url, headers })).headers.link;
   const authorization = 'Bearer secret';
   assert.equal(
-    await linkOf('/runs/a%3E%22%2F?view=steps', { authorization }),
-    '</api/v1/runs/a%3E%22%2F/table>; rel=preload; as=fetch; crossorigin, </page/pictures-CD34.js>; rel=modulepreload',
+    await linkOf('/runs/a%3E%22%2F?view=time', { authorization }),
+    '</api/v1/runs/a%3E%22%2F/table>; rel=preload; as=fetch; crossorigin, </page/timeline-view-CD34.js>; rel=modulepreload',
   );
   assert.equal(await linkOf('/runs/7f01'), undefined);
   assert.equal(await linkOf('/runs', { authorization }), undefined);

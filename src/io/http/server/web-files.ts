@@ -106,12 +106,14 @@ function bytesOf(file: string, suffix: string): Promise<Buffer> {
 }
 
 /**
- * The scripts to preload for a run's page (see src/web/run/run.tsx). Each pair is a query
- * parameter of the URL and the file name prefix of the script that it needs.
+ * The scripts to preload for a run's page (see src/web/run/run.tsx). Each pair is a pattern for
+ * the URL and the file name prefix of the script that such a URL needs.
  */
 const runParts = [
-  ['view', 'pictures-'],
-  ['module', 'module-panel-'],
+  [/[?&](?:tab=modules|view=list|view=all)(?:&|$)/, 'module-list-'],
+  [/[?&](?:tab=timeline|view=time)(?:&|$)/, 'timeline-view-'],
+  [/[?&]tab=results(?:&|$)/, 'results-view-'],
+  [/[?&]module=/, 'drawer-'],
 ] as const;
 
 /**
@@ -119,10 +121,9 @@ const runParts = [
  * src/web/api/api.ts) while it is still loading the scripts.
  */
 function askedAhead(run: string, url: string, names: ReadonlySet<string>): string {
-  const query = new URLSearchParams(url.split('?')[1]);
   const table = `/api/v1/runs/${encodeURIComponent(run)}/table`;
   const parts = runParts
-    .filter(([word]) => query.has(word))
+    .filter(([pattern]) => pattern.test(url))
     .flatMap(([, start]) => [...names].find((name) => name.startsWith(start)) ?? []);
   return [
     `<${table}>; rel=preload; as=fetch; crossorigin`,
