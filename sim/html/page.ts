@@ -5,8 +5,6 @@ import { buildSync } from 'esbuild';
 import type { ReplayData } from './data.ts';
 
 const folder = path.join(import.meta.dirname, 'page');
-/** The style sheets shared with the web UI. */
-const shared = path.join(import.meta.dirname, '../../src/web/style');
 
 /** Bundles the report's script into one file without imports. */
 function bundleProgram(): string {
@@ -41,12 +39,8 @@ function escaped(text: string): string {
 export function renderPage(data: ReplayData): string {
   const parts: Readonly<Record<string, string>> = {
     title: escaped(`Skein simulator: ${data.seed}`),
-    style: [
-      path.join(shared, 'colours.css'),
-      path.join(shared, 'common.css'),
-      path.join(folder, 'style.css'),
-    ]
-      .map((file) => readFileSync(file, 'utf8'))
+    style: ['base.css', 'style.css']
+      .map((file) => readFileSync(path.join(folder, file), 'utf8'))
       .join(''),
     program: bundleProgram().replaceAll('</script', '<\\/script'),
     data: embeddedJson(data),

@@ -81,8 +81,7 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
     const runId = await cluster.submit(node, work, 'cancelled');
     await cluster.run(runId, 'is under way', ({ phase }) => phase === 'running');
     const { page, wrong } = await openPage(node, '/machines');
-    await page.getByText('What if n0 fails?').click();
-    await page.getByRole('link', { name: 'Simulate this failure' }).click();
+    await page.getByRole('link', { name: 'Open in simulator' }).click();
     await page.getByRole('button', { name: /^n0/ }).filter({ hasText: 'render' }).waitFor();
     await page.getByText('n0 loses power.').waitFor();
     await page.getByText('No quorum.').waitFor();

@@ -1,38 +1,60 @@
 /** Instructions for adding a node, with a confirmation once it has joined. */
-import { useSignal } from '@preact/signals';
-import { useQuery } from '../api/use-query.ts';
+import { useMemo } from 'preact/hooks';
 import { nodes } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
+import { can } from '../api/viewer.ts';
+import { Button } from '../ui/button.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { StatusIcon } from '../ui/icon.tsx';
+import { nameList } from './node-status.ts';
 
-export function AddNode() {
-  const join = useQuery('join', []);
-  const before = useSignal<ReadonlySet<string>>(
-    new Set(nodes.peek().map(({ nodeId }) => nodeId)),
-  ).value;
-  const added = nodes.value.filter(({ nodeId }) => before.size > 0 && !before.has(nodeId));
-  const [command = 'skein'] = join?.commands ?? [];
+export function AddNode({ onClose }: { onClose: () => void }) {
+  const before = useMemo(() => new Set(nodes.peek().map(({ nodeId }) => nodeId)), []);
+  const added = nodes.value.filter(({ nodeId }) => !before.has(nodeId)).map(({ name }) => name);
   return (
-    <section class="part" aria-label="Add a node">
-      <ol class="numbered">
-        <li>
-          Run <code>skein invite</code> on the host of an existing node. It prints a line with the
-          cluster key. Anyone with the key can join the cluster, so the web UI never shows it.
-        </li>
-        <li>
-          Install Skein on the new host, run that line there, and start a node with{' '}
-          <code>skein</code>. If you already have the key, you can run this instead:
-          <pre>SKEIN_KEY=… {command}</pre>
-        </li>
-      </ol>
-      <p role="status">
-        {added.length === 0
-          ? 'Waiting for the node to join…'
-          : `✓ ${added.map(({ name }) => name).join(' and ')} joined`}
+    <Dialog title="Add a node" class="add-node" onClose={onClose}>
+      <p>
+        <b>1. Create an invitation</b>
+        <span class="sub">
+          Run this on the host of an existing node. It prints a line with the cluster key. Anyone
+          with the key can join, so the web UI never shows it.
+        </span>
       </p>
-      {added.length === 0 ? (
-        <p class="soft">
-          If the node does not join, run <code>skein doctor</code> on its host.
+      <pre class="command">skein invite</pre>
+      <p>
+        <b>2. Start the new node</b>
+        <span class="sub">
+          Install Skein on the new host, run the printed line there, and then:
+        </span>
+      </p>
+      <pre class="command">skein</pre>
+      {can('admin') ? <JoinCommand /> : null}
+      <div class="row roomy">
+        <StatusIcon state={added.length === 0 ? 'running' : 'succeeded'} label="" />
+        <p role="status" class="grow">
+          {added.length === 0 ? (
+            <>
+              Waiting for the node to join…
+              <span class="sub">
+                If it does not, run <code>skein doctor</code> on its host.
+              </span>
+            </>
+          ) : (
+            <b>{nameList(added)} joined</b>
+          )}
         </p>
-      ) : null}
-    </section>
+        <Button onClick={onClose}>Close</Button>
+      </div>
+    </Dialog>
+  );
+}
+
+function JoinCommand() {
+  const [command] = useQuery('join', [])?.commands ?? [];
+  return command === undefined ? null : (
+    <>
+      <p class="sub">If you already have the key, this replaces both steps:</p>
+      <pre class="command">SKEIN_KEY=… {command}</pre>
+    </>
   );
 }

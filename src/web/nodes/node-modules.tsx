@@ -1,65 +1,46 @@
-/**
- * The modules running on a node: one square per module and per free slot, followed by a list of
- * names.
- */
-import { useQuery } from '../api/use-query.ts';
+/** The modules that are running on a node. Those of the run selected by `?run=` come first. */
 import { now } from '../api/cluster.ts';
-import type { ClusterNode } from './node-heading.tsx';
+import { useQuery } from '../api/use-query.ts';
+import { query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
-import { ago, amount, grouped } from '../ui/format.ts';
+import { duration, grouped } from '../ui/format.ts';
+import { StatusIcon } from '../ui/icon.tsx';
 
 const MODULES_SHOWN = 8;
-const SQUARES_SHOWN = 96;
+const POLL_MS = 2000;
 
-/**
- * Shows the modules that are running on a node.
- * @param chosen The short ID of the run whose modules are highlighted, or '' for none.
- */
-export function NodeModules({
-  node: { nodeId, capabilities, slotsUsed },
-  everyMs,
-  chosen,
-}: {
-  node: ClusterNode;
-  everyMs: number;
-  chosen: string;
-}) {
-  const work = useQuery('work', [nodeId], everyMs);
-  if (work === undefined) return null;
-  const isLit = ({ shortId }: { shortId: string }): boolean => shortId === chosen;
-  // Put the highlighted modules first. The sort is stable, so the modules otherwise stay ordered
-  // from longest-running to newest.
-  const modules = work.modules.toSorted((a, b) => Number(isLit(b)) - Number(isLit(a)));
-  const lit = modules.filter(isLit).length;
-  const free = Math.max(0, Math.floor(capabilities.slots - slotsUsed));
-  const squares = [
-    ...modules.map((one) => (isLit(one) ? 'lit' : 'taken')),
-    ...Array(free).fill(''),
-  ];
+export function NodeModules({ nodeId }: { nodeId: string }) {
+  const work = useQuery('work', [nodeId], POLL_MS);
+  if (work === undefined || work.count === 0)
+    return <p class="card-body muted">{work ? 'No modules are running.' : 'Loading…'}</p>;
+  const isSelected = ({ shortId }: { shortId: string }): boolean => shortId === query('run');
+  const shown = work.modules
+    .toSorted((a, b) => Number(isSelected(b)) - Number(isSelected(a)))
+    .slice(0, MODULES_SHOWN);
   return (
-    <div class={chosen === '' ? 'work' : 'work choosing'}>
-      <div class="slots" aria-hidden="true">
-        {squares.slice(0, SQUARES_SHOWN).map((look, at) => (
-          <i key={at} class={look} />
-        ))}
-      </div>
-      {chosen === '' || lit === 0 ? null : (
-        <p class="lit">{amount(lit, 'module')} of the selected run</p>
-      )}
-      {work.count === 0 ? <p class="soft">No running modules.</p> : null}
-      <ul aria-label="Running modules" hidden={work.count === 0}>
-        {modules.slice(0, MODULES_SHOWN).map((one) => (
-          <li key={`${one.runId} ${one.module}`} class={isLit(one) ? 'lit' : ''}>
-            <Link to={`/runs/${one.shortId}?module=${encodeURIComponent(one.module)}`}>
-              {one.run} / {one.title ?? one.module}
-            </Link>{' '}
-            <span class="soft">started {ago(one.startedAt, now.value)}</span>
-          </li>
-        ))}
-        {work.count > MODULES_SHOWN ? (
-          <li class="soft">and {grouped(work.count - MODULES_SHOWN)} more</li>
-        ) : null}
-      </ul>
-    </div>
+    <ul class="list node-modules" aria-label="Running modules">
+      {shown.map((one) => (
+        <li key={`${one.runId} ${one.module}`} class={isSelected(one) ? 'selected' : ''}>
+          <StatusIcon state="running" />
+          <Link
+            class="grow clip"
+            to={`/runs/${one.shortId}?module=${encodeURIComponent(one.module)}`}
+          >
+            {one.title ?? one.module}
+          </Link>
+          <span class="muted small clip">
+            <bdi>{one.run}</bdi> {one.shortId}
+          </span>
+          <span class="muted small num">
+            {duration(
+              Math.max(1, Math.floor((now.value - Date.parse(one.startedAt!)) / 1000)) * 1000,
+            )}
+          </span>
+        </li>
+      ))}
+      {work.count > shown.length ? (
+        <li class="muted">and {grouped(work.count - shown.length)} more</li>
+      ) : null}
+    </ul>
   );
 }

@@ -1,221 +1,372 @@
-/**
- * The Queue page: the waiting modules of the whole cluster, and the holders of mutexes and limits.
- */
+/** The Queue page: why modules and runs are queued, and who holds each mutex and limit. */
 import { useSignal } from '@preact/signals';
-import type { TargetedSubmitEvent } from 'preact';
+import type { ComponentChildren } from 'preact';
 import type { QueueExplanationJson, QueueJson } from '../../io/http/views/queue.ts';
-import { useQuery } from '../api/use-query.ts';
+import { get } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
-import { Link, InlineCodeText } from '../ui/components.tsx';
-import { ago, amount, duration, grouped } from '../ui/format.ts';
 import { write } from '../api/writes.tsx';
+import { nameList } from '../nodes/node-status.ts';
+import { Slots } from '../nodes/slots.tsx';
+import { usePolled } from '../nodes/use-polled.ts';
+import { Button } from '../ui/button.tsx';
+import { InlineCodeText, Link } from '../ui/components.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { ago, amount, grouped, roughly } from '../ui/format.ts';
+import { Icon, StatusIcon } from '../ui/icon.tsx';
+import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
+import { errorText } from '../ui/toasts.tsx';
 
-const LOOK_MS = 2000;
+const POLL_MS = 2000;
 const RUNS_SHOWN = 5;
 
 export function Queue() {
-  // After a pause or resume, `turn` flips between 0 and 1. It is added to the polling interval, and
-  // a changed interval makes `useQuery` refetch immediately.
-  const turn = useSignal(0);
-  const queue = useQuery('queue', [], LOOK_MS + turn.value);
-  const waits = useQuery('waits', [], LOOK_MS + turn.value);
-  const changed = (): void => {
-    turn.value = 1 - turn.value;
-  };
-  if (queue === undefined) return <main aria-busy="true" />;
+  const { value, error, refresh } = usePolled(
+    () => Promise.all([get('queue'), get('waits')]),
+    POLL_MS,
+  );
+  const isPausing = useSignal(false);
+  const [queue, waits] = value ?? [];
   return (
-    <main>
-      <h1>Queue</h1>
-      <Pause queue={queue} changed={changed} />
-      <Sums queue={queue} />
-      {waits === undefined ? null : <Waits waits={waits} ready={queue.modules.ready} />}
-      <Limits queue={queue} />
-      <PausedRuns queue={queue} changed={changed} />
-    </main>
+    <Page class="queue-page">
+      <PageHeader title="Queue" note={queue && `${amount(queue.runs, 'run')} in progress`}>
+        {queue?.paused === null ? (
+          <Button icon="pause" role="admin" onClick={() => (isPausing.value = true)}>
+            Pause queue…
+          </Button>
+        ) : null}
+      </PageHeader>
+      {error === '' ? null : (
+        <Banner state="warning" title="The queue could not be updated">
+          {error}
+        </Banner>
+      )}
+      {queue?.paused && <PausedBanner paused={queue.paused} refresh={refresh} />}
+      {queue && waits ? (
+        <>
+          <Totals queue={queue} />
+          <div class="columns">
+            <div class="stack">
+              <QueuedModules waits={waits} oldest={queue.oldest} />
+              <WaitingRuns queue={queue} />
+              <PausedRuns queue={queue} refresh={refresh} />
+            </div>
+            <div class="stack">
+              <Limits queue={queue} />
+              <Priorities queue={queue} />
+            </div>
+          </div>
+        </>
+      ) : (
+        error === '' && <p class="muted">Loading…</p>
+      )}
+      {isPausing.value ? (
+        <PauseDialog onClose={() => (isPausing.value = false)} refresh={refresh} />
+      ) : null}
+    </Page>
   );
 }
 
-function Pause({ queue: { paused }, changed }: { queue: QueueJson; changed: () => void }) {
-  const fault = useSignal('');
-  const act = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
+function PauseDialog({ onClose, refresh }: { onClose: () => void; refresh: () => void }) {
+  const reason = useSignal('');
+  const error = useSignal('');
+  const pause = async (event: Event): Promise<void> => {
     event.preventDefault();
-    const field = event.currentTarget.elements.namedItem('reason') as HTMLInputElement | null;
-    const reason = field?.value.trim() ?? '';
+    const text = reason.value.trim();
     try {
-      await (paused === null
-        ? write('queue:pause', reason === '' ? {} : { reason })
-        : write('queue:resume'));
-      fault.value = '';
-      changed();
-    } catch (error) {
-      fault.value = error instanceof Error ? error.message : String(error);
+      await write('queue:pause', text === '' ? {} : { reason: text });
+      refresh();
+      onClose();
+    } catch (failure) {
+      error.value = errorText(failure);
     }
   };
   return (
-    <form class={`pause ${paused === null ? '' : 'paused'}`} onSubmit={act}>
-      {paused === null ? (
-        <>
-          <input
-            name="reason"
-            aria-label="Reason for pausing"
-            placeholder="Reason (visible to others)"
-            maxLength={1024}
-          />
-          <button type="submit">Pause the queue</button>
-          <span class="soft">Running modules continue, but no new ones start.</span>
-        </>
+    <Dialog title="Pause the queue" onClose={onClose}>
+      <form class="stack" onSubmit={pause}>
+        <p class="soft">Running modules continue, but no new ones start.</p>
+        <label class="form-row">
+          Reason (visible to others)
+          <span class="field">
+            <input
+              maxLength={1024}
+              onInput={(event) => (reason.value = event.currentTarget.value)}
+            />
+          </span>
+        </label>
+        {error.value === '' ? null : (
+          <p role="alert" class="reason">
+            {error.value}
+          </p>
+        )}
+        <div class="actions">
+          <Button onClick={onClose}>Go back</Button>
+          <Button class="primary" type="submit">
+            Pause
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+function PausedBanner({
+  paused,
+  refresh,
+}: {
+  paused: NonNullable<QueueJson['paused']>;
+  refresh: () => void;
+}) {
+  return (
+    <Banner
+      state="paused"
+      title={`The queue was paused ${ago(paused.at, now.value)}`}
+      actions={
+        <Button
+          class="small"
+          icon="play"
+          role="admin"
+          done="Resumed the queue."
+          onClick={() => write('queue:resume').then(refresh)}
+        >
+          Resume
+        </Button>
+      }
+    >
+      {paused.reason === '' ? 'Running modules continue, but no new ones start.' : paused.reason}
+    </Banner>
+  );
+}
+
+function Totals({ queue: { modules, slots } }: { queue: QueueJson }) {
+  const { claimed, ready, waiting, delayed = 0 } = modules;
+  const totals = [
+    ['Running', claimed, claimed === 1 ? 'module' : 'modules'],
+    ['Queued', ready, delayed > 0 ? `${grouped(delayed)} waiting to retry` : 'ready to start'],
+    ['Pending', waiting, 'waiting for other modules'],
+    ['Free slots', Math.round(slots.free * 100) / 100, `of ${grouped(slots.total)}`],
+  ] as const;
+  return (
+    <dl class="card queue-totals">
+      {totals.map(([title, count, note]) => (
+        <div key={title}>
+          <dt class="muted small">{title}</dt>
+          <dd>
+            <b>{grouped(count)}</b> <span class="muted">{note}</span>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function RunLink({ run, query = '' }: { run: { name: string; shortId: string }; query?: string }) {
+  return (
+    <Link class="link" to={`/runs/${run.shortId}${query}`}>
+      <bdi>{run.name}</bdi> <span class="id">{run.shortId}</span>
+    </Link>
+  );
+}
+
+function More({ count, children }: { count: number; children: ComponentChildren }) {
+  return count > 0 ? (
+    <p class="card-foot">
+      and {grouped(count)} more {children}
+    </p>
+  ) : null;
+}
+
+function QueuedModules({
+  waits: { groups, runs, explainedRuns },
+  oldest,
+}: {
+  waits: QueueExplanationJson;
+  oldest: QueueJson['oldest'];
+}) {
+  return (
+    <Card title="Queued modules" note={groups.length > 0 && 'Grouped by reason'}>
+      {groups.length === 0 ? (
+        <Empty icon="queue" title="No modules are queued">
+          A module appears here, with the reason, when it is ready but cannot start yet.
+        </Empty>
       ) : (
-        <>
-          <strong>⏸ Paused {ago(paused.at, now.value)}</strong>
-          <span>{paused.reason}</span>
-          <button type="submit">Resume</button>
-        </>
+        <ul class="list roomy" aria-label="Queued modules">
+          {groups.map((group, index) => (
+            // The summary contains a growing duration, so it cannot be the key.
+            <Reason key={index} group={group} />
+          ))}
+        </ul>
       )}
-      {fault.value === '' ? null : (
-        <p role="alert" class="reason">
-          {fault.value}
+      <More count={runs - explainedRuns}>of the newest runs</More>
+      {oldest && (
+        <p class="card-foot">
+          <span>
+            Queued the longest:{' '}
+            <Link
+              class="link"
+              to={`/runs/${oldest.shortId}?module=${encodeURIComponent(oldest.module)}`}
+            >
+              {oldest.title ?? oldest.module}
+            </Link>
+            {oldest.since && `, for ${roughly(now.value - Date.parse(oldest.since))}`}
+          </span>
         </p>
       )}
-    </form>
+    </Card>
   );
 }
 
-function Sums({ queue }: { queue: QueueJson }) {
-  const { runs, modules, slots, oldest, priorities } = queue;
+function Reason({ group }: { group: QueueExplanationJson['groups'][number] }) {
+  const { summary, stuck, count, runs, runsCount } = group;
+  const shown = runs.slice(0, RUNS_SHOWN);
   return (
-    <section aria-label="Summary">
-      <p>
-        {amount(runs, 'run')} in progress: {amount(modules.claimed, 'module')} running,{' '}
-        {grouped(modules.ready)} ready, {grouped(modules.waiting)} waiting for dependencies.{' '}
-        {slots.free} of {amount(slots.total, 'slot')} free.
-      </p>
-      {oldest === null ? null : (
-        <p>
-          <Link to={`/runs/${oldest.shortId}?module=${encodeURIComponent(oldest.module)}`}>
-            {oldest.title ?? oldest.module} <code>{oldest.shortId}</code>
-          </Link>{' '}
-          has been queued the longest:{' '}
-          {duration(Math.max(0, now.value - Date.parse(oldest.since ?? '')))}
-        </p>
-      )}
-      {priorities.length < 2 ? null : (
-        <p class="soft">
-          {priorities
-            .map(
-              ({ priority, ready, waiting, claimed }) =>
-                `Priority ${priority}: ${grouped(claimed)} running, ${grouped(ready + waiting)} pending`,
-            )
-            .join(' · ')}
-        </p>
-      )}
-    </section>
+    <li>
+      <StatusIcon state={stuck ? 'warning' : 'queued'} />
+      <div class="grow">
+        <b>
+          <InlineCodeText text={summary} />
+        </b>
+        {shown.map((run) => (
+          <div key={run.runId} class="queue-entry">
+            <RunLink run={run} query="?state=ready" />{' '}
+            <span class="muted">· {nameList(run.titles ?? run.modules, run.count)}</span>
+          </div>
+        ))}
+        {runsCount > shown.length ? (
+          <div class="queue-entry muted">and {amount(runsCount - shown.length, 'more run')}</div>
+        ) : null}
+      </div>
+      <span class="soft num">{amount(count, 'module')}</span>
+    </li>
   );
 }
 
-function Waits({ waits, ready }: { waits: QueueExplanationJson; ready: number }) {
-  const { groups, runs, explainedRuns } = waits;
+function WaitingRuns({ queue: { waitingRuns = [], waitingRunsCount = 0 } }: { queue: QueueJson }) {
+  if (waitingRuns.length === 0) return null;
   return (
-    <section aria-labelledby="waits">
-      <h2 id="waits">Waiting modules</h2>
-      {groups.length === 0 && ready === 0 ? (
-        <p class="soft">No ready modules are waiting.</p>
-      ) : null}
-      <ul class="waits">
-        {groups.map(({ summary, count, runs: named, runsCount }, index) => (
-          // Use the index as the Preact key. The summary text is not stable, because it contains a
-          // growing duration.
-          <li key={index}>
-            <strong>{amount(count, 'module')}:</strong> <InlineCodeText text={summary} />
-            <ul class="of">
-              {named
-                .slice(0, RUNS_SHOWN)
-                .map(({ runId, shortId, name, count: own, modules, titles = modules }) => (
-                  <li key={runId}>
-                    <Link to={`/runs/${shortId}?state=ready`}>
-                      {name} <code>{shortId}</code>
-                    </Link>{' '}
-                    <span class="soft">{own === 1 ? titles[0] : amount(own, 'module')}</span>
-                  </li>
-                ))}
-              {runsCount > RUNS_SHOWN ? (
-                <li class="soft">and {amount(runsCount - RUNS_SHOWN, 'more run')}</li>
-              ) : null}
-            </ul>
+    <Card title="Waiting runs" count={waitingRunsCount}>
+      <ul class="list roomy">
+        {waitingRuns.map((run) => (
+          <li key={run.runId}>
+            <StatusIcon state="queued" />
+            <div class="grow">
+              <RunLink run={run} />
+              <span class="note">
+                <InlineCodeText text={run.waits} />
+              </span>
+            </div>
           </li>
         ))}
       </ul>
-      {runs > explainedRuns ? (
-        <p class="soft">
-          Showing the {explainedRuns} oldest runs. Not shown:{' '}
-          {amount(runs - explainedRuns, 'more run')} with ready modules.
-        </p>
-      ) : null}
-    </section>
+      <More count={waitingRunsCount - waitingRuns.length}>waiting</More>
+    </Card>
+  );
+}
+
+function PausedRuns({ queue, refresh }: { queue: QueueJson; refresh: () => void }) {
+  const { pausedRuns, pausedRunsCount } = queue;
+  if (pausedRuns.length === 0) return null;
+  return (
+    <Card title="Paused runs" count={pausedRunsCount}>
+      <ul class="list roomy" aria-label="Paused runs">
+        {pausedRuns.map((run) => (
+          <li key={run.runId}>
+            <StatusIcon state="paused" />
+            <div class="grow">
+              <RunLink run={run} />
+              <span class="note">
+                Paused {ago(run.paused?.at ?? null, now.value)}
+                {run.paused?.reason ? `: ${run.paused.reason}` : ''}
+              </span>
+            </div>
+            <Button
+              class="small"
+              role="runner"
+              done={`Resumed ${run.name}.`}
+              onClick={() => write(`runs/${run.runId}:resume`).then(refresh)}
+            >
+              Resume
+            </Button>
+          </li>
+        ))}
+      </ul>
+      <More count={pausedRunsCount - pausedRuns.length}>paused</More>
+    </Card>
   );
 }
 
 function Limits({ queue: { limits, limitsCount } }: { queue: QueueJson }) {
-  if (limits.length === 0) return null;
   return (
-    <section aria-labelledby="limits">
-      <h2 id="limits">Mutexes and limits</h2>
-      <ul class="waits">
-        {limits.map(({ key, max, held, holders }) => (
-          <li key={key}>
-            <strong>{key}</strong>{' '}
-            <span class="soft">
-              {max === 1 ? 'mutex' : `${held} of ${max === 0 ? '?' : max} held`}
-            </span>
-            <ul class="of">
-              {holders.map(({ runId, module, node, text }) => (
-                <li key={`${runId} ${module} ${node}`}>
-                  {runId === '' ? (
-                    text
-                  ) : (
-                    <Link to={`/runs/${runId.split('-')[0]}?module=${encodeURIComponent(module)}`}>
-                      {text}
-                    </Link>
-                  )}
-                </li>
-              ))}
-              {held > holders.length ? (
-                <li class="soft">and {held - holders.length} more</li>
-              ) : null}
-            </ul>
-          </li>
-        ))}
-      </ul>
-      {limitsCount > limits.length ? (
-        <p class="soft">and {amount(limitsCount - limits.length, 'more key')}</p>
-      ) : null}
-    </section>
+    <Card title="Mutexes and limits">
+      {limits.length === 0 ? (
+        <p class="card-body muted">No module holds a mutex or a limit.</p>
+      ) : (
+        <ul class="list roomy" aria-label="Mutexes and limits">
+          {limits.map((limit) => (
+            <Limit key={limit.key} limit={limit} />
+          ))}
+        </ul>
+      )}
+      <More count={limitsCount - limits.length}>in use</More>
+    </Card>
   );
 }
 
-function PausedRuns({ queue, changed }: { queue: QueueJson; changed: () => void }) {
-  const { pausedRuns, pausedRunsCount } = queue;
-  if (pausedRuns.length === 0) return null;
+function Limit({ limit: { key, max, held, holders } }: { limit: QueueJson['limits'][number] }) {
   return (
-    <section aria-labelledby="paused">
-      <h2 id="paused">{amount(pausedRunsCount, 'paused run')}</h2>
-      <ul class="waits">
-        {pausedRuns.map(({ runId, shortId, name, paused }) => (
-          <li key={runId} class="row">
-            <Link to={`/runs/${shortId}`}>
-              {name} <code>{shortId}</code>
-            </Link>
-            <span class="soft">
-              {ago(paused?.at ?? null, now.value)} {paused?.reason}
-            </span>
-            <button
-              type="button"
-              onClick={() => void write(`runs/${runId}:resume`).then(changed, () => undefined)}
-            >
-              Resume
-            </button>
-          </li>
+    <li>
+      <Icon name="lock" class="muted" />
+      <div class="grow">
+        <div class="row">
+          <b class="grow">{key}</b>
+          {max > 1 ? (
+            <Slots used={held} total={max} />
+          ) : (
+            <span class="tag">{max === 1 ? 'Mutex' : `${held} held`}</span>
+          )}
+        </div>
+        {holders.map(({ runId, module, node, text }) => (
+          <div key={`${runId} ${module} ${node}`} class="queue-entry">
+            {runId === '' ? (
+              text
+            ) : (
+              <Link class="link" to={`/runs/${runId}?module=${encodeURIComponent(module)}`}>
+                {text}
+              </Link>
+            )}
+          </div>
         ))}
-      </ul>
-    </section>
+        {held > holders.length ? (
+          <div class="queue-entry muted">and {grouped(held - holders.length)} more</div>
+        ) : null}
+      </div>
+    </li>
+  );
+}
+
+function Priorities({ queue: { priorities } }: { queue: QueueJson }) {
+  if (priorities.length < 2) return null;
+  return (
+    <Card title="Modules by priority">
+      <table class="table dense">
+        <thead>
+          <tr>
+            <th>Priority</th>
+            <th class="num">Running</th>
+            <th class="num">Queued</th>
+            <th class="num">Pending</th>
+          </tr>
+        </thead>
+        <tbody>
+          {priorities.map(({ priority, claimed, ready, waiting }) => (
+            <tr key={priority}>
+              <td>{priority}</td>
+              <td class="num">{grouped(claimed)}</td>
+              <td class="num">{grouped(ready)}</td>
+              <td class="num">{grouped(waiting)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Card>
   );
 }

@@ -63,7 +63,7 @@ export function ClusterDiagram({
   };
   return (
     <div
-      class={places.length > LARGE_MAX ? 'arena many' : 'arena'}
+      class={places.length > LARGE_MAX ? 'canvas arena many' : 'canvas arena'}
       onPointerDown={begin}
       onPointerMove={draw}
       onPointerUp={end}
@@ -155,7 +155,7 @@ function Machine({
     >
       {isSmall && name.length > NAME_MAX ? (
         <strong title={name}>
-          <span class="hidden">{name}</span>
+          <span class="hidden-label">{name}</span>
           <span aria-hidden="true">…{name.slice(1 - NAME_MAX)}</span>
         </strong>
       ) : (
@@ -164,7 +164,7 @@ function Machine({
       <span class="word">
         <span aria-hidden="true">{sign}</span> {word}
       </span>
-      <span class="hidden">
+      <span class="hidden-label">
         , {executions.length} of {slots} slots busy
       </span>
       {slots > SLOTS_DRAWN_MAX ? (

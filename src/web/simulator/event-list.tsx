@@ -7,14 +7,16 @@ export function EventList({ player }: { player: Player }) {
   const nowMs = player.view.value!.nowMs;
   const shown = player.happened.value.filter(({ atMs }) => atMs <= nowMs).slice(-SHOWN_MAX);
   return (
-    <section class="happened" aria-labelledby="happened">
-      <h2 id="happened">Events</h2>
-      <ol>
+    <section class="card happened" aria-labelledby="happened">
+      <header class="card-head">
+        <h2 id="happened">Events</h2>
+      </header>
+      <ol class="list">
         {shown.toReversed().map((one) => (
           <li key={one}>
             <button type="button" class="link" onClick={() => void player.goTo(one.atMs)}>
               {(one.atMs / 1000).toFixed(1)} s
-            </button>{' '}
+            </button>
             <span>{one.text}</span>
           </li>
         ))}

@@ -14,4 +14,9 @@ const { program, story } = JSON.parse(saved) as {
 };
 const address = URL.createObjectURL(new Blob([program], { type: 'text/javascript' }));
 if (location.hash === '') history.replaceState(null, '', `#${story}`);
-render(<SimulatorView start={() => startSimulator(address)} />, document.body);
+render(
+  <div class="app">
+    <SimulatorView start={() => startSimulator(address)} />
+  </div>,
+  document.body,
+);

@@ -31,7 +31,7 @@ export function NodeActions({
         {tasks.length === 0 ? '' : `, running ${tasks.join(', ')}`}.
       </p>
       {menuItemsFor(view, machine).map(({ text, means, action }) => (
-        <button key={text} type="button" onClick={() => act(action)}>
+        <button key={text} type="button" class="button quiet" onClick={() => act(action)}>
           <strong>{text}</strong> <span class="soft">{means}</span>
         </button>
       ))}

@@ -40,6 +40,7 @@ export function PartitionForm({
         ))}
         <button
           type="button"
+          class="button small"
           disabled={side.value.length === 0 || others.length === 0}
           onClick={part}
         >

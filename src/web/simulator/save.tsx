@@ -28,6 +28,7 @@ export function Save() {
     <div class="share">
       <button
         type="button"
+        class="button"
         title="The saved file works offline and without Skein"
         onClick={() => void save()}
       >

@@ -14,7 +14,7 @@ export function Share({ address }: { address: string }) {
   };
   return (
     <div class="share">
-      <button type="button" onClick={copy} onBlur={() => (copied.value = '')}>
+      <button type="button" class="button" onClick={copy} onBlur={() => (copied.value = '')}>
         Copy link
       </button>
       <span role="status" class="soft">

@@ -28,25 +28,32 @@ export function SimulatedRuns({
   act: (action: Action) => void;
 }) {
   return (
-    <section aria-labelledby="work">
-      <div class="row">
+    <section class="card" aria-labelledby="work">
+      <header class="card-head">
         <h2 id="work">Runs</h2>
+      </header>
+      <div class="card-body row wrap">
         {[...own.map((work) => ({ work, text: work })), ...exampleWorkloads].map(
           ({ work, text }) => (
-            <button key={work} type="button" onClick={() => act({ type: 'submit', work })}>
+            <button
+              key={work}
+              type="button"
+              class="button small"
+              onClick={() => act({ type: 'submit', work })}
+            >
               {text}
             </button>
           ),
         )}
       </div>
-      <ul class="efforts" aria-label="Runs">
+      <ul class="list efforts" aria-label="Runs">
         {runs
           .slice(-RUNS_SHOWN)
           .toReversed()
           .map((run) => (
             <li key={run.name}>
               <strong>{run.name.replace(/#[^#]*$/, '')}</strong> <Badge state={stateOf(run)} />{' '}
-              <span class="soft">
+              <span class="muted small push">
                 {run.endedMs === -1
                   ? `for ${duration(Math.floor((nowMs - run.submittedMs) / 1000) * 1000)}`
                   : `in ${duration(run.endedMs - run.submittedMs)}`}

@@ -7,6 +7,8 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
+import { StatusIcon } from '../ui/icon.tsx';
+import { Page } from '../ui/layout.tsx';
 import type { Simulator } from './engine.ts';
 import { ClusterDiagram } from './cluster-diagram.tsx';
 import { NodeActions } from './node-actions.tsx';
@@ -22,6 +24,12 @@ import { SimulatedRuns } from './simulated-runs.tsx';
 
 /** Limits drawing to about 30 frames per second, which is smooth enough and saves CPU. */
 const FRAME_MS_MIN = 25;
+
+const looks = {
+  good: ['ok', 'succeeded'],
+  warn: ['warn', 'warning'],
+  bad: ['bad', 'offline'],
+} as const;
 
 export function SimulatorView({
   start,
@@ -63,14 +71,14 @@ export function SimulatorView({
     history.replaceState(null, '', `${location.pathname}#${address}`);
   }, [address]);
   return (
-    <main class="simulator">
-      <div class="row">
+    <Page class="simulator">
+      <header class="page-head">
         <h1>Simulator</h1>
-        <p class="soft">
+        <p class="muted">
           Runs the real Skein code on simulated nodes in this tab. Nothing you do here affects a
           real cluster.
         </p>
-      </div>
+      </header>
       <ScenarioBar player={player} address={address}>
         {door?.(player)}
       </ScenarioBar>
@@ -89,7 +97,7 @@ export function SimulatorView({
       ) : (
         <Play player={player} view={view} />
       )}
-    </main>
+    </Page>
   );
 }
 
@@ -110,7 +118,7 @@ function ScenarioBar({
   };
   return (
     <div class="doors">
-      <button type="button" onClick={() => void begin()}>
+      <button type="button" class="button" onClick={() => void begin()}>
         Empty cluster
       </button>
       <details ref={stories}>
@@ -148,10 +156,10 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
   };
   const { tone, text, why } = statusSummaryOf(view);
   return (
-    <>
-      <section class="stage" aria-label="Nodes" ref={stage}>
+    <div class="play">
+      <section class="card stage" aria-label="Nodes" ref={stage}>
         <div
-          class="table"
+          class="board"
           onKeyDown={({ key }) => {
             if (key === 'Escape') close();
           }}
@@ -168,16 +176,19 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
         </div>
         <TimeBar player={player} />
       </section>
-      <section class="telling" aria-label="Cluster status">
-        <div class={tone}>
-          <p role="status">
-            <strong>{text}</strong>
-          </p>
-          <p>{why}</p>
+      <section class="stack" aria-label="Cluster status">
+        <div class={`banner ${looks[tone][0]}`}>
+          <StatusIcon state={looks[tone][1]} label="" />
+          <div>
+            <p role="status">
+              <b class="toned">{text}</b>
+            </p>
+            <p>{why}</p>
+          </div>
         </div>
-        <div class="row">
+        <div class="row wrap">
           {suggestionsFor(view).map((idea) => (
-            <button key={idea.text} type="button" onClick={() => act(idea.action)}>
+            <button key={idea.text} type="button" class="button" onClick={() => act(idea.action)}>
               {idea.text}
             </button>
           ))}
@@ -186,6 +197,6 @@ function Play({ player, view }: { player: Player; view: SessionView }) {
         <SimulatedRuns view={view} own={Object.keys(player.opening.value.works ?? {})} act={act} />
         <EventList player={player} />
       </section>
-    </>
+    </div>
   );
 }

@@ -15,20 +15,20 @@ export function TimeBar({ player }: { player: Player }) {
   const at = speeds.indexOf(speed.value as (typeof speeds)[number]);
   const change = (by: number) => () => (speed.value = speeds[at + by] ?? speed.value);
   return (
-    <div class="time" role="group" aria-label="Playback">
+    <div class="playback" role="group" aria-label="Playback">
       <button
         type="button"
-        class="main"
+        class="button primary"
         disabled={view.value?.violation !== undefined}
         onClick={() => (isPlaying.value = !isPlaying.value)}
       >
         {isPlaying.value ? 'Pause' : 'Play'}
       </button>
-      <button type="button" disabled={at === 0} onClick={change(-1)}>
+      <button type="button" class="button" disabled={at === 0} onClick={change(-1)}>
         Slower
       </button>
       <output aria-label="Speed">{speed.value} ×</output>
-      <button type="button" disabled={at === speeds.length - 1} onClick={change(1)}>
+      <button type="button" class="button" disabled={at === speeds.length - 1} onClick={change(1)}>
         Faster
       </button>
       <div class="track">

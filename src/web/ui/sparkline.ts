@@ -20,6 +20,11 @@ export function linePath(shares: readonly (number | null)[]): string {
     .join('');
 }
 
+/** Returns the area below each segment of `linePath`. */
+export function areaPath(shares: readonly (number | null)[]): string {
+  return linePath(shares).replaceAll(/M(\d+)[^M]*/g, '$&V1H$1Z');
+}
+
 function rounded(value: number): number {
   return Math.round(value * 1000) / 1000;
 }

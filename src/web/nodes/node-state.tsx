@@ -1,0 +1,89 @@
+/** The live status of a node, and the buttons that change it. */
+import type { NodeJson } from '../../io/http/views/cluster.ts';
+import { nodeNow } from '../api/api.ts';
+import { nodes, now } from '../api/cluster.ts';
+import { write } from '../api/writes.tsx';
+import { Button } from '../ui/button.tsx';
+import { isOnline, statusOf } from './node-status.ts';
+
+const REMOVE_ATTEMPTS_MAX = 30;
+const REMOVE_RETRY_MS = 1000;
+
+const seenAt = new WeakMap<NodeJson, number>();
+
+/** Returns when a node last responded. `lastSeenMs` is an age, so it is converted only once. */
+export function lastSeen(node: NodeJson): number {
+  if (!seenAt.has(node)) seenAt.set(node, nodeNow() - node.lastSeenMs);
+  return seenAt.get(node)!;
+}
+
+export function currentStatus(node: NodeJson): ReturnType<typeof statusOf> {
+  return statusOf(node, lastSeen(node), now.peek());
+}
+
+export function writeNode({ nodeId }: { nodeId: string }, verb: string): Promise<unknown> {
+  return write(`nodes/${encodeURIComponent(nodeId)}:${verb}`);
+}
+
+/**
+ * Removes an offline node. The request has no effect during the few seconds until the node's
+ * session expires, so it is repeated until the node has left the list.
+ */
+async function remove(node: NodeJson): Promise<void> {
+  for (let attempt = 0; attempt < REMOVE_ATTEMPTS_MAX; attempt++) {
+    await writeNode(node, 'remove');
+    await new Promise((resolve) => setTimeout(resolve, REMOVE_RETRY_MS));
+    if (nodes.peek().every(({ nodeId }) => nodeId !== node.nodeId)) return;
+  }
+  throw new Error(`${node.name} is still listed. Try again in a minute.`);
+}
+
+export function NodeButtons({ node }: { node: NodeJson }) {
+  const { name, state } = node;
+  if (isOnline(node)) {
+    const isDraining = state === 'draining';
+    return (
+      <Button
+        class="small"
+        role="admin"
+        title={isDraining ? 'Accept modules again' : 'Finish running modules and accept no more'}
+        done={isDraining ? `${name} accepts modules again.` : `${name} accepts no new modules.`}
+        onClick={() => writeNode(node, isDraining ? 'undrain' : 'drain')}
+      >
+        {isDraining ? 'Undrain' : 'Drain'}
+      </Button>
+    );
+  }
+  return (
+    <>
+      <Button
+        class="small"
+        role="admin"
+        title="Send a Wake-on-LAN packet"
+        done={`Sent a wake-up packet to ${name}.`}
+        onClick={() => writeNode(node, 'wake')}
+      >
+        Wake
+      </Button>
+      <RemoveNode node={node} />
+    </>
+  );
+}
+
+export function RemoveNode({ node }: { node: NodeJson }) {
+  return (
+    <Button
+      class="small danger"
+      role="admin"
+      confirm={{
+        title: `Remove ${node.name}?`,
+        text: 'The cluster stops listing this node and reporting it as offline. If it returns, it is listed again.',
+        action: 'Remove',
+      }}
+      done={`Removed ${node.name}.`}
+      onClick={() => remove(node)}
+    >
+      Remove node…
+    </Button>
+  );
+}
