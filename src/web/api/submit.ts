@@ -12,6 +12,8 @@ export interface Submission {
    * run's pipeline file.
    */
   readonly from?: string;
+  /** The Python files and source files from a directory that the user chose. */
+  readonly local?: object;
 }
 
 /** Submits the contents of one form. Submitting the same contents again returns the same run. */

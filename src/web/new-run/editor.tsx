@@ -2,9 +2,10 @@
 import { useRef } from 'preact/hooks';
 import type { PipelineProblemJson } from '../../io/http/views/pipelines.ts';
 import { InlineCodeText } from '../ui/components.tsx';
+import { StatusIcon } from '../ui/icon.tsx';
 
-const LINES_MIN = 8;
-const LINES_MAX = 24;
+const LINES_MIN = 16;
+const LINES_MAX = 28;
 
 export function Editor({
   text,
@@ -49,10 +50,13 @@ export function Editor({
         />
       </div>
       {problems.length === 0 ? null : (
-        <ol class="problems" aria-label="Errors">
+        <ol class="pipeline-problems" aria-label="Errors">
           {problems.map((problem) => (
             <li key={`${problem.line} ${problem.column} ${problem.message}`}>
-              <Problem problem={problem} line={lines[problem.line - 1]} show={show} />
+              <StatusIcon state="failed" label="" />
+              <div class="grow">
+                <Problem problem={problem} line={lines[problem.line - 1]} show={show} />
+              </div>
             </li>
           ))}
         </ol>

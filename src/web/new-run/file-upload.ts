@@ -78,7 +78,8 @@ export function uploadFiles(
     );
 }
 
-async function uploadAll(
+/** Uploads files a few at a time, and returns their CIDs in order. */
+export async function uploadAll(
   files: readonly File[],
   signal: AbortSignal,
   told: (bytes: number) => void,
@@ -112,7 +113,7 @@ async function listOf(
  * Returns the file's path relative to the chosen directory, matching `skein run -p
  * photos=DIRECTORY`.
  */
-function pathOf({ name, webkitRelativePath: path }: File): string {
+export function pathOf({ name, webkitRelativePath: path }: File): string {
   return path === '' ? name : path.slice(path.indexOf('/') + 1);
 }
 

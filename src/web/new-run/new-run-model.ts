@@ -12,6 +12,9 @@ import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { get, ApiError, apiPost } from '../api/api.ts';
 import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './file-upload.ts';
+import { can } from '../api/viewer.ts';
+import { errorText } from '../ui/toasts.tsx';
+import { LocalProject } from './local-project.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
 
 /** Debounce delay between the last keystroke and the validation request. */
@@ -40,6 +43,21 @@ export const paramErrors = signal<ReadonlyMap<string, PipelineProblemJson>>(new 
 /** The ID of the run that the form was prefilled from, or '' for none. */
 export const sourceRunId = signal('');
 
+/** The directory that the user chose, which supplies `source` and Python files. */
+export const project = signal<LocalProject | undefined>(undefined);
+/** The bytes of source files uploaded so far, or undefined if no upload is in progress. */
+export const sourceSent = signal<number | undefined>(undefined);
+const sourcePatterns = computed(() => JSON.stringify(check.value?.source ?? []));
+/** The selected source files, or the reason why they cannot be selected. */
+export const selectedSource = computed(() => {
+  const patterns = JSON.parse(sourcePatterns.value) as string[];
+  try {
+    return patterns.length === 0 ? undefined : project.value?.select(patterns);
+  } catch (error) {
+    return errorText(error);
+  }
+});
+
 let submitter = new Submitter();
 let timer: ReturnType<typeof setTimeout> | undefined;
 let turn = 0;
@@ -51,6 +69,11 @@ let turn = 0;
 export function openForm(): void {
   submitter = new Submitter();
   formError.value = '';
+  // The browser listed the directory when it was opened, so a later run could miss changes in it.
+  if (project.value !== undefined) {
+    if (project.value.pipeline !== '') setText('', '');
+    setProject(undefined);
+  }
   // Validate again, because the cluster's nodes may have changed since the last visit.
   askFor(0);
 }
@@ -65,6 +88,7 @@ export async function prefillFromRun(run: string): Promise<void> {
     }
     batch(() => {
       sourceRunId.value = known.runId;
+      project.value = undefined;
       values.value = Object.fromEntries(
         Object.entries(known.params).flatMap(([name, value]) => {
           const filled = valueOf(value);
@@ -104,7 +128,7 @@ export function setText(given: string, name = file.value): void {
  * Loads a pipeline file into the editor. If the web UI cannot run the file, the error shows the
  * command to use instead.
  */
-export async function openFile(given: File): Promise<void> {
+export async function openFile(given: File, name = given.name): Promise<void> {
   const command = `skein run ${shellQuoteFile(given.name)}`;
   sourceRunId.value = '';
   if (/\.[cm]?[jt]sx?$/.test(given.name)) {
@@ -115,17 +139,49 @@ export async function openFile(given: File): Promise<void> {
     const decoded = decodeText(new Uint8Array(await given.arrayBuffer()));
     // Normalise line endings as the textarea does. Otherwise its content would be replaced on every
     // keystroke.
-    if ('text' in decoded) setText(decoded.text.replaceAll(/\r\n?/g, '\n'), given.name);
+    if ('text' in decoded) setText(decoded.text.replaceAll(/\r\n?/g, '\n'), name);
     else formError.value = `${given.name} ${decoded.fault}`;
   } catch {
-    formError.value = `${given.name} cannot be read. If it is a directory, run this in its parent directory: ${command}`;
+    formError.value = `${given.name} cannot be read. If it is a directory, use "Open a directory".`;
   }
+}
+
+/** Uses a directory's files for the run. Its pipeline file is opened unless the editor has other text. */
+export async function openDirectory(files: readonly File[]): Promise<void> {
+  try {
+    const opened = await LocalProject.of(files);
+    const named = opened.pipelines.filter((path) =>
+      `/${opened.directory.name}/${path}`.endsWith(`/${file.value}`),
+    );
+    const same = named.length === 1 ? named[0] : undefined;
+    const isEmpty = text.value.trim() === '';
+    const isReplaced = isEmpty || (project.value?.pipeline ?? '') !== '';
+    sourceRunId.value = '';
+    const wanted = same ?? opened.defaultPipeline;
+    if (isReplaced && wanted !== undefined) return await openInProject(opened.at(wanted));
+    // Paths are relative to the pipeline file, so find an opened file in the directory.
+    setProject(opened.at(same ?? ''));
+  } catch (error) {
+    formError.value = errorText(error);
+  }
+}
+
+/** Opens the pipeline file of a project. */
+export async function openInProject(chosen: LocalProject): Promise<void> {
+  setProject(chosen);
+  const { name, files } = chosen.directory;
+  await openFile(files.get(chosen.pipeline)!, `${name}/${chosen.pipeline}`);
+}
+
+export function setProject(chosen: LocalProject | undefined): void {
+  project.value = chosen;
+  setText(text.value);
 }
 
 function askFor(afterMs: number): void {
   clearTimeout(timer);
   const mine = ++turn;
-  if (text.value.trim() === '') return;
+  if (text.value.trim() === '' || !can('runner')) return;
   timer = setTimeout(() => void askNow(mine), afterMs);
 }
 
@@ -148,14 +204,24 @@ async function askNow(mine: number): Promise<void> {
     if (mine !== turn) return;
     // Retry temporary failures silently, because the page header already reports an unresponsive
     // node.
-    if (error instanceof ApiError && error.status !== 429 && error.status < 500)
-      formError.value = error.message;
-    else askFor(RETRY_MS);
+    const isTemporary =
+      error instanceof ApiError
+        ? error.status === 429 || error.status >= 500
+        : error instanceof TypeError;
+    if (isTemporary) askFor(RETRY_MS);
+    else formError.value = errorText(error);
   }
 }
 
 async function ask(params: Readonly<Record<string, unknown>>): Promise<PipelineCheckJson> {
-  return (await apiPost('pipelines:check', submission(params))) as PipelineCheckJson;
+  const asked = project.value;
+  const body = submission(params);
+  for (;;) {
+    const local = asked && { local: asked.local };
+    const answer = (await apiPost('pipelines:check', { ...body, ...local })) as PipelineCheckJson;
+    if (answer.needs === undefined) return answer;
+    await asked!.supply(answer.needs);
+  }
 }
 
 /** Returns the declared parameters that have a value in the form. */
@@ -188,6 +254,7 @@ export const startBlocker = computed(() => {
   const known = check.value;
   if (known === undefined || !known.valid) return 'Enter a valid pipeline first';
   if (isOutdated.value) return 'Validating the pipeline…';
+  if (typeof selectedSource.value === 'string') return 'The source files are incomplete';
   const sending = known.params.filter(({ name }) => isOnItsWay(values.value[name]));
   if (sending.length > 0) return `Uploading ${sending.map(({ name }) => name).join(', ')}`;
   const absent = known.params.filter(
@@ -226,18 +293,24 @@ export async function start(): Promise<void> {
   isStarting.value = true;
   formError.value = '';
   try {
-    await submitter.submit(submission(givenParams()));
+    const body = submission(givenParams());
+    const selected = selectedSource.value as Exclude<typeof selectedSource.value, string>;
+    const local = await project.value?.upload(selected, (bytes) => (sourceSent.value = bytes));
+    sourceSent.value = undefined;
+    await submitter.submit({ ...body, ...(local && { local }) });
   } catch (error) {
     if (error instanceof ApiError) {
       const problems = error.problems as readonly PipelineProblemJson[];
       paramErrors.value = new Map(
         problems.filter(({ param }) => param).map((problem) => [problem.param, problem]),
       );
-      formError.value = error.hint === '' ? error.message : `${error.message}. ${error.hint}`;
-    } else
+      formError.value = errorText(error);
+    } else if (!(error instanceof TypeError)) formError.value = errorText(error);
+    else
       formError.value =
         'The node did not respond. Click Start again; this will not create a duplicate run.';
   }
+  sourceSent.value = undefined;
   isStarting.value = false;
 }
 

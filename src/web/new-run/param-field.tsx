@@ -4,20 +4,27 @@ import { chooseFiles, paramErrors, setValue, values } from './new-run-model.ts';
 import { InlineCodeText } from '../ui/components.tsx';
 import { withoutSystemFiles, type FileUpload } from './file-upload.ts';
 import { amount, bytes } from '../ui/format.ts';
+import { StatusIcon } from '../ui/icon.tsx';
+import { FileButton } from './file-button.tsx';
 
 export function ParamField({ param }: { param: PipelineParamJson }) {
   const { name, description, required, type, default: usual } = param;
   const problem = paramErrors.value.get(name);
   const about = `about-${name}`;
   const isFiles = type === 'file' || type === 'files';
+  const control = <Control param={param} about={about} />;
   return (
-    <div class={`field ${type}`}>
+    <div class="form-row">
       <label for={`param-${name}`}>
         {name}
-        {required ? <span class="soft"> (required)</span> : null}
+        {required ? <span class="muted"> (required)</span> : null}
       </label>
-      <Control param={param} about={about} />
-      <p id={about} class="soft">
+      {isFiles || type === 'boolean' ? (
+        control
+      ) : (
+        <span class={problem ? 'field invalid' : 'field'}>{control}</span>
+      )}
+      <p id={about} class="sub">
         {[description, boundsOf(param), isFiles && usual !== null ? `Default: ${usual}` : '']
           .filter((part) => part !== '')
           .join(' · ')}
@@ -45,13 +52,14 @@ function Control({ param, about }: { param: PipelineParamJson; about: string }) 
   if (type === 'file' || type === 'files') return <FileControl param={param} common={common} />;
   if (type === 'boolean')
     return (
-      <input
-        {...common}
-        required={false}
-        type="checkbox"
+      <button
+        id={common.id}
+        aria-describedby={about}
+        type="button"
+        class="switch"
         role="switch"
-        checked={value === true}
-        onChange={(event) => setValue(name, event.currentTarget.checked)}
+        aria-checked={value === true}
+        onClick={() => setValue(name, value !== true)}
       />
     );
   if (choices.length > 0)
@@ -96,28 +104,20 @@ function FileControl({
   common: { readonly id: string; readonly 'aria-describedby': string };
 }) {
   const value = values.value[param.name];
-  const choose = (input: HTMLInputElement): void =>
-    chooseFiles(param, withoutSystemFiles(Array.from(input.files ?? [])));
+  const choose = (files: readonly File[]): void => chooseFiles(param, withoutSystemFiles(files));
+  const isMany = param.type === 'files';
   return (
-    <>
-      <input
-        {...common}
-        type="file"
-        multiple={param.type === 'files'}
-        onChange={(event) => choose(event.currentTarget)}
-      />
-      {param.type === 'files' ? (
-        <label class="soft">
-          or a directory{' '}
-          <input
-            type="file"
-            ref={(input) => input?.setAttribute('webkitdirectory', '')}
-            onChange={(event) => choose(event.currentTarget)}
-          />
-        </label>
+    <div class="drop-zone">
+      <FileButton icon="upload" input={{ ...common, multiple: isMany }} onChoose={choose}>
+        {isMany ? 'Choose files' : 'Choose a file'}
+      </FileButton>
+      {isMany ? (
+        <FileButton icon="folder" isDirectory onChoose={choose}>
+          Choose a directory
+        </FileButton>
       ) : null}
       {typeof value === 'object' ? <Progress name={param.name} files={value} /> : null}
-    </>
+    </div>
   );
 }
 
@@ -127,17 +127,18 @@ function Progress({ name, files }: { name: string; files: FileUpload }) {
   if (fault !== '')
     return (
       <p class="reason" role="alert">
-        ✗ {what}: {fault}
+        {what}: {fault}
       </p>
     );
   return value === undefined ? (
-    <p>
-      <progress aria-label={`Uploading ${name}`} value={sent} max={Math.max(1, total)} />{' '}
+    <p class="grow muted">
       {bytes(sent)} of {bytes(total)}
+      <progress aria-label={`Uploading ${name}`} value={sent} max={Math.max(1, total)} />
     </p>
   ) : (
-    <p>
-      <span aria-hidden="true">✓</span> {what} uploaded ({bytes(total)})
+    <p class="row">
+      <StatusIcon state="succeeded" label="" />
+      {what} uploaded ({bytes(total)})
     </p>
   );
 }

@@ -1,41 +1,46 @@
 /** A preview of a run before it is started. */
+import type { ComponentChildren } from 'preact';
 import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
 import { runs } from '../api/cluster.ts';
 import { amount, bytes, duration, grouped, termsText } from '../ui/format.ts';
+import { StatusIcon } from '../ui/icon.tsx';
+import { Card } from '../ui/layout.tsx';
 
 /** Shows the planned modules, and warns about anything that would make the run wait. */
 export function RunPreview({ known }: { known: PipelineCheckJson }) {
   const { modules, steps, unplaced, assumedTools } = known;
-  const byWave = Map.groupBy(steps, ({ wave }) => wave);
   return (
-    <section aria-labelledby="ahead">
-      <h2 id="ahead">
-        {known.name}: {amount(modules, 'module')}
-      </h2>
-      {unplaced.map((group) => (
-        <p key={group.text} class="warning">
-          <span aria-hidden="true">!</span> {namesOf(group.modules, group.count)}: {group.text}. The
-          run would wait.
-        </p>
-      ))}
-      <Group known={known} />
-      {assumedTools.length === 0 ? null : (
-        <p class="soft">Nodes will check for {assumedTools.join(', ')} when the run starts.</p>
-      )}
-      <ol class="waves">
-        {Array.from(byWave, ([wave, members]) => (
-          <li key={wave}>
-            {members.map((step) => (
-              <Step key={step.name} step={step} />
-            ))}
-          </li>
+    <Card class="run-preview" title={known.name} note={amount(modules, 'module')}>
+      <ol class="list" aria-label="Modules">
+        {steps.map((step) => (
+          <Step key={step.name} step={step} />
         ))}
+        {modules > steps.length ? (
+          <li class="muted">and {amount(modules - steps.length, 'more module')}</li>
+        ) : null}
       </ol>
-      {modules > steps.length ? (
-        <p class="soft">and {amount(modules - steps.length, 'more module')}</p>
-      ) : null}
-      <Last name={known.name} />
-    </section>
+      <div class="card-body stack tight">
+        {unplaced.map((group) => (
+          <Warning key={group.text}>
+            {namesOf(group.modules, group.count)}: {group.text}. The run would wait.
+          </Warning>
+        ))}
+        <Group known={known} />
+        {assumedTools.length === 0 ? null : (
+          <p class="soft">Nodes will check for {assumedTools.join(', ')} when the run starts.</p>
+        )}
+        <Last name={known.name} />
+      </div>
+    </Card>
+  );
+}
+
+function Warning({ children }: { children: ComponentChildren }) {
+  return (
+    <p class="row top toned warn">
+      <StatusIcon state="warning" />
+      <span>{children}</span>
+    </p>
   );
 }
 
@@ -48,9 +53,11 @@ function Step({ step }: { step: PipelineCheckJson['steps'][number] }) {
     termsText(step),
   ].filter((text) => text !== '');
   return (
-    <span class="ahead" title={description}>
-      <span class="badge">{name}</span> <span class="soft">{notes.join(' · ')}</span>
-    </span>
+    <li title={description}>
+      <StatusIcon state={skipped ? 'skipped' : 'pending'} label="" />
+      <b>{name}</b>
+      <span class="muted">{notes.join(' · ')}</span>
+    </li>
   );
 }
 
@@ -65,10 +72,10 @@ function Group({ known: { concurrency } }: { known: PipelineCheckJson }) {
   return other === undefined ? (
     <p class="soft">Concurrency group {group} allows one run at a time. None is in progress.</p>
   ) : (
-    <p class="warning">
-      <span aria-hidden="true">!</span> This run would {cancelInProgress ? 'cancel' : 'wait for'}{' '}
-      {other.name} <code>{other.shortId}</code> in concurrency group {group}.
-    </p>
+    <Warning>
+      This run would {cancelInProgress ? 'cancel' : 'wait for'} {other.name}{' '}
+      <code>{other.shortId}</code> in concurrency group {group}.
+    </Warning>
   );
 }
 

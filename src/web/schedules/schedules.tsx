@@ -1,10 +1,121 @@
-/** The Schedules page. */
-import { Page, PageHeader } from '../ui/layout.tsx';
+/** The Schedules page: schedules, webhooks and watched folders. */
+import { useSignal } from '@preact/signals';
+import type {
+  TriggerListJson,
+  TriggerSummaryJson,
+} from '../../io/http/automation/trigger-views.ts';
+import { useResource } from '../api/resources.ts';
+import { query } from '../route.ts';
+import { Button } from '../ui/button.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { grouped } from '../ui/format.ts';
+import { Banner, Card, Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
+import { settingsOf } from './history.ts';
+import { TriggerDetails } from './trigger-details.tsx';
+import { triggerKinds, type TriggerKind } from './trigger-kinds.ts';
+import { TriggerTable } from './trigger-table.tsx';
+
+const REFRESH_MS = 2000;
+/** Each row loads its own history, so long lists are shown in parts. */
+const ROWS_STEP = 20;
 
 export function Schedules() {
+  const { value, error } = useResource<TriggerListJson>('triggers', REFRESH_MS);
+  const isAdding = useSignal(false);
+  const all = value?.triggers ?? [];
+  const of = (kind: TriggerKind) => all.filter((trigger) => kind.includes(settingsOf(trigger)));
+  const kind =
+    triggerKinds.find(({ id }) => id === query('tab')) ??
+    triggerKinds.find((each) => of(each).some(isNamedInUrl)) ??
+    triggerKinds[0]!;
+  const tabs = triggerKinds
+    .filter((each) => each.id !== 'other' || each === kind || of(each).length > 0)
+    .map((each) => ({ ...each, to: `?tab=${each.id}`, count: value && of(each).length }));
   return (
     <Page>
-      <PageHeader title="Schedules" />
+      <PageHeader title="Schedules">
+        <Button class="primary" icon="plus" role="runner" onClick={() => (isAdding.value = true)}>
+          New {kind.noun}
+        </Button>
+      </PageHeader>
+      <Tabs label="Kinds of triggers" tabs={tabs} current={kind.id} />
+      {error === '' ? null : (
+        <Banner
+          state="warning"
+          title={value ? 'This list may be out of date' : 'The list could not be loaded'}
+        >
+          {error}
+        </Banner>
+      )}
+      {value ? (
+        <Triggers key={kind.id} kind={kind} triggers={of(kind)} />
+      ) : (
+        error === '' && <Empty title="Loading…" />
+      )}
+      {isAdding.value ? (
+        <Instructions kind={kind} onClose={() => (isAdding.value = false)} />
+      ) : null}
     </Page>
+  );
+}
+
+function isNamedInUrl({ id, name }: TriggerSummaryJson): boolean {
+  return [id, name].includes(query('trigger'));
+}
+
+function Triggers({
+  kind,
+  triggers,
+}: {
+  kind: TriggerKind;
+  triggers: readonly TriggerSummaryJson[];
+}) {
+  const limit = useSignal(ROWS_STEP);
+  const selected = triggers.find(isNamedInUrl) ?? triggers[0];
+  if (selected === undefined)
+    return (
+      <Card>
+        <Empty icon={kind.icon} title={`No ${kind.noun}s yet`}>
+          {kind.about}
+        </Empty>
+      </Card>
+    );
+  const shown = triggers.filter((trigger, at) => at < limit.value || trigger === selected);
+  return (
+    <>
+      <Card>
+        <TriggerTable kind={kind} triggers={shown} selected={selected} />
+        {shown.length < triggers.length ? (
+          <div class="card-foot">
+            {grouped(shown.length)} of {grouped(triggers.length)}
+            <Button class="small push" onClick={() => (limit.value += ROWS_STEP)}>
+              Show more
+            </Button>
+          </div>
+        ) : null}
+      </Card>
+      <TriggerDetails trigger={selected} />
+    </>
+  );
+}
+
+function Instructions({ kind, onClose }: { kind: TriggerKind; onClose: () => void }) {
+  return (
+    <Dialog title={`New ${kind.noun}`} onClose={onClose}>
+      <p class="soft">{kind.about}</p>
+      {kind.example === '' ? null : (
+        <>
+          <p>Add this to your pipeline file:</p>
+          <pre class="snippet">{kind.example}</pre>
+        </>
+      )}
+      <p>Store the pipeline and its files in the cluster:</p>
+      <code class="command">skein trigger add pipeline.yaml</code>
+      <div class="actions">
+        <Button class="primary" onClick={onClose}>
+          Done
+        </Button>
+      </div>
+    </Dialog>
   );
 }

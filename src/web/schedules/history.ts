@@ -1,0 +1,77 @@
+/** Loads a trigger's history, and joins each occasion with the outcome of its run. */
+import type {
+  OccasionJson,
+  TriggerJson,
+  TriggerSummaryJson,
+} from '../../io/http/automation/trigger-views.ts';
+import type { RunListJson } from '../../io/http/views/run-lists.ts';
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { TriggerSettings } from '../../records/automation/trigger.ts';
+import { useResource } from '../api/resources.ts';
+import { duration } from '../ui/format.ts';
+import { statuses, type Status, type Tone } from '../ui/icon.tsx';
+
+/** Changes in the trigger's summary reload its history at once, so polling can be slow. */
+const REFRESH_MS = 30_000;
+const RUNS_MAX = 100;
+/** A scheduled run that starts later than this is described as late. */
+const LATE_MS = 60_000;
+
+export interface Outcome {
+  readonly occasion: OccasionJson;
+  readonly state: Status;
+  readonly tone: Tone;
+  readonly word: string;
+  /** The duration, the cause of a failure, or the reason for a skip. */
+  readonly detail: string;
+}
+
+export interface History {
+  readonly detail: TriggerJson | undefined;
+  /** Newest first. It is undefined while loading. */
+  readonly outcomes: readonly Outcome[] | undefined;
+  readonly error: string;
+}
+
+export function settingsOf({ on }: TriggerSummaryJson): TriggerSettings {
+  return on as unknown as TriggerSettings;
+}
+
+export function pathOf({ id, name, sameName }: TriggerSummaryJson): string {
+  return `triggers/${encodeURIComponent(sameName.length === 0 ? name : id)}`;
+}
+
+export function useHistory(trigger: TriggerSummaryJson): History {
+  const version = JSON.stringify([trigger.version, trigger.last, trigger.liveRuns, trigger.next]);
+  const { value: detail, error } = useResource<TriggerJson>(pathOf(trigger), REFRESH_MS, version);
+  const list = useResource<RunListJson>(
+    detail ? `runs?limit=${RUNS_MAX}&name=${encodeURIComponent(detail.pipeline)}` : '',
+    trigger.liveRuns.length > 0 ? REFRESH_MS / 10 : REFRESH_MS,
+    version,
+  );
+  if (list.value === undefined && list.error === '') return { detail, outcomes: undefined, error };
+  const runs = new Map(list.value?.runs.map((run) => [run.runId, run]));
+  const outcomes = detail?.history.map((one) => outcomeOf(one, runs.get(one.runId ?? '')));
+  return { detail, outcomes, error };
+}
+
+function outcomeOf(occasion: OccasionJson, run: RunSummaryJson | undefined): Outcome {
+  const { outcome, reason = '', kind, time } = occasion;
+  if (outcome === 'failed' || outcome === 'refused')
+    return { occasion, state: 'failed', tone: 'bad', word: 'Not started', detail: reason };
+  if (outcome !== 'fired')
+    return { occasion, state: 'skipped', tone: 'warn', word: 'Skipped', detail: reason };
+  // The run is no longer stored, or is not among the pipeline's latest runs.
+  if (run === undefined)
+    return { occasion, state: 'info', tone: 'idle', word: 'Started', detail: '' };
+  const [, tone, word] = statuses[run.phase];
+  const lateMs = kind === 'schedule' ? between(time, run.submittedAt) : 0;
+  const took = run.phase === 'succeeded' ? duration(between(run.submittedAt, run.finishedAt)) : '';
+  const late = lateMs > LATE_MS ? `started ${duration(lateMs)} late` : '';
+  const detail = [took || run.reason, late].filter((part) => part !== '').join(', ');
+  return { occasion, state: run.phase, tone, word, detail };
+}
+
+function between(from: string | null, to: string | null): number {
+  return Date.parse(to ?? '') - Date.parse(from ?? '');
+}

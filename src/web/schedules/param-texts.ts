@@ -1,0 +1,15 @@
+/** Formats the registered parameters of a trigger. */
+import type { TriggerJson } from '../../io/http/automation/trigger-views.ts';
+import { amount } from '../ui/format.ts';
+
+/** Returns the parameters that have a value. A file is shown by name, and a directory by its count. */
+export function paramTexts(trigger: TriggerJson | undefined): Record<string, string> {
+  const given = Object.entries(trigger?.params ?? {}).filter(([, value]) => value !== null);
+  return Object.fromEntries(given.map(([name, value]) => [name, textOf(value)]));
+}
+
+function textOf(value: unknown): string {
+  if (typeof value === 'string') return value;
+  const { name, count } = value as { name?: string; count?: number };
+  return count === undefined ? JSON.stringify(value) : name || amount(count, 'file');
+}

@@ -1,0 +1,224 @@
+/** The history and the configuration of the selected trigger. */
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import type {
+  OccasionJson,
+  TriggerJson,
+  TriggerSummaryJson,
+} from '../../io/http/automation/trigger-views.ts';
+import type { TriggerPipelineJson } from '../../io/http/automation/triggers.ts';
+import { now } from '../api/cluster.ts';
+import { useResource } from '../api/resources.ts';
+import { query, setQuery } from '../route.ts';
+import { Button } from '../ui/button.tsx';
+import { InlineCodeText, Link, Params } from '../ui/components.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { duration, roughly, when } from '../ui/format.ts';
+import { dayAndTime } from '../ui/day-and-time.ts';
+import { Icon, statuses } from '../ui/icon.tsx';
+import { Banner, Card, Empty } from '../ui/layout.tsx';
+import { pathOf, settingsOf, useHistory, type Outcome } from './history.ts';
+import { paramTexts } from './param-texts.ts';
+
+const PIPELINE_REFRESH_MS = 60_000;
+const filters = { '': 'All', skipped: 'Skipped', failed: 'Failed' };
+const overlaps = {
+  skip: 'Skip the next run',
+  queue: 'Queue the next run',
+  replace: 'Cancel the earlier run',
+  allow: 'Start another run',
+};
+
+export function TriggerDetails({ trigger }: { trigger: TriggerSummaryJson }) {
+  const { detail, outcomes, error } = useHistory(trigger);
+  const filter = query('outcome');
+  const shown = outcomes?.filter(({ state }) => filter === '' || state === filter);
+  const buttons = Object.entries(filters).map(([id, label]) => (
+    <button
+      key={id}
+      type="button"
+      aria-pressed={id === filter}
+      onClick={() => setQuery({ outcome: id })}
+    >
+      {label}
+    </button>
+  ));
+  return (
+    <>
+      <Problems trigger={trigger} />
+      <div class="columns trigger-details">
+        <Card
+          title={trigger.name}
+          note="History"
+          actions={<div class="segmented small">{buttons}</div>}
+        >
+          {shown === undefined ? (
+            <Empty title={error === '' ? 'Loading…' : 'The history could not be loaded'}>
+              {error}
+            </Empty>
+          ) : shown.length === 0 ? (
+            <Empty
+              icon="clock"
+              title={filter === '' ? 'No runs yet' : `No recent ${filter} runs`}
+            />
+          ) : (
+            <HistoryTable outcomes={shown} />
+          )}
+        </Card>
+        {detail && <Configuration trigger={detail} />}
+      </div>
+    </>
+  );
+}
+
+function Problems({
+  trigger: { name, conflicts, sameName, watch },
+}: {
+  trigger: TriggerSummaryJson;
+}) {
+  const problems = [
+    ...(watch?.problems ?? []).map(sentence),
+    ...conflicts.map(
+      ({ by }) => `An update by ${by} during a partition was not applied; add the pipeline again`,
+    ),
+    ...(sameName.length === 0 ? [] : ['Another trigger has the same name; remove one of them']),
+  ];
+  return problems.length === 0 ? null : (
+    <Banner state="warning" title={`${name} needs attention`}>
+      <InlineCodeText text={problems.join('. ')} />
+    </Banner>
+  );
+}
+
+function sentence(text: string): string {
+  return text.replace(
+    /^(?:run|the|too|left|no|started) /,
+    (word) => word[0]!.toUpperCase() + word.slice(1),
+  );
+}
+
+function causeOf({ kind, id }: OccasionJson): string {
+  // The ID of a file's occasion is its path and a digest.
+  if (kind === 'files') return id.replace(/#[0-9a-f]{16}$/, '');
+  return kind === 'manual' ? 'by hand' : '';
+}
+
+function HistoryTable({ outcomes }: { outcomes: readonly Outcome[] }) {
+  return (
+    <table class="table dense occasions">
+      <thead>
+        <tr>
+          <th>Time</th>
+          <th>Outcome</th>
+          <th>Run</th>
+          <th>Details</th>
+        </tr>
+      </thead>
+      <tbody>
+        {outcomes.map(({ occasion, state, tone, word, detail }) => (
+          <tr key={`${occasion.kind} ${occasion.id} ${occasion.outcome}`}>
+            <td>
+              {occasion.since ? `${dayAndTime(occasion.since, now.value)} to ` : ''}
+              {dayAndTime(occasion.time, now.value)} <bdi class="muted">{causeOf(occasion)}</bdi>
+            </td>
+            <td>
+              <span class="row">
+                <Icon name={statuses[state][0]} class={`state ${tone}`} />
+                {word}
+              </span>
+            </td>
+            <td>
+              {occasion.runId === undefined ? (
+                <span class="muted">–</span>
+              ) : (
+                <Link class="link" to={`/runs/${occasion.runId}`}>
+                  {occasion.runId.split('-')[0]}
+                </Link>
+              )}
+            </td>
+            <td class={state === 'succeeded' ? 'muted' : ''}>
+              <InlineCodeText text={sentence(detail)} />
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[] {
+  const { schedule, overlap, catchUpMs, webhook, files } = settingsOf(trigger);
+  const { pipeline, paused, next, name, updatedBy } = trigger;
+  const params = paramTexts(trigger);
+  const isScheduled = schedule.length > 0;
+  const usual = isScheduled ? 'skip' : 'allow';
+  return [
+    ['Pipeline', pipeline],
+    ['Parameters', Object.keys(params).length > 0 && <Params params={params} />],
+    ['Paused by', paused && `${paused.by}${paused.reason && `: ${paused.reason}`}`],
+    schedule.length > 1
+      ? ['Schedules', schedule.map(({ cron, timezone }) => `${cron} (${timezone})`).join(', ')]
+      : ['Time zone', schedule[0]?.timezone],
+    ['Address', webhook && <code>{`${location.origin}/hooks/${name}`}</code>],
+    ['Secret', webhook && <code>{webhook.secret}</code>],
+    ['Branches', webhook?.branches.join(', ')],
+    ['Tags', webhook?.tags.join(', ')],
+    ['A file is complete', files && `After ${duration(files.settledMs)} without changes`],
+    ['If still running', overlaps[overlap === 'default' ? usual : overlap]],
+    ['If missed', isScheduled && `Catch up within ${roughly(catchUpMs)}`],
+    [
+      'Next three',
+      next
+        .slice(0, 3)
+        .map((at) => when(at, now.value))
+        .join(', '),
+    ],
+    ['Updated by', updatedBy],
+  ];
+}
+
+function Configuration({ trigger }: { trigger: TriggerJson }) {
+  const isOpen = useSignal(false);
+  const view = (
+    <Button class="small" onClick={() => (isOpen.value = true)}>
+      View pipeline
+    </Button>
+  );
+  return (
+    <Card title="Configuration" actions={view}>
+      <ul class="list configuration">
+        {factsOf(trigger).map(([label, value]) =>
+          value ? (
+            <li key={label}>
+              <span class="muted">{label}</span>
+              <span>{value}</span>
+            </li>
+          ) : null,
+        )}
+      </ul>
+      {isOpen.value ? (
+        <PipelineText trigger={trigger} onClose={() => (isOpen.value = false)} />
+      ) : null}
+    </Card>
+  );
+}
+
+function PipelineText({ trigger, onClose }: { trigger: TriggerJson; onClose: () => void }) {
+  const { value, error } = useResource<TriggerPipelineJson>(
+    `${pathOf(trigger)}/pipeline`,
+    PIPELINE_REFRESH_MS,
+  );
+  return (
+    <Dialog title={trigger.pipeline} class="pipeline-text" onClose={onClose}>
+      <p class="soft">
+        To change it, edit your file and run <code>skein trigger add</code> again.
+      </p>
+      <pre class="snippet">
+        {value ? (value.text ?? 'The text of this pipeline was not stored.') : error || 'Loading…'}
+      </pre>
+      <div class="actions">
+        <Button onClick={onClose}>Close</Button>
+      </div>
+    </Dialog>
+  );
+}

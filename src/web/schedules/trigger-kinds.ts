@@ -1,0 +1,61 @@
+/** The tabs of the Schedules page. A trigger with several causes appears in each of their tabs. */
+import type { TriggerSettings } from '../../records/automation/trigger.ts';
+import type { IconName } from '../ui/icon.tsx';
+
+export interface TriggerKind {
+  readonly id: 'schedules' | 'webhooks' | 'folders' | 'other';
+  readonly label: string;
+  readonly noun: string;
+  readonly icon: IconName;
+  /** The headings of the columns for the cause and the state. */
+  readonly columns: readonly [string, string];
+  readonly includes: (on: TriggerSettings) => boolean;
+  readonly about: string;
+  /** What to add to a pipeline file. */
+  readonly example: string;
+}
+
+export const triggerKinds: readonly TriggerKind[] = [
+  {
+    id: 'schedules',
+    label: 'Schedules',
+    noun: 'schedule',
+    icon: 'calendar',
+    columns: ['Repeats', 'Next run'],
+    includes: ({ schedule }) => schedule.length > 0,
+    about: 'A schedule starts a pipeline at fixed times, even if one of your nodes is off.',
+    example: `on:\n  schedule:\n    - cron: "0 3 * * *"\n      timezone: ${Intl.DateTimeFormat().resolvedOptions().timeZone}`,
+  },
+  {
+    id: 'webhooks',
+    label: 'Webhooks',
+    noun: 'webhook',
+    icon: 'hook',
+    columns: ['Address', 'State'],
+    includes: ({ webhook }) => webhook !== undefined,
+    about:
+      'A webhook starts a run for each signed request, such as a push to GitHub. Add its secret in Settings first.',
+    example: 'on:\n  webhook:\n    provider: github\n    secret: HOOK_SECRET',
+  },
+  {
+    id: 'folders',
+    label: 'Watched folders',
+    noun: 'watched folder',
+    icon: 'folder',
+    columns: ['Folder', 'State'],
+    includes: ({ files }) => files !== undefined,
+    about: 'A watched folder starts a run for each new file in it.',
+    example:
+      'params:\n  video: { type: file }\non:\n  files: { path: /srv/incoming, glob: "*.mov" }',
+  },
+  {
+    id: 'other',
+    label: 'Other',
+    noun: 'trigger',
+    icon: 'play',
+    columns: ['Started by', 'State'],
+    includes: ({ schedule, webhook, files }) => schedule.length === 0 && !webhook && !files,
+    about: 'A stored pipeline without a schedule starts when you click Run now.',
+    example: '',
+  },
+];

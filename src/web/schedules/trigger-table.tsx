@@ -1,0 +1,254 @@
+/** The table of triggers, with the controls to pause and run each one. */
+import type { TriggerSummaryJson } from '../../io/http/automation/trigger-views.ts';
+import type { AcceptedJson } from '../../io/http/views/runs.ts';
+import { now } from '../api/cluster.ts';
+import { change, reloadResources } from '../api/resources.ts';
+import { whyNot } from '../api/viewer.ts';
+import { write } from '../api/writes.tsx';
+import { isUnmodifiedClick, setQuery } from '../route.ts';
+import { Button } from '../ui/button.tsx';
+import { amount, roughly, when } from '../ui/format.ts';
+import { dayAndTime } from '../ui/day-and-time.ts';
+import { Icon, statuses } from '../ui/icon.tsx';
+import { errorText, toast } from '../ui/toasts.tsx';
+import { cronText } from './cron-text.ts';
+import { pathOf, settingsOf, useHistory, type Outcome } from './history.ts';
+import { paramTexts } from './param-texts.ts';
+import type { TriggerKind } from './trigger-kinds.ts';
+
+const BARS = 16;
+
+export function TriggerTable({
+  kind,
+  triggers,
+  selected,
+}: {
+  kind: TriggerKind;
+  triggers: readonly TriggerSummaryJson[];
+  selected: TriggerSummaryJson;
+}) {
+  return (
+    <table class="table triggers">
+      <thead>
+        <tr>
+          <th class="narrow">
+            <span class="hidden-label">Enabled</span>
+          </th>
+          <th>Name</th>
+          <th>{kind.columns[0]}</th>
+          <th>{kind.columns[1]}</th>
+          <th>Last run</th>
+          <th class="wide-only">Last {BARS}</th>
+          <th class="narrow">
+            <span class="hidden-label">Actions</span>
+          </th>
+        </tr>
+      </thead>
+      <tbody>
+        {triggers.map((trigger) => (
+          <Row key={trigger.id} kind={kind} trigger={trigger} isSelected={trigger === selected} />
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+interface CellProps {
+  readonly kind: TriggerKind;
+  readonly trigger: TriggerSummaryJson;
+}
+
+function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean }) {
+  const { detail, outcomes } = useHistory(trigger);
+  const { name, id, sameName } = trigger;
+  const key = sameName.length === 0 ? name : id;
+  const params = Object.entries(paramTexts(detail)).map((pair) => pair.join('='));
+  const select = (event: MouseEvent): void => {
+    if (!isUnmodifiedClick(event) || (event.target as Element).closest('button, dialog')) return;
+    event.preventDefault();
+    setQuery({ trigger: key });
+    const details = document.querySelector('.trigger-details .card-head');
+    details?.scrollIntoView({ block: 'nearest' });
+  };
+  return (
+    <tr class={isSelected ? 'selected' : ''} onClick={select}>
+      <td class="narrow">
+        <PauseSwitch trigger={trigger} />
+      </td>
+      <td>
+        <a href={`?tab=${kind.id}&trigger=${encodeURIComponent(key)}`} aria-current={isSelected}>
+          <b>{name}</b>
+        </a>
+        <span class="sub clip">{params.join(' ')}</span>
+      </td>
+      <td>
+        <Cause kind={kind} trigger={trigger} />
+      </td>
+      <td>
+        <Next kind={kind} trigger={trigger} />
+      </td>
+      <td>{outcomes && <Last outcome={outcomes[0]} />}</td>
+      <td class="wide-only">{outcomes && <Bars outcomes={outcomes.slice(0, BARS)} />}</td>
+      <td class="narrow">
+        <Actions trigger={trigger} />
+      </td>
+    </tr>
+  );
+}
+
+function PauseSwitch({ trigger }: { trigger: TriggerSummaryJson }) {
+  const isOn = trigger.paused === null;
+  const toggle = (): void =>
+    void write(`${pathOf(trigger)}:${isOn ? 'pause' : 'resume'}`)
+      .then(
+        () => toast(`${isOn ? 'Paused' : 'Resumed'} ${trigger.name}`),
+        (error: unknown) => toast(errorText(error), 'failed'),
+      )
+      .finally(reloadResources);
+  return (
+    <button
+      type="button"
+      class="switch"
+      role="switch"
+      aria-checked={isOn}
+      aria-label={`${trigger.name} enabled`}
+      disabled={whyNot('runner') !== ''}
+      title={whyNot('runner') || (isOn ? 'Pause' : 'Resume')}
+      onClick={toggle}
+    />
+  );
+}
+
+function Cause({ kind, trigger }: CellProps) {
+  const { schedule, webhook, files, jobs } = settingsOf(trigger);
+  if (kind.id === 'webhooks')
+    return (
+      <>
+        <code>/hooks/{trigger.name}</code>
+        <span class="sub">{[webhook!.provider, ...webhook!.events].join(' · ')}</span>
+      </>
+    );
+  if (kind.id === 'folders')
+    return (
+      <>
+        <code>{files!.path}</code>
+        <span class="sub">{files!.glob.join(' ')}</span>
+      </>
+    );
+  if (kind.id === 'other') return <>{jobs?.length ? `Jobs: ${jobs.join(', ')}` : 'Only by hand'}</>;
+  const { cron, timezone } = schedule[0]!;
+  return (
+    <>
+      {cronText(cron) ?? 'Custom schedule'}
+      {schedule.length > 1 ? <span class="muted"> and {schedule.length - 1} more</span> : null}
+      <span class="sub">
+        <code>{cron}</code> · {timezone}
+      </span>
+    </>
+  );
+}
+
+function Next({ kind, trigger: { paused, next, watch, liveRuns } }: CellProps) {
+  if (paused !== null)
+    return (
+      <>
+        Paused<span class="sub">Since {when(paused.at, now.value)}</span>
+      </>
+    );
+  if (kind.id === 'schedules' && next[0] !== undefined)
+    return (
+      <>
+        <span class="next-run">{dayAndTime(next[0], now.value)}</span>
+        <span class="sub">in {roughly(Date.parse(next[0]) - now.value)}</span>
+      </>
+    );
+  if (kind.id === 'folders' && watch !== undefined)
+    return (
+      <>
+        {watch.watchers.length === 0 ? 'Not watched' : `Watched by ${watch.watchers.join(', ')}`}
+        <span class={watch.problems.length === 0 ? 'sub' : 'sub clip toned warn'}>
+          {watch.problems[0] ?? `${amount(watch.seen, 'file')} seen`}
+        </span>
+      </>
+    );
+  return <>{liveRuns.length === 0 ? 'Ready' : `${amount(liveRuns.length, 'run')} in progress`}</>;
+}
+
+function Last({ outcome }: { outcome: Outcome | undefined }) {
+  if (outcome === undefined) return <span class="muted">No runs yet</span>;
+  const { occasion, state, tone, word, detail } = outcome;
+  const text = detail === '' ? word : `${word}${state === 'succeeded' ? ' in' : ':'} ${detail}`;
+  return (
+    <span class="row">
+      <Icon name={statuses[state][0]} class={`state ${tone}`} />
+      <span class="grow">
+        {dayAndTime(occasion.time, now.value)}
+        <span
+          class={`sub clip ${tone === 'bad' || tone === 'warn' ? `toned ${tone}` : ''}`}
+          title={text}
+        >
+          {text}
+        </span>
+      </span>
+    </span>
+  );
+}
+
+/** Draws one bar for each outcome, oldest first. Failures are taller, and skips are hollow. */
+function Bars({ outcomes }: { outcomes: readonly Outcome[] }) {
+  const counts = [...Map.groupBy(outcomes, ({ word }) => word.toLowerCase())];
+  const label = counts.map(([word, all]) => `${all.length} ${word}`).join(', ') || 'No runs';
+  return (
+    <svg class="history" width={BARS * 8} height="18" role="img" aria-label={label}>
+      {Array.from({ length: BARS }, (_, age) => {
+        const tone = outcomes[age]?.tone ?? 'unused';
+        const height = { bad: 18, warn: 5, unused: 2, ok: 12, run: 12, ask: 12, idle: 8 }[tone];
+        return (
+          <rect
+            key={age}
+            class={tone}
+            x={(BARS - 1 - age) * 8 + 1}
+            y={17.5 - height}
+            width="6"
+            height={height}
+            rx="1.5"
+          />
+        );
+      })}
+    </svg>
+  );
+}
+
+function Actions({ trigger }: { trigger: TriggerSummaryJson }) {
+  const { name } = trigger;
+  const run = async (): Promise<void> => {
+    const { runId } = (await write(`${pathOf(trigger)}:run`).finally(
+      reloadResources,
+    )) as AcceptedJson;
+    toast(`Started run ${runId.split('-')[0]} of ${name}`);
+  };
+  const remove = async (): Promise<void> => {
+    const { warning } = await change('DELETE', pathOf(trigger));
+    if (warning) toast(warning.message, 'warning');
+  };
+  return (
+    <span class="row">
+      <Button class="small" role="runner" label={`Run now: ${name}`} onClick={run}>
+        Run now
+      </Button>
+      <Button
+        class="small square quiet danger"
+        icon="trash"
+        role="runner"
+        label={`Remove ${name}`}
+        confirm={{
+          title: `Remove ${name}?`,
+          text: 'It starts no more runs, and its history is deleted. Runs in progress continue.',
+          action: 'Remove trigger',
+        }}
+        done={`Removed ${name}`}
+        onClick={remove}
+      />
+    </span>
+  );
+}

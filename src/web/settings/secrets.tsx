@@ -1,0 +1,129 @@
+/** The cluster's secrets. The node never returns their values. */
+import { useSignal } from '@preact/signals';
+import type { SecretListJson } from '../../io/http/automation/secrets.ts';
+import { nodeNow } from '../api/api.ts';
+import { change, useResource } from '../api/resources.ts';
+import { can } from '../api/viewer.ts';
+import { Button } from '../ui/button.tsx';
+import { dayAndTime } from '../ui/day-and-time.ts';
+import { Icon } from '../ui/icon.tsx';
+import { FormDialog, Problem, REFRESH_MS, report, Section, TextField } from './section.tsx';
+
+const problems = {
+  conflict: 'Changed on both sides of a partition. Replace it to settle the value.',
+  duplicate: 'Another secret has this name. Replace it, or remove one.',
+  unreadable: 'This node lacks its key. Replace it.',
+};
+
+export function Secrets() {
+  const { value, error } = useResource<SecretListJson>(can('runner') ? 'secrets' : '', REFRESH_MS);
+  // The name of the secret whose dialog is open, or '' for a new one.
+  const edited = useSignal<string | undefined>(undefined);
+  const save = async (fields: FormData): Promise<void> => {
+    const name = edited.value || (fields.get('name') as string);
+    if (edited.value === '' && value?.secrets.some((secret) => secret.name === name))
+      throw new Error(`${name} already exists. Use Replace to change its value.`);
+    const body = { value: fields.get('value') };
+    report(`Saved ${name}`, await change('PUT', `secrets/${encodeURIComponent(name)}`, body));
+  };
+  return (
+    <Section
+      title="Secrets"
+      about="Values are encrypted on disk and masked in logs. Anyone who can start a run can read them."
+      icon="lock"
+      role="runner"
+      add="Add secret"
+      onAdd={() => (edited.value = '')}
+      columns={['Name', 'Used by triggers', 'Updated']}
+      rows={value?.secrets.map((secret) => (
+        <Row key={secret.id} secret={secret} onReplace={() => (edited.value = secret.name)} />
+      ))}
+      error={error}
+      empty="No secrets yet"
+    >
+      {edited.value === undefined ? null : (
+        <FormDialog
+          title={edited.value === '' ? 'Add a secret' : `Replace ${edited.value}`}
+          action="Save secret"
+          onSubmit={save}
+          onClose={() => (edited.value = undefined)}
+        >
+          {edited.value === '' ? (
+            <TextField
+              label="Name"
+              name="name"
+              pattern="[A-Za-z_]\w*"
+              hint="Letters, digits and underscores, such as DATABASE_URL"
+            />
+          ) : null}
+          <div class="form-row">
+            <label for="secret-value">Value</label>
+            <textarea
+              id="secret-value"
+              class="secret-value"
+              name="value"
+              rows={3}
+              required
+              spellcheck={false}
+              autocapitalize="off"
+            />
+            <span class="sub">It cannot be shown again after you save it.</span>
+          </div>
+        </FormDialog>
+      )}
+    </Section>
+  );
+}
+
+function Row({
+  secret,
+  onReplace,
+}: {
+  secret: SecretListJson['secrets'][number];
+  onReplace: () => void;
+}) {
+  const { name, id, state, updatedAt, updatedBy, usedBy } = secret;
+  const users = usedBy?.join(', ');
+  return (
+    <tr>
+      <td>
+        <span class="row">
+          <Icon name="lock" class="muted" />
+          <code>{name}</code>
+        </span>
+      </td>
+      <td class={users ? 'used-by' : 'muted desktop-only'}>{users ?? '–'}</td>
+      <td>
+        {state === 'ok' ? (
+          <span class="muted">
+            {dayAndTime(updatedAt, nodeNow())} by {updatedBy}
+          </span>
+        ) : (
+          <Problem state={state === 'conflict' ? 'warning' : 'failed'}>{problems[state]}</Problem>
+        )}
+      </td>
+      <td class="num">
+        <Button class="small" role="admin" label={`Replace ${name}`} onClick={onReplace}>
+          Replace
+        </Button>
+        <Button
+          class="small square quiet danger"
+          icon="trash"
+          role="admin"
+          label={`Remove ${name}`}
+          confirm={{
+            title: `Remove ${name}?`,
+            text: `Modules that need it and have not started will fail.${users ? ` It is used by ${users}.` : ''}`,
+            action: 'Remove secret',
+          }}
+          onClick={async () =>
+            report(
+              `Removed ${name}`,
+              await change('DELETE', `secrets/${name}?id=${encodeURIComponent(id)}`),
+            )
+          }
+        />
+      </td>
+    </tr>
+  );
+}

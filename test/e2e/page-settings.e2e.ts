@@ -1,0 +1,220 @@
+/** New run, Schedules and Settings in a real browser, as an admin and as a viewer. */
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import type { Page } from 'playwright-core';
+import type { SecretListJson } from '../../src/io/http/automation/secrets.ts';
+import type { TriggerListJson } from '../../src/io/http/automation/trigger-views.ts';
+import type { LoginLinkJson } from '../../src/io/http/routes/session.ts';
+import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
+import type { ModuleJson } from '../../src/io/http/views/runs.ts';
+import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
+import { runCli } from './support/cli.ts';
+import { scenario } from './support/scenario.ts';
+import { until } from './support/until.ts';
+
+const weigh = `name: weigh
+params:
+  film: { type: file, description: What is weighed }
+  times: { type: integer, min: 1, max: 3, default: 1 }
+modules:
+  weigh:
+    inputs: { FILM: '\${{ params.film }}' }
+    env: { TIMES: '\${{ params.times }}' }
+    run: echo "size=$(wc -c < "$FILM" | tr -d ' ')" >> "$SKEIN_OUTPUT"; echo "times=$TIMES" >> "$SKEIN_OUTPUT"
+  zip: { needs: [weigh], requires: { labels: [rocket] }, run: 'true' }
+`;
+
+const files = {
+  'app/pipeline.yaml': `name: app
+source: .
+modules:
+  list: { run: ./list.sh }
+  python: { if: 'false', uses: './tasks.py#main' }
+`,
+  'app/list.sh':
+    '#!/bin/sh\necho "files=$(find . -type f | LC_ALL=C sort | xargs)" >> "$SKEIN_OUTPUT"\n',
+  'app/tasks.py': 'def main():\n    return {}\n',
+  'app/.gitignore': '*.log\n',
+  'app/.env': 'KEY=1',
+  'app/.git/config': '',
+  'app/src/main.c': '',
+  'app/src/debug.log': 'ignored',
+  'nightly.yaml': `name: nightly
+on: { schedule: [{ cron: '30 3 29 2 *', timezone: UTC }], overlap: skip }
+params: { target: { default: <b>nas</b> } }
+modules:
+  copy: { secrets: [NAS_KEY], run: sleep 600 }
+`,
+};
+
+function click(page: Page, name: string): Promise<void> {
+  return page.getByRole('button', { name, exact: true }).click();
+}
+
+scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster, step) => {
+  // With this variable, local browsers must log in too, so they can have a lesser role.
+  const node = await cluster.launch('n0', { env: { SKEIN_HTTP_TOKEN: 'secret-of-this-test' } });
+  await cluster.ready();
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(cluster.root, name)), { recursive: true });
+    writeFileSync(path.join(cluster.root, name), text);
+  }
+  const { httpUrl } = await node.status();
+  const { login } = (await node.ask('POST', '/api/v1/session:link')).body as LoginLinkJson;
+  const { page, wrong } = await openPage(node, `/new#login=${login}`);
+  const outputsOf = async (name: string, module: string): Promise<unknown> => {
+    await page.waitForURL(/\/runs\//);
+    const { runs } = await node.get<RunListJson>(`/api/v1/runs?name=${name}&consistency=strong`);
+    assert.equal(runs.length, 1);
+    const { values } = await until(`${module} has succeeded`, async () => {
+      const found = await node.get<ModuleJson>(`/api/v1/runs/${runs[0]!.runId}/modules/${module}`);
+      return found.phase === 'succeeded' ? found : undefined;
+    });
+    return values;
+  };
+  let token = '';
+
+  await step(
+    'a pipeline is pasted, then dropped, and started: two clicks are one run',
+    async () => {
+      const text = page.getByRole('textbox', { name: 'Pipeline' });
+      await text.fill('modules:\n  weigh: { rnu: "<b>wc</b>" }\n');
+      await page.getByRole('button', { name: 'Line 2, column 12' }).waitFor();
+      const dropped = await page.evaluateHandle(`(() => {
+      const transfer = new DataTransfer();
+      transfer.items.add(new File([${JSON.stringify(weigh)}], 'weigh.yaml'));
+      return transfer;
+    })()`);
+      await text.dispatchEvent('drop', { dataTransfer: dropped });
+      await page.getByText(/^zip.*requires label rocket, which no node has/).waitFor();
+      await page.getByRole('spinbutton', { name: 'times' }).fill('2');
+      // The first connection breaks, and the upload continues.
+      await page.route('**/blobs?upload=*', (route) => route.abort('connectionreset'), {
+        times: 1,
+      });
+      await page
+        .getByLabel('film')
+        .setInputFiles({ name: 'film.mkv', mimeType: '', buffer: Buffer.alloc(300_000) });
+      await page.getByText('film.mkv uploaded').waitFor();
+      await assertAccessible(page);
+      await page.getByRole('button', { name: 'Start' }).dblclick();
+      assert.deepEqual(await outputsOf('weigh', 'weigh'), { size: '300000', times: '2' });
+    },
+  );
+
+  await step('a directory is sent without .git and ignored files', async () => {
+    await page.goto(`${httpUrl}/new`);
+    await page.getByLabel('Open a directory').setInputFiles(path.join(cluster.root, 'app'));
+    await page.getByText(/^5 files to send.*2 left out/).waitFor();
+    await page.setViewportSize({ width: 390, height: 740 });
+    await assertFits(page);
+    await page.setViewportSize({ width: 1200, height: 740 });
+    await click(page, 'Start');
+    assert.deepEqual(await outputsOf('app', 'list'), {
+      files: './.gitignore ./list.sh ./pipeline.yaml ./src/main.c ./tasks.py',
+    });
+  });
+
+  await step('a secret is never shown, and a token only once', async () => {
+    await page.goto(`${httpUrl}/settings`);
+    await click(page, 'Add secret');
+    await page.getByLabel('Name').fill('NAS_KEY');
+    await page.getByLabel('Value').fill('correct horse');
+    await click(page, 'Save secret');
+    await page.getByRole('cell', { name: 'NAS_KEY', exact: true }).waitFor();
+    await click(page, 'Create token');
+    await page.getByLabel('Name').fill('wall');
+    await click(page, 'Create');
+    token = (await page.getByText(/^skein_/).textContent())!;
+    await click(page, 'Done');
+    await page.getByRole('cell', { name: 'View only' }).waitFor();
+    assert.doesNotMatch(await page.content(), /skein_|correct horse/);
+  });
+
+  await step('a channel is added, and a failed test says why', async () => {
+    const server = createServer((_request, response) => response.writeHead(502).end()).unref();
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    await click(page, 'Add channel');
+    await page.getByLabel('Name').fill('ops');
+    await page
+      .getByLabel('Address')
+      .fill(`http://127.0.0.1:${(server.address() as AddressInfo).port}/private`);
+    await click(page, 'Add');
+    await click(page, 'Send test to ops');
+    await page.getByText(/The test to ops failed.*502/).waitFor();
+    server.close();
+    assert.doesNotMatch(await page.content(), /\/private/);
+    await assertAccessible(page);
+  });
+
+  await step('a schedule is run and paused, and a skipped run says why', async () => {
+    const file = path.join(cluster.root, 'nightly.yaml');
+    const added = await runCli(cluster, ['trigger', 'add', file, '--data-dir', node.dataDir]);
+    assert.equal(added.code, 0, added.stderr);
+    const { secrets } = await node.get<SecretListJson>('/api/v1/secrets');
+    assert.deepEqual(secrets[0]!.usedBy, ['nightly']);
+    await page.goto(`${httpUrl}/schedules`);
+    await page.getByText('target=<b>nas</b>').first().waitFor();
+    await click(page, 'Run now: nightly');
+    await page.getByText(/^Started run/).waitFor();
+    await click(page, 'Run now: nightly');
+    await page.getByRole('cell', { name: /^Run \w+ had not finished/ }).waitFor();
+    await page.getByRole('switch').press('Space');
+    await page.getByRole('cell', { name: /^Paused/ }).waitFor();
+    await assertAccessible(page);
+    await page.getByRole('switch').click();
+    await page.getByRole('switch', { checked: true }).waitFor();
+  });
+
+  await step('a viewer’s controls are disabled, with the reason', async () => {
+    const viewer = await openPage(node, '/schedules', 390);
+    await viewer.page.getByLabel('Token').fill(token);
+    await viewer.page.getByLabel('Token').press('Enter');
+    const assertDisabled = async (...names: readonly string[]): Promise<void> => {
+      for (const name of names) {
+        const control = viewer.page.getByRole('button', { name, exact: true, disabled: true });
+        assert.match((await control.getAttribute('title'))!, /^Requires the \w+ role/);
+      }
+      await assertFits(viewer.page);
+    };
+    await assertDisabled('New schedule', 'Run now: nightly', 'Remove nightly');
+    assert.ok(await viewer.page.getByRole('switch').isDisabled());
+    await viewer.page.goto(`${httpUrl}/settings`);
+    await assertDisabled(
+      'Add secret',
+      'Create token',
+      'Add channel',
+      'Send test to ops',
+      'Remove ops',
+    );
+    await viewer.page.goto(`${httpUrl}/new`);
+    await assertDisabled('Start', 'Load an example');
+    await viewer.page.close();
+  });
+
+  await step('removing and revoking ask first', async () => {
+    await click(page, 'Remove nightly');
+    assert.equal((await node.get<TriggerListJson>('/api/v1/triggers')).count, 1);
+    await click(page, 'Remove trigger');
+    await page.getByText('No schedules yet').waitFor();
+    await page.goto(`${httpUrl}/settings`);
+    for (const [button, confirmation, empty] of [
+      ['Remove NAS_KEY', 'Remove secret', 'No secrets yet'],
+      ['Revoke wall', 'Revoke token', 'No tokens yet'],
+      ['Remove ops', 'Remove channel', 'No channels yet'],
+    ] as const) {
+      await click(page, button);
+      await click(page, confirmation);
+      await page.getByText(empty).waitFor();
+    }
+    // The node knew nothing of the broken upload (404), and skipped the second run (409).
+    assert.deepEqual(
+      wrong.filter((text) => !/40[49]/.test(text)),
+      [],
+    );
+    await page.close();
+  });
+});
