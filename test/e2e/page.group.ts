@@ -4,4 +4,5 @@ import './page-around.e2e.ts';
 import './page-module.e2e.ts';
 import './page-reach.e2e.ts';
 import './page-results.e2e.ts';
+import './page-settings.e2e.ts';
 import './page-times.e2e.ts';
