@@ -1,83 +1,130 @@
-/** The pages around a run, in a real browser on real nodes: all runs, the queue, what the API offers. */
+/** The first-run screen, the overview and the list of runs, in a real browser on real nodes. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { QueueJson } from '../../src/io/http/views/queue.ts';
-import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
-import type { RunSummaryJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson, RunJson } from '../../src/io/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage, openTabs } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';
 
-const backup = { copy: { run: 'true' } };
-const archive = {
-  first: { run: 'sleep 600', mutex: 'nas-writer' },
-  second: { run: 'true', mutex: 'nas-writer' },
-  render: { requires: { labels: ['gpu'] }, run: 'true' },
-};
+const passing = { copy: { run: 'true' } };
+const failing = { copy: { run: 'exit 3' } };
+const release = JSON.stringify({
+  name: 'release',
+  params: { version: { default: '1' } },
+  modules: {
+    confirm: { wait: { message: 'Publish <i>${{ params.version }}</i>?' }, timeout: '2h' },
+  },
+});
 
 scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster, step) => {
   const { ledger } = cluster;
   const [node, other] = cluster.alive as [(typeof cluster.alive)[0], (typeof cluster.alive)[0]];
-  for (let i = 0; i < 3; i++)
-    await cluster.submit(node, { ledger, name: 'backup', modules: backup });
-  const failing = { copy: { run: 'exit 1' } };
-  const failed = await cluster.submit(
-    node,
-    { ledger, name: '<b>album</b>', modules: failing },
-    'failed',
-  );
-  await cluster.final(failed);
+  const { page: tab, wrong: errors } = await openPage(node, '/');
+  const visit = (path: string): Promise<unknown> => tab.goto(new URL(path, tab.url()).href);
+  const finish = async (name: string, phase: 'succeeded' | 'failed'): Promise<RunJson> => {
+    const modules = phase === 'failed' ? failing : passing;
+    return cluster.final(await cluster.submit(node, { ledger, name, modules }, phase));
+  };
 
-  await step('runs: bars by pipeline, and filters that the address keeps', async () => {
-    const { page, wrong } = await openPage(node, '/runs');
-    const bars = page.getByRole('list', { name: 'Recent runs of backup' }).getByRole('link');
-    await bars.nth(2).waitFor();
-    assert.match((await bars.first().getAttribute('aria-label')) ?? '', /: done, /);
-    await assertAccessible(page);
-    const rows = page.getByRole('region', { name: 'Runs' }).locator('tbody tr');
-    await page.getByRole('button', { name: '1 failed' }).click();
-    await page.getByRole('searchbox').fill('ALB');
-    await until('one run', async () => (await rows.count()) === 1);
-    await page.getByLabel('Time range').selectOption('Last hour');
-    assert.match(page.url(), /phase=failed.*find=ALB.*since=1h/);
-    await page.reload();
-    await rows.getByRole('link', { name: /<b>album<\/b>/ }).click();
-    await page.getByRole('heading', { name: /^copy failed/ }).waitFor();
-    assert.deepEqual(wrong, []);
-    await page.close();
+  await step('the first-run screen runs an example with one click', async () => {
+    await tab.getByText(/Skein is ready on 2 nodes/).waitFor();
+    await assertAccessible(tab);
+    await tab.getByRole('region', { name: 'Split and collect' }).getByRole('button').click();
+    await tab.waitForURL(/\/runs\/./);
+    const id = new URL(tab.url()).pathname.split('/')[2]!;
+    cluster.accepted.set(id, 'succeeded');
+    assert.equal((await cluster.final(id)).phase, 'succeeded');
   });
 
-  await step(
-    'the queue: who waits for what, who holds the mutex, pause with a reason',
-    async () => {
-      const { runId, shortId } = await longRun();
-      const { page, wrong } = await openPage(other, '/queue');
-      const waits = page.getByRole('region', { name: 'Waiting modules' });
-      await waits.getByText(/mutex nas-writer is held by run/).waitFor();
-      await waits.getByText(/requires label gpu, which no node has/).waitFor();
-      await page
-        .getByRole('region', { name: 'Mutexes and limits' })
-        .getByRole('link', { name: new RegExp(`run ${shortId}/first on n\\d for \\d+ s`) })
+  await step('a failure needs attention until a later success or a dismissal', async () => {
+    await visit('/');
+    await Promise.all(['backup', '<b>album</b>', 'nightly'].map((name) => finish(name, 'failed')));
+    const problems = tab.getByRole('list', { name: 'Needs attention' }).getByRole('listitem');
+    await problems.nth(2).waitFor();
+    await finish('backup', 'succeeded');
+    await problems.filter({ hasText: 'backup' }).waitFor({ state: 'detached' });
+    await problems.filter({ hasText: 'nightly' }).getByRole('button', { name: 'Dismiss' }).click();
+    await tab.reload();
+    const album = problems.filter({ hasText: /<b>album<\/b>.*copy: .*3/ });
+    await album.waitFor();
+    assert.equal(await problems.count(), 1);
+    await album.getByRole('button', { name: 'Dismiss' }).click();
+  });
+
+  await step('a full cluster needs no attention, but a module that fits no node does', async () => {
+    const { slots } = await node.status();
+    const modules = Object.fromEntries(
+      Array.from({ length: slots.total + 1 }, (_, at) => [`m${at}`, { run: 'sleep 600' }]),
+    );
+    const full = await cluster.submit(node, { ledger, name: 'full', modules }, 'cancelled');
+    await tab.getByText(`0 of ${slots.total + 1} done · 1 queued: `).waitFor();
+    assert.equal(await tab.locator('main .warn, main .attention').count(), 0);
+    const unfit = { render: { requires: { labels: ['gpu'] }, run: 'true' } };
+    const stuck = await cluster.submit(node, { ledger, modules: unfit }, 'cancelled');
+    await tab.reload();
+    await tab.getByText(/1 module cannot run on any node/).waitFor();
+    for (const id of [full, stuck]) await node.ask('POST', `/api/v1/runs/${id}:cancel`);
+  });
+
+  await step('approvals are answered on the overview', async () => {
+    const [approved, rejected] = [await ask('2.4', 'succeeded'), await ask('2.5', 'failed')];
+    const cards = tab.getByRole('region', { name: /^Approval of confirm/ });
+    await cards.nth(1).getByText('Expires in 2 h').waitFor();
+    await assertAccessible(tab);
+    await cards
+      .filter({ hasText: 'Publish <i>2.4</i>?' })
+      .getByRole('button', { name: 'Approve' })
+      .click();
+    await cards.filter({ hasText: '2.5' }).getByRole('button', { name: 'Reject' }).click();
+    await tab.getByLabel('Comment').fill('not yet');
+    await tab.getByRole('dialog').getByRole('button', { name: 'Reject' }).click();
+    assert.equal((await cluster.final(approved)).phase, 'succeeded');
+    assert.equal((await cluster.final(rejected)).moduleList[0]!.values['comment'], 'not yet');
+    await until('no approval is shown', async () => (await cards.count()) === 0);
+  });
+
+  await step('runs: parameters, causes, history, and filters that the URL keeps', async () => {
+    await visit('/runs?name=backup');
+    const bars = tab.getByRole('list', { name: 'Recent runs of backup' }).getByRole('link');
+    assert.match((await bars.nth(1).getAttribute('aria-label')) ?? '', /: Succeeded, /);
+    await assertAccessible(tab);
+    const rows = tab.getByRole('table', { name: 'Runs' }).locator('tbody tr');
+    const shows = (text: RegExp): Promise<unknown> =>
+      until(`only ${text} is listed`, async () => {
+        const texts = await rows.allTextContents();
+        return texts.length === 1 && text.test(texts[0]!);
+      });
+    await tab.getByRole('combobox', { name: 'Pipeline' }).selectOption('All pipelines');
+    await tab.getByRole('searchbox').fill('version=2.4');
+    await shows(/Succeeded.*release.*version=2\.4.*Manual/);
+    await tab.getByRole('combobox', { name: 'Trigger' }).selectOption('Schedule');
+    await tab.getByRole('button', { name: 'Clear filters' }).click();
+    await tab.getByRole('button', { name: 'Failed 4' }).click();
+    await tab.getByRole('searchbox').fill('ALB');
+    await tab.getByLabel('Time range').selectOption('Last hour');
+    assert.match(tab.url(), /phase=failed.*find=ALB.*since=1h/);
+    await tab.reload();
+    await shows(/<b>album<\/b>.*copy: .*3/);
+    await rows.getByRole('link').click();
+    await tab.getByRole('heading', { level: 1, name: /album/ }).waitFor();
+  });
+
+  await step('on a phone nothing scrolls sideways', async () => {
+    await finish('long-name-'.repeat(6), 'failed');
+    await tab.setViewportSize({ width: 360, height: 740 });
+    for (const path of ['/', '/runs']) {
+      await visit(path);
+      await tab
+        .getByRole('link', { name: /long-name/ })
+        .first()
         .waitFor();
-      await assertAccessible(page);
-      await page.getByLabel('Reason for pausing').fill('the <i>NAS</i> is full');
-      await page.getByRole('button', { name: 'Pause the queue' }).press('Enter');
-      await page.getByText('the <i>NAS</i> is full', { exact: true }).waitFor();
-      assert.equal(
-        (await node.get<QueueJson>('/api/v1/queue')).paused?.reason,
-        'the <i>NAS</i> is full',
-      );
-      await assertAccessible(page);
-      await page.getByRole('button', { name: 'Resume' }).click();
-      await page.getByRole('button', { name: 'Pause the queue' }).waitFor();
-      await node.ask('POST', `/api/v1/runs/${runId}:cancel`);
-      await waits.getByText('No ready modules are waiting.').waitFor();
-      assert.deepEqual(wrong, []);
-      await page.close();
-    },
-  );
+      await assertFits(tab);
+    }
+    assert.deepEqual(errors, []);
+    await tab.close();
+  });
 
   await step(
     'a double click cancels a run once: what cleans up ends at a second cancel',
@@ -90,8 +137,9 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
       await cluster.run(id, 'has begun', (run) => run.modules.claimed === 1);
       const { page, wrong } = await openPage(other, `/runs/${id}`);
       const elsewhere = await openPage(node, `/runs/${id}`);
-      await elsewhere.page.getByRole('button', { name: 'Cancel', exact: true }).waitFor();
-      await page.getByRole('button', { name: 'Cancel', exact: true }).dblclick();
+      await elsewhere.page.getByRole('button', { name: 'Cancel run' }).waitFor();
+      await page.getByRole('button', { name: 'Cancel run' }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Cancel run' }).dblclick();
       const further = { name: 'Cancel cleanup' };
       await page.getByRole('button', further).waitFor();
       await elsewhere.page.getByRole('button', further).waitFor();
@@ -99,7 +147,8 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
       await page.reload();
       await assertAccessible(page);
       await page.getByRole('button', further).click();
-      await page.getByRole('button', { name: 'Rerun all' }).waitFor();
+      await page.getByRole('dialog').getByRole('button', further).click();
+      await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
       assert.equal((await cluster.final(id)).moduleList[1]!.phase, 'cancelled');
       assert.deepEqual([...wrong, ...elsewhere.wrong], []);
       await elsewhere.page.close();
@@ -115,57 +164,21 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     };
     const id = await cluster.submit(node, { ledger, name: 'tabs', modules }, 'cancelled');
     const tabs = await openTabs(node, `/runs/${id}`, 4);
-    for (const page of tabs) await page.getByRole('button', { name: '2 running' }).waitFor();
+    for (const page of tabs) await page.getByText(/^0 of 2\b/).waitFor();
     writeFileSync(sign, '');
-    for (const page of tabs) await page.getByRole('button', { name: '1 done' }).waitFor();
+    for (const page of tabs) await page.getByText(/^1 of 2\b/).waitFor();
     await node.ask('POST', `/api/v1/runs/${id}:cancel`);
-    for (const page of tabs) await page.getByRole('button', { name: 'Rerun all' }).waitFor();
+    for (const page of tabs) await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
     await tabs[0]!.context().close();
   });
 
-  await step('machines: lines of the last minutes, and where a run is executed', async () => {
-    const spread = { a: { run: 'sleep 600' }, b: { run: 'sleep 120' } };
-    const id = await cluster.submit(node, { ledger, name: 'spread', modules: spread }, 'cancelled');
-    const { shortId } = await node.get<RunSummaryJson>(`/api/v1/runs/${id}`);
-    const { page, wrong } = await openPage(other, '/machines');
-    await page
-      .getByRole('img', { name: /^Memory in the last ten minutes: \d/ })
-      .nth(1)
-      .waitFor();
-    await page.getByLabel('Highlight run').selectOption(`spread ${shortId}`);
-    await page
-      .getByText(/^\d modules? of the selected run$/)
-      .first()
-      .waitFor();
-    assert.match(page.url(), new RegExp(`run=${shortId}`));
-    await assertAccessible(page);
-    await node.ask('POST', `/api/v1/runs/${id}:cancel`);
-    await page
-      .getByRole('option', { name: `${shortId} (finished)` })
-      .waitFor({ state: 'attached' });
-    assert.deepEqual(wrong, []);
-    await page.close();
-  });
-
-  await step('on a phone nothing scrolls sideways', async () => {
-    const { page } = await openPage(node, '/runs', 360);
-    for (const path of ['/runs', '/queue', '/machines']) {
-      await page.goto(new URL(path, page.url()).href);
-      await page.getByRole('heading', { level: 1 }).waitFor();
-      await assertFits(page);
-    }
-    await page.close();
-  });
-
-  async function longRun(): Promise<RunListJson['runs'][number]> {
-    const id = await cluster.submit(
-      node,
-      { ledger, name: 'archive', modules: archive },
-      'cancelled',
-    );
-    return until('the first module runs', async () => {
-      const { runs } = await node.get<RunListJson>('/api/v1/runs?consistency=strong&find=archive');
-      return runs.find(({ runId, modules }) => runId === id && modules.claimed > 0);
+  async function ask(version: string, phase: RunJson['phase']): Promise<string> {
+    const { body } = await node.ask('POST', '/api/v1/runs', {
+      pipeline: release,
+      params: { version },
     });
+    const { runId } = body as AcceptedJson;
+    cluster.accepted.set(runId, phase);
+    return runId;
   }
 });

@@ -1,159 +1,236 @@
-/**
- * The "Needs attention" section of the overview. It lists problems, each with an action that
- * addresses it.
- */
+/** The overview's list of problems, each with an action. A busy cluster is not a problem. */
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { isNotice } from '../../core/lib/node-condition.ts';
+import type { QueueExplanationJson } from '../../io/http/views/queue.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { useQuery } from '../api/use-query.ts';
-import { nodes, now, runs, status } from '../api/cluster.ts';
-import { isOnline } from '../nodes/node-heading.tsx';
-import { Link } from '../ui/components.tsx';
-import { go } from '../route.ts';
-import { amount, bytes, duration, grouped } from '../ui/format.ts';
+import { nodes, now, status } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
+import { go } from '../route.ts';
+import { Button } from '../ui/button.tsx';
+import { InlineCodeText } from '../ui/components.tsx';
+import { ago, amount, bytes, roughly } from '../ui/format.ts';
+import { StatusIcon, type Status } from '../ui/icon.tsx';
+import { Card } from '../ui/layout.tsx';
+import { DAY_MS } from './figures.tsx';
+import { causeOf, openFailures } from './run-facts.ts';
+import { RunLink } from './run-link.tsx';
 
-const WAITS_EVERY_MS = 5000;
-const FAILED_SHOWN_MS = 3_600_000;
-const FAILED_SHOWN = 5;
-/**
- * A warning is shown when less than this fraction of a disk is free, because modules may soon fail.
- */
+const SHOWN = 5;
+/** A disk with less than this fraction free is reported, because modules may soon fail. */
 const DISK_FREE_MIN = 0.05;
+const DISMISSED_KEY = 'skein.dismissedFailures';
+const DISMISSED_MAX = 200;
 
-const refused = signal('');
+interface Problem {
+  readonly key: string;
+  readonly state?: Status;
+  readonly text: ComponentChildren;
+  readonly actions: ComponentChildren;
+}
 
-async function act(path: string, body?: unknown): Promise<void> {
-  refused.value = '';
+/** The IDs of the failed runs that were dismissed in this browser. */
+const dismissed = signal(storedDismissals());
+const isExpanded = signal(false);
+
+function storedDismissals(): readonly string[] {
   try {
-    const answer = (await write(path, body)) as { readonly runId?: string };
-    if (path.endsWith(':rerun')) go(`/runs/${answer.runId}`);
-  } catch (error) {
-    refused.value = error instanceof Error ? error.message : String(error);
+    return localStorage.getItem(DISMISSED_KEY)?.split(' ') ?? [];
+  } catch {
+    return [];
   }
 }
 
-function Remedy({ path, body, children }: { path: string; body?: unknown; children: string }) {
-  return (
-    <button type="button" onClick={() => void act(path, body)}>
-      {children}
-    </button>
+function dismiss(runId: string): void {
+  dismissed.value = [...new Set([...storedDismissals(), ...dismissed.value, runId])].slice(
+    -DISMISSED_MAX,
   );
+  try {
+    localStorage.setItem(DISMISSED_KEY, dismissed.value.join(' '));
+  } catch {
+    // Without storage, the dismissal lasts until the page is reloaded.
+  }
 }
 
-export function NeedsAttention() {
-  const waits = useQuery('waits', [], WAITS_EVERY_MS);
-  const list: ComponentChildren[] = [
-    ...queueNeeds(),
-    ...offlineNodes(),
-    ...troubles(),
+export function NeedsAttention({
+  runs,
+  waits,
+}: {
+  runs: readonly RunSummaryJson[];
+  waits: QueueExplanationJson | undefined;
+}) {
+  const problems = [
+    ...pausedQueue(),
+    ...conditions(),
     ...fullDisks(),
-    ...(waits?.groups ?? [])
-      .filter(({ stuck }) => stuck === true)
-      .map(({ summary, count, runs: held }) => (
-        <li key={summary}>
-          {amount(count, 'module')} in{' '}
-          <Link to={`/runs/${held[0]!.shortId}?module=${encodeURIComponent(held[0]!.modules[0]!)}`}>
-            {held[0]!.name} <code>{held[0]!.shortId}</code>
-          </Link>{' '}
-          cannot run on any node: {summary}{' '}
-          <Link to="/machines?add=yes" class="button">
-            Add a node
-          </Link>
-        </li>
-      )),
-    ...failures(runs.value ?? []),
+    ...stuckModules(waits),
+    ...failures(runs),
   ];
-  if (list.length === 0) return null;
+  if (problems.length === 0) return null;
   return (
-    <section class="needs" aria-labelledby="needs">
-      <h2 id="needs">Needs attention</h2>
-      <ul>{list}</ul>
-      {refused.value === '' ? null : (
-        <p role="alert" class="reason">
-          {refused.value}
-        </p>
-      )}
-    </section>
+    <Card
+      title="Needs attention"
+      count={problems.length}
+      class="attention"
+      actions={
+        problems.length > SHOWN && (
+          <Button class="small quiet" onClick={() => (isExpanded.value = !isExpanded.value)}>
+            {isExpanded.value ? 'Show fewer' : 'Show all'}
+          </Button>
+        )
+      }
+    >
+      <ul class="list" aria-label="Needs attention">
+        {problems
+          .slice(0, isExpanded.value ? undefined : SHOWN)
+          .map(({ key, state = 'warning', text, actions }) => (
+            <li key={key}>
+              <StatusIcon state={state} />
+              <p class="grow">{text}</p>
+              <div class="actions">{actions}</div>
+            </li>
+          ))}
+      </ul>
+    </Card>
   );
 }
 
-function queueNeeds(): ComponentChildren[] {
+function pausedQueue(): Problem[] {
   const paused = status.value?.queuePaused;
-  if (paused === null || paused === undefined) return [];
+  if (!paused) return [];
   return [
-    <li key="queue">
-      The queue is paused{paused.reason === '' ? '' : `: ${paused.reason}`}. No new modules will
-      start. <Remedy path="queue:resume">Resume</Remedy>
-    </li>,
+    {
+      key: 'queue',
+      state: 'paused',
+      text: `The queue is paused${paused.reason && `: ${paused.reason}`}. No new modules will start.`,
+      actions: (
+        <Button
+          class="small"
+          role="admin"
+          done="Resumed the queue"
+          onClick={() => write('queue:resume')}
+        >
+          Resume
+        </Button>
+      ),
+    },
   ];
 }
 
-function offlineNodes(): ComponentChildren[] {
-  return (status.value?.health?.offline ?? []).map(({ nodeId, name, stopped }) => (
-    <li key={nodeId}>
-      <strong class="offline">{name} is offline.</strong>{' '}
-      {stopped
-        ? 'It was shut down, and will rejoin when started.'
-        : 'Check its power and network. It will rejoin automatically.'}{' '}
-      <Link to={`/machines?machine=${encodeURIComponent(name)}`} class="button">
-        View node
-      </Link>
-    </li>
-  ));
+function Drain({ nodeId, name }: { nodeId: string; name: string }) {
+  return (
+    <Button
+      class="small"
+      role="admin"
+      done={`Draining ${name}`}
+      confirm={{
+        title: `Drain ${name}?`,
+        text: 'It finishes its running modules and takes no new ones.',
+        action: 'Drain',
+      }}
+      onClick={() => write(`nodes/${nodeId}:drain`)}
+    >
+      Drain
+    </Button>
+  );
 }
 
-function troubles(): ComponentChildren[] {
-  return (status.value?.troubles ?? []).map(({ nodeId, name, code, text, forMs }) => (
-    <li key={`${nodeId} ${code}`}>
-      <strong>{name}</strong>: {text} <span class="soft">for {duration(forMs)}</span>{' '}
-      <Remedy path={`nodes/${nodeId}:drain`}>Drain</Remedy>
-    </li>
-  ));
+function conditions(): Problem[] {
+  return (status.value?.troubles ?? [])
+    .filter((condition) => !isNotice(condition))
+    .map(({ nodeId, name, code, text, forMs }) => ({
+      key: `${nodeId} ${code}`,
+      text: (
+        <>
+          <b>{name}</b>: <InlineCodeText text={text} />{' '}
+          <span class="muted small">for {roughly(forMs)}</span>
+        </>
+      ),
+      actions: <Drain nodeId={nodeId} name={name} />,
+    }));
 }
 
-function fullDisks(): ComponentChildren[] {
+function fullDisks(): Problem[] {
   return nodes.value
     .filter(
-      (node) =>
-        isOnline(node) &&
-        node.diskFree !== undefined &&
-        node.diskTotal !== undefined &&
-        node.diskFree < DISK_FREE_MIN * node.diskTotal,
+      ({ state, diskFree = Infinity, diskTotal = 0 }) =>
+        state !== 'dead' && diskFree < DISK_FREE_MIN * diskTotal,
     )
-    .map(({ nodeId, name, diskFree = 0, self }) => (
-      <li key={`disk ${nodeId}`}>
-        The disk on <strong>{name}</strong> is nearly full ({bytes(diskFree)} free).{' '}
-        {self ? (
-          <Remedy path="blobs:gc" body={{}}>
-            Delete unused files
-          </Remedy>
-        ) : (
-          <Remedy path={`nodes/${nodeId}:drain`}>Drain</Remedy>
-        )}
-      </li>
-    ));
+    .map(({ nodeId, name, diskFree = 0, self }) => ({
+      key: `${nodeId} disk`,
+      text: (
+        <>
+          The disk on <b>{name}</b> is nearly full ({bytes(diskFree)} free).
+        </>
+      ),
+      actions: self ? (
+        <Button
+          class="small"
+          role="admin"
+          done="Deleted the unused files"
+          confirm={{
+            title: `Delete unused files on ${name}?`,
+            text: 'Files that retained runs use are kept.',
+            action: 'Delete',
+          }}
+          onClick={() => write('blobs:gc', {})}
+        >
+          Delete unused files
+        </Button>
+      ) : (
+        <Drain nodeId={nodeId} name={name} />
+      ),
+    }));
 }
 
-function failures(known: readonly RunSummaryJson[]): ComponentChildren[] {
-  const again = new Set(known.map(({ rerunOf }) => rerunOf));
-  return known
-    .filter(
-      ({ runId, phase, finishedAt }) =>
-        phase === 'failed' &&
-        !again.has(runId) &&
-        now.value - Date.parse(finishedAt ?? '') < FAILED_SHOWN_MS,
-    )
-    .slice(0, FAILED_SHOWN)
-    .map(({ runId, shortId, name, modules }) => (
-      <li key={runId}>
-        <Link to={`/runs/${shortId}`}>
-          {name} <code>{shortId}</code>
-        </Link>{' '}
-        failed ({grouped(modules.failed)} of {amount(modules.total, 'module')}){' '}
-        <Remedy path={`runs/${runId}:rerun`} body={{ failedOnly: true }}>
-          Rerun failed
-        </Remedy>
-      </li>
-    ));
+function stuckModules(waits: QueueExplanationJson | undefined): Problem[] {
+  return (waits?.groups ?? [])
+    .filter(({ stuck }) => stuck === true)
+    .map(({ summary, count, runsCount, runs: [first] }) => ({
+      key: summary,
+      text: (
+        <>
+          <RunLink run={first!} query={`?module=${encodeURIComponent(first!.modules[0]!)}`} />{' '}
+          {runsCount > 1 && `and ${amount(runsCount - 1, 'more run')} `}
+          <span class="soft">
+            {amount(count, 'module')} cannot run on any node: <InlineCodeText text={summary} />
+          </span>
+        </>
+      ),
+      actions: (
+        <Button class="small" to="/machines?add=yes">
+          Add a node
+        </Button>
+      ),
+    }));
+}
+
+function failures(runs: readonly RunSummaryJson[]): Problem[] {
+  return openFailures(runs, dismissed.value)
+    .filter(({ finishedAt }) => now.value - Date.parse(finishedAt!) < DAY_MS)
+    .map((run) => ({
+      key: run.runId,
+      state: 'failed',
+      text: (
+        <>
+          <RunLink run={run} /> <span class="soft">{causeOf(run)}</span>{' '}
+          <span class="muted small num">{ago(run.finishedAt, now.value)}</span>
+        </>
+      ),
+      actions: (
+        <>
+          <Button class="small" role="runner" onClick={() => rerunFailed(run)}>
+            Re-run failed
+          </Button>
+          <Button class="small quiet" onClick={() => dismiss(run.runId)}>
+            Dismiss
+          </Button>
+        </>
+      ),
+    }));
+}
+
+async function rerunFailed({ runId }: RunSummaryJson): Promise<void> {
+  const rerun = (await write(`runs/${runId}:rerun`, { failedOnly: true })) as { runId: string };
+  go(`/runs/${rerun.runId}`);
 }

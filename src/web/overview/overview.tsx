@@ -1,78 +1,154 @@
-/** The Overview page: problems that need attention, runs and nodes. */
+/** The Overview page: problems and approvals first, then runs, schedules and nodes. */
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { now, runs } from '../api/cluster.ts';
+import { now, runs, status } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
+import { HealthBanner } from '../shell/health-banner.tsx';
+import { Button } from '../ui/button.tsx';
+import { Link, stateOfRun } from '../ui/components.tsx';
+import { duration, roughly, when } from '../ui/format.ts';
+import { StatusIcon } from '../ui/icon.tsx';
+import { Card, Page, PageHeader } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
-import { Badge, Bar, countsOf, TimeLeft, Link, Reason, stateOfRun } from '../ui/components.tsx';
-import { Welcome } from './welcome.tsx';
-import { amount, lengthOf } from '../ui/format.ts';
+import { Approvals } from './approvals.tsx';
+import { NeedsAttention } from './attention.tsx';
+import { DAY_MS, Figures } from './figures.tsx';
+import { InProgress } from './in-progress.tsx';
+import { NodeActivity } from './node-activity.tsx';
+import { causeOf, elapsedMs, mergedRuns } from './run-facts.ts';
+import { RunLink } from './run-link.tsx';
+import { useRunList } from './use-run-list.ts';
 
-/** Number of finished runs shown. More would push the nodes off the screen. */
-const ENDED_SHOWN = 5;
-/**
- * The estimated time left is shown for at most this many runs, because each estimate costs a
- * request to the leader.
- */
-const TIMED_MAX = 3;
+const FINISHED_SHOWN = 6;
+const UPCOMING_SHOWN = 4;
+const POLL_MS = 5000;
+/** The overview loads at most this many of the last day's runs, and as many runs in progress. */
+const RUNS_LOADED = '300';
 
-const Parts = lazy(() => import('./overview-details.tsx'));
+const WelcomePart = lazy(() => import('./welcome.tsx'));
 
 export function Overview() {
-  const known = runs.value;
-  if (known === undefined) return null;
-  const live = known.filter(({ finishedAt }) => finishedAt === null);
-  const ended = known.filter(({ finishedAt }) => finishedAt !== null);
+  const newest = runs.value;
+  const waits = useQuery('waits', [], POLL_MS);
+  const triggers = useQuery('triggers', [], POLL_MS)?.triggers;
+  const day = useRunList({ limit: RUNS_LOADED }, { periodMs: DAY_MS, pauseMs: POLL_MS }).list;
+  // A long run, such as one that waits for approval, may be older than all of the newest runs.
+  const liveCount = status.value?.runs.live ?? 0;
+  const isPartial = newest !== undefined && liveCount > newest.filter(isLive).length;
+  const older = useRunList(isPartial ? { status: 'running', limit: RUNS_LOADED } : undefined, {
+    pauseMs: 2000,
+  }).list;
+  if (newest === undefined)
+    return (
+      <Page>
+        <PageHeader title="Overview" />
+        <p aria-busy="true" />
+      </Page>
+    );
+  const known = mergedRuns(
+    newest,
+    older?.runs,
+    day?.runs.filter((run) => !isLive(run)),
+  );
+  const problems = (
+    <>
+      <HealthBanner major />
+      <NeedsAttention runs={known} waits={waits} />
+    </>
+  );
+  if (newest.length === 0 && (triggers?.length ?? 0) === 0)
+    return (
+      <Page>
+        {problems}
+        <WelcomePart>{({ Welcome }) => <Welcome />}</WelcomePart>
+      </Page>
+    );
+  const live = known.filter(isLive);
+  const upcoming = (triggers ?? [])
+    .flatMap(({ id, name, next: [at] }) =>
+      at === undefined ? [] : [{ id, name, at: Date.parse(at) }],
+    )
+    .toSorted((a, b) => a.at - b.at)
+    .slice(0, UPCOMING_SHOWN);
   return (
-    <main>
-      <Parts>{({ Needs }) => <Needs />}</Parts>
-      <section aria-labelledby="runs">
-        <h1 id="runs">{live.length > 0 ? `${amount(live.length, 'run')} in progress` : 'Runs'}</h1>
-        {known.length === 0 ? <Welcome /> : null}
-        {live.length > 0 ? <List runs={live} /> : <List runs={ended.slice(0, ENDED_SHOWN)} />}
-      </section>
-      <section aria-labelledby="machines">
-        <h2 id="machines">Nodes</h2>
-        <Parts>{({ MachineLanes }) => <MachineLanes />}</Parts>
-      </section>
-      {live.length === 0 || ended.length === 0 ? null : (
-        <section aria-labelledby="ended">
-          <h2 id="ended">Recently finished</h2>
-          <List runs={ended.slice(0, ENDED_SHOWN)} />
-        </section>
+    <Page class="overview">
+      <PageHeader title="Overview">
+        <Button class="primary" icon="plus" role="runner" to="/new">
+          New run
+        </Button>
+      </PageHeader>
+      {problems}
+      <Figures day={day} />
+      <div class="columns">
+        <div class="stack">
+          <InProgress runs={live} count={isPartial ? liveCount : live.length} waits={waits} />
+          <NodeActivity />
+        </div>
+        <div class="stack">
+          <Approvals runs={live} />
+          {upcoming.length > 0 && <Upcoming times={upcoming} />}
+          <RecentlyFinished runs={known.filter((run) => !isLive(run))} />
+        </div>
+      </div>
+    </Page>
+  );
+}
+
+function isLive({ finishedAt }: RunSummaryJson): boolean {
+  return finishedAt === null;
+}
+
+function Upcoming({ times }: { times: readonly { id: string; name: string; at: number }[] }) {
+  return (
+    <Card
+      title="Upcoming"
+      actions={
+        <Link to="/schedules" class="link">
+          All schedules
+        </Link>
+      }
+    >
+      <ul class="list" aria-label="Upcoming">
+        {times.map(({ id, name, at }) => (
+          <li key={id}>
+            <span class="when">{when(at, now.value)}</span>
+            <b class="clip">{name}</b>
+            <span class="muted small push num">in {roughly(at - now.value)}</span>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function RecentlyFinished({ runs: finished }: { runs: readonly RunSummaryJson[] }) {
+  const shown = finished
+    .toSorted((a, b) => Date.parse(b.finishedAt!) - Date.parse(a.finishedAt!))
+    .slice(0, FINISHED_SHOWN);
+  return (
+    <Card title="Recently finished" class="fill">
+      {shown.length === 0 ? (
+        <p class="card-body muted">No run has finished yet.</p>
+      ) : (
+        <ul class="list" aria-label="Recently finished">
+          {shown.map((run) => (
+            <li key={run.runId}>
+              <StatusIcon state={stateOfRun(run)} />
+              <RunLink run={run} />
+              <span
+                class={`small grow clip ${run.phase === 'failed' ? 'toned bad' : 'muted'}`}
+                title={causeOf(run)}
+              >
+                {run.phase === 'succeeded'
+                  ? duration(elapsedMs(run, 0))
+                  : run.phase === 'failed'
+                    ? causeOf(run)
+                    : 'Cancelled'}
+              </span>
+              <span class="muted small num">{when(run.finishedAt, now.value)}</span>
+            </li>
+          ))}
+        </ul>
       )}
-      {ended.length > ENDED_SHOWN ? (
-        <p>
-          <Link to="/runs">All runs</Link>
-        </p>
-      ) : null}
-    </main>
-  );
-}
-
-function List({ runs: list }: { runs: readonly RunSummaryJson[] }) {
-  const timed = list.filter(({ phase }) => phase === 'running').slice(0, TIMED_MAX);
-  return (
-    <ul class="runs">
-      {list.map((run) => (
-        <Run key={run.runId} run={run} isTimed={timed.includes(run)} />
-      ))}
-    </ul>
-  );
-}
-
-function Run({ run, isTimed }: { run: RunSummaryJson; isTimed: boolean }) {
-  const { shortId, name } = run;
-  return (
-    <li>
-      <Link to={`/runs/${shortId}`} class="run">
-        <strong>{name}</strong> <code>{shortId}</code>
-      </Link>
-      <Badge state={run.paused === null ? stateOfRun(run) : 'paused'} />
-      <Bar counts={countsOf(run)} />
-      <span class="soft">
-        {amount(run.modules.total, 'module')} · {lengthOf(run, now.value)}
-        {isTimed ? <TimeLeft run={run.runId} /> : null}
-      </span>
-      <Reason run={run} />
-    </li>
+    </Card>
   );
 }

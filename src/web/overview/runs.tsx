@@ -1,127 +1,306 @@
-/** The Runs page: the recent history of each pipeline and a searchable list of all runs. */
-import { finishedCount } from '../../core/lib/module-counts.ts';
-import { useEffect, useMemo } from 'preact/hooks';
+/** The Runs page: a table of all runs, with filters that are kept in the URL. */
+import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { now } from '../api/cluster.ts';
-import { VirtualList } from '../ui/virtual-list.tsx';
-import { Badge, Link, stateOfRun } from '../ui/components.tsx';
-import { Pipelines } from './pipelines.tsx';
 import { query, setQuery } from '../route.ts';
-import { periods, watchRuns, type FoundRuns, type RunFilter } from './run-pages.ts';
-import { ago, amount, duration, grouped } from '../ui/format.ts';
+import { Button } from '../ui/button.tsx';
+import { Bar, countsOf, Link, Params } from '../ui/components.tsx';
+import { amount, clock, duration, grouped, when } from '../ui/format.ts';
+import { Icon, statuses, StatusIcon, type IconName } from '../ui/icon.tsx';
+import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
+import { Pipelines } from './pipelines.tsx';
+import { causeOf, elapsedMs, paramsOf } from './run-facts.ts';
+import { RunLink, statusOf } from './run-link.tsx';
+import { useRunList } from './use-run-list.ts';
 
+const PAGE_SIZE = '50';
+const PIPELINES_MAX = '200';
+const PARAMS_SHOWN = 2;
+
+const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
 const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
-const columns = ['run', 'state', 'modules', 'duration', 'submitted'];
-/** The next page is loaded when the view is within this many rows of the end. */
-const AHEAD = 30;
+const periods = new Map<string, readonly [text: string, ms: number]>([
+  ['10min', ['Last 10 minutes', 600_000]],
+  ['1h', ['Last hour', 3_600_000]],
+  ['1d', ['Last 24 hours', 86_400_000]],
+  ['7d', ['Last 7 days', 7 * 86_400_000]],
+]);
+const triggerKinds = new Map<string, readonly [text: string, icon: IconName]>([
+  ['schedule', ['Schedule', 'calendar']],
+  ['webhook', ['Webhook', 'hook']],
+  ['files', ['Folder', 'folder']],
+  ['manual', ['Manual', 'play']],
+]);
+
+/** The cursor of the page before each visited page. The API only pages forwards. */
+const previousCursors = new Map<string, string>();
+
+function setFilter(parts: Partial<typeof noFilter>, isStep = true): void {
+  setQuery({ ...parts, cursor: '' }, isStep);
+}
 
 export function Runs() {
-  const filter: RunFilter = {
-    find: query('find'),
-    name: query('name'),
+  const [name, cursor] = [query('name'), query('cursor')];
+  const filter = {
+    find: query('find').trim(),
+    name,
     phase: query('phase'),
-    since: query('since'),
+    trigger: query('trigger'),
   };
-  const pages = useMemo(() => watchRuns(filter), Object.values(filter));
-  useEffect(() => () => pages.end(), [pages]);
-  const found = pages.found.value;
+  const periodMs = periods.get(query('since'))?.[1] ?? 0;
+  const { list, error } = useRunList({ ...filter, cursor, limit: PAGE_SIZE }, { periodMs });
+  const groups =
+    useRunList({ group: 'name', limit: PIPELINES_MAX }, { pauseMs: 2000 }).list?.groups ?? [];
+  const hasHistory = query('pipelines') === 'all';
+  const charted = groups.filter((group) => hasHistory || group.name === name);
+  const isFiltered = [...Object.keys(noFilter), 'cursor'].some((key) => query(key) !== '');
+  const clear = <Button onClick={() => setFilter(noFilter)}>Clear filters</Button>;
   return (
-    <main>
-      <h1>Runs</h1>
-      <Pipelines chosen={filter.name} />
-      <Filters filter={filter} found={found} />
-      {found === undefined ? (
+    <Page class="run-list">
+      <PageHeader title="Runs">
+        <Button onClick={() => setQuery({ pipelines: hasHistory ? '' : 'all' })}>
+          {hasHistory ? 'Hide history' : 'Show history'}
+        </Button>
+        <Button class="primary" icon="plus" role="runner" to="/new">
+          New run
+        </Button>
+      </PageHeader>
+      <Filters counts={list?.phases} names={groups.map((group) => group.name)} />
+      {charted.length > 0 && <Pipelines groups={charted} />}
+      {list === undefined && error === undefined ? (
         <p aria-busy="true" />
-      ) : found.count === 0 ? (
-        <p class="soft">No matching runs.</p>
       ) : (
-        <VirtualList
-          label="Runs"
-          class="of-runs"
-          columns={columns}
-          count={found.rows.length}
-          seen={(last) => {
-            if (last + AHEAD > found.rows.length) pages.more();
-          }}
-        >
-          {(index) => <Row key={found.rows[index]!.runId} run={found.rows[index]!} index={index} />}
-        </VirtualList>
+        <Card>
+          {list === undefined ? (
+            <Empty icon="warning" title="The runs could not be loaded">
+              <p>{error}</p>
+              {isFiltered && clear}
+            </Empty>
+          ) : list.runs.length > 0 ? (
+            <Table list={list} cursor={cursor} />
+          ) : isFiltered ? (
+            <Empty icon="search" title="No matching runs">
+              {clear}
+            </Empty>
+          ) : (
+            <Empty icon="runs" title="No runs yet">
+              Start one with <code>skein run FILE</code> or New run.
+            </Empty>
+          )}
+        </Card>
       )}
-    </main>
+    </Page>
   );
 }
 
-function Filters({ filter, found }: { filter: RunFilter; found: FoundRuns | undefined }) {
-  const { find, name, phase, since } = filter;
+function Filters({
+  counts,
+  names,
+}: {
+  counts: RunListJson['phases'] | undefined;
+  names: readonly string[];
+}) {
+  const phase = query('phase');
+  const segment = (value: string, text: string, count: number) => (
+    <button
+      key={value}
+      type="button"
+      aria-pressed={phase === value}
+      onClick={() => setFilter({ phase: value })}
+    >
+      {text} {counts && <span class="muted">{grouped(count)}</span>}
+    </button>
+  );
   return (
-    <div class="filters" role="group" aria-label="Run filters">
-      {name === '' ? null : (
-        <button
-          type="button"
-          class="step"
-          aria-pressed
-          onClick={() => setQuery({ name: '' }, true)}
-        >
-          {name} <span aria-hidden="true">✕</span>
-        </button>
-      )}
-      {phases
-        .filter((one) => (found?.phases[one] ?? 0) > 0 || one === phase)
-        .map((one) => (
-          <button
-            key={one}
-            type="button"
-            aria-pressed={phase === one}
-            onClick={() => setQuery({ phase: phase === one ? '' : one }, true)}
-          >
-            <Badge state={stateOfRun({ phase: one })} count={found?.phases[one] ?? 0} />
-          </button>
-        ))}
-      <input
-        type="search"
-        aria-label="Search runs by name or ID"
-        placeholder="Search runs"
-        value={find}
-        onInput={(event) => setQuery({ find: event.currentTarget.value.trimStart() })}
+    <div class="row wrap" role="group" aria-label="Run filters">
+      <div class="segmented">
+        {segment(
+          '',
+          'All',
+          phases.reduce((sum, one) => sum + (counts?.[one] ?? 0), 0),
+        )}
+        {phases
+          .filter((one) => (counts?.[one] ?? 0) > 0 || one === phase)
+          .map((one) => segment(one, statuses[one][2], counts?.[one] ?? 0))}
+      </div>
+      <label class="field search push">
+        <Icon name="search" />
+        <input
+          type="search"
+          aria-label="Search runs"
+          placeholder="Name, ID or key=value"
+          value={query('find')}
+          onInput={(event) => setFilter({ find: event.currentTarget.value.trimStart() }, false)}
+        />
+      </label>
+      <Choice
+        name="name"
+        label="Pipeline"
+        any="All pipelines"
+        options={[...new Set([...names, query('name')])]
+          .filter(Boolean)
+          .toSorted()
+          .map((name) => [name, [name]])}
       />
-      <select
-        aria-label="Time range"
-        value={since}
-        onChange={(event) => setQuery({ since: event.currentTarget.value }, true)}
-      >
-        <option value="">Any time</option>
-        {Object.entries(periods).map(([word, [text]]) => (
-          <option key={word} value={word}>
-            {text}
-          </option>
-        ))}
-      </select>
+      <Choice name="trigger" label="Trigger" any="All triggers" options={[...triggerKinds]} />
+      <Choice name="since" label="Time range" any="Any time" options={[...periods]} />
     </div>
   );
 }
 
-function Row({ run, index }: { run: RunSummaryJson; index: number }) {
-  const { shortId, name, modules, submittedAt, finishedAt } = run;
-  const end = finishedAt === null ? now.value : Date.parse(finishedAt);
-  const done = finishedCount(modules);
+function Choice({
+  name,
+  label,
+  any,
+  options,
+}: {
+  name: keyof typeof noFilter;
+  label: string;
+  any: string;
+  options: readonly (readonly [value: string, readonly [text: string, ...unknown[]]])[];
+}) {
   return (
-    <tr aria-rowindex={index + 2}>
-      <td>
-        <Link to={`/runs/${shortId}`}>
-          {name} <code>{shortId}</code>
-        </Link>
+    <span class="run-filter">
+      <select
+        class="button"
+        aria-label={label}
+        value={query(name)}
+        onChange={(event) => setFilter({ [name]: event.currentTarget.value })}
+      >
+        <option value="">{any}</option>
+        {options.map(([value, [text]]) => (
+          <option key={value} value={value}>
+            {text}
+          </option>
+        ))}
+      </select>
+      <Icon name="down" />
+    </span>
+  );
+}
+
+function Table({
+  list: { runs, count, nextCursor },
+  cursor,
+}: {
+  list: RunListJson;
+  cursor: string;
+}) {
+  const turnTo = (to: string): void => {
+    setQuery({ cursor: to }, true);
+    document.querySelector('.page')?.scrollTo(0, 0);
+  };
+  const next = (): void => {
+    if (nextCursor === cursor) return;
+    previousCursors.set(nextCursor!, cursor);
+    turnTo(nextCursor!);
+  };
+  return (
+    <>
+      <div class="scroll">
+        <table class="table" aria-label="Runs">
+          <thead>
+            <tr>
+              <th>Status</th>
+              <th>Run</th>
+              <th>Parameters</th>
+              <th>Trigger</th>
+              <th class="wide-only">Modules</th>
+              <th class="num" aria-sort="descending">
+                Started
+                <Icon name="desc" />
+              </th>
+              <th class="num">Duration</th>
+            </tr>
+          </thead>
+          <tbody>
+            {runs.map((run) => (
+              <Row key={run.runId} run={run} />
+            ))}
+          </tbody>
+        </table>
+      </div>
+      <footer class="card-foot">
+        {runs.length < count && `${runs.length} of `}
+        {amount(count, 'run')}
+        {runs.length < count && (
+          <div class="actions">
+            <Button
+              class="small"
+              disabled={cursor === ''}
+              onClick={() => turnTo(previousCursors.get(cursor) ?? '')}
+            >
+              {cursor === '' || previousCursors.has(cursor) ? 'Previous' : 'Newest'}
+            </Button>
+            <Button class="small" disabled={nextCursor === null} onClick={next}>
+              Next
+            </Button>
+          </div>
+        )}
+      </footer>
+    </>
+  );
+}
+
+function Row({ run }: { run: RunSummaryJson }) {
+  const { modules, submittedAt, git } = run;
+  const state = statusOf(run);
+  const note = causeOf(run) || (git ? `${git.tag || git.branch} ${git.commit.slice(0, 7)}` : '');
+  const started = when(submittedAt, now.value);
+  return (
+    <tr>
+      <td class="of-status">
+        <span class="row">
+          <StatusIcon state={state} label="" />
+          <span>{statuses[state][2]}</span>
+        </span>
       </td>
-      <td>
-        <Badge state={stateOfRun(run)} />
+      <td class="of-name">
+        <RunLink run={run} />
+        {note !== '' && note !== run.phase && (
+          <span class={`sub clip ${run.phase === 'failed' ? 'toned bad' : ''}`} title={note}>
+            {note}
+          </span>
+        )}
       </td>
-      <td class="number">
-        <span class="hidden">done </span>
-        {done === modules.total
-          ? amount(done, 'module')
-          : `${grouped(done)} of ${grouped(modules.total)}`}
+      <td class="of-params" title={run.paramSummary}>
+        <Params params={paramsOf(run)} max={PARAMS_SHOWN} />
       </td>
-      <td class="number">{duration(Math.max(0, end - Date.parse(submittedAt ?? '')))}</td>
-      <td class="number">{ago(submittedAt, now.value)}</td>
+      <td class="of-trigger">
+        <Trigger run={run} />
+      </td>
+      <td class="wide-only">
+        <span class="row">
+          <Bar counts={countsOf(run)} class="short" />
+          <span class="soft small">
+            {grouped(modules.succeeded + modules.skipped)}/{grouped(modules.total)}
+          </span>
+        </span>
+      </td>
+      <td class="num of-start">
+        {started === clock(submittedAt) && <span class="muted">Today </span>}
+        {started}
+      </td>
+      <td class="num of-duration">{duration(elapsedMs(run, now.value))}</td>
     </tr>
+  );
+}
+
+function Trigger({ run: { name, rerunOf, trigger, startedBy } }: { run: RunSummaryJson }) {
+  const kind = trigger?.kind ?? 'manual';
+  const [text, icon] = triggerKinds.get(kind) ?? [kind, 'play'];
+  const detail = kind === 'manual' ? startedBy : trigger?.name;
+  return (
+    <span class="row" title={startedBy}>
+      <Icon name={rerunOf === '' ? icon : 'rerun'} class="muted" />
+      {rerunOf === '' ? text : 'Re-run'}
+      {rerunOf === '' ? (
+        <span class="muted clip">{detail !== name && detail}</span>
+      ) : (
+        <Link to={`/runs/${rerunOf}`} class="muted clip">
+          of {rerunOf.split('-')[0]}
+        </Link>
+      )}
+    </span>
   );
 }

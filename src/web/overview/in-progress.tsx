@@ -1,0 +1,109 @@
+/** The overview's list of runs in progress. */
+import type { QueueExplanationJson } from '../../io/http/views/queue.ts';
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import { now } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
+import { Bar, countsOf, Link } from '../ui/components.tsx';
+import { amount, duration, grouped, roughly, when } from '../ui/format.ts';
+import { statuses, StatusIcon } from '../ui/icon.tsx';
+import { Card, Empty } from '../ui/layout.tsx';
+import { causeOf, elapsedMs } from './run-facts.ts';
+import { RunLink, statusOf } from './run-link.tsx';
+
+const SHOWN = 8;
+/** Each estimate of the time left costs a request to the leader, so only this many runs get one. */
+const ESTIMATED_MAX = 4;
+const ESTIMATE_EVERY_MS = 3000;
+
+export function InProgress({
+  runs,
+  count,
+  waits,
+}: {
+  runs: readonly RunSummaryJson[];
+  count: number;
+  waits: QueueExplanationJson | undefined;
+}) {
+  // Runs that are working come first, so that a long queue does not hide them.
+  const shown = runs.toSorted(
+    (a, b) => Math.sign(b.modules.claimed) - Math.sign(a.modules.claimed),
+  );
+  const listed = runs.filter((run) => shown.indexOf(run) < SHOWN);
+  const estimated = listed.filter(({ modules }) => modules.claimed > 0).slice(0, ESTIMATED_MAX);
+  const queueReason = ({ runId }: RunSummaryJson): string =>
+    waits?.groups.find((group) => group.runs.some((run) => run.runId === runId))?.summary ?? '';
+  return (
+    <Card
+      title="In progress"
+      count={count || undefined}
+      class="in-progress"
+      actions={
+        <Link to="/runs" class="link">
+          All runs
+        </Link>
+      }
+    >
+      {runs.length === 0 ? (
+        <Empty icon="runs" title="Nothing is running">
+          Runs appear here as soon as they start.
+        </Empty>
+      ) : (
+        <ul class="list active-runs" aria-label="In progress">
+          {listed.map((run) => {
+            const progress = progressText(run, queueReason(run));
+            return (
+              <li key={run.runId}>
+                <StatusIcon state={statusOf(run)} />
+                <div>
+                  <RunLink run={run} />
+                  <span class="sub clip">
+                    {[run.git?.branch, run.paramSummary].filter(Boolean).join(' · ') ||
+                      (run.startedBy && `Started by ${run.startedBy}`)}
+                  </span>
+                </div>
+                <div class="progress">
+                  <Bar counts={countsOf(run)} />
+                  <span class="sub clip" title={progress}>
+                    {progress}
+                  </span>
+                </div>
+                <div class="num">
+                  {estimated.includes(run) ? <Estimate run={run} /> : timeText(run)}
+                  <span class="sub">Started {when(run.submittedAt, now.value)}</span>
+                </div>
+              </li>
+            );
+          })}
+        </ul>
+      )}
+      {count > SHOWN && (
+        <p class="card-foot">{amount(count - listed.length, 'more run')} in progress</p>
+      )}
+    </Card>
+  );
+}
+
+function progressText(run: RunSummaryJson, queueReason: string): string {
+  const { total, succeeded, skipped, failed, claimed, ready } = run.modules;
+  const [approval] = run.approvals ?? [];
+  return [
+    `${grouped(succeeded + skipped)} of ${grouped(total)} done`,
+    failed > 0 && `${grouped(failed)} failed`,
+    claimed > 0 && queueReason === '' && `${grouped(claimed)} running`,
+    approval ? `${approval.module} needs approval` : causeOf(run),
+    ready > 0 && `${grouped(ready)} queued${queueReason && `: ${queueReason.replaceAll('`', '')}`}`,
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+function timeText(run: RunSummaryJson): string {
+  const since = run.approvals?.[0]?.since;
+  if (since) return `Waiting ${roughly(now.value - Date.parse(since))}`;
+  return run.phase === 'running' ? duration(elapsedMs(run, now.value)) : statuses[statusOf(run)][2];
+}
+
+function Estimate({ run }: { run: RunSummaryJson }) {
+  const etaMs = useQuery('progress', [run.runId], ESTIMATE_EVERY_MS)?.etaMs ?? 0;
+  return <>{etaMs < 1000 ? timeText(run) : `~${roughly(etaMs)} left`}</>;
+}

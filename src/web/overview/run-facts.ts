@@ -1,0 +1,64 @@
+/** Derives from run summaries what the overview and the list of runs show. */
+import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+
+type Times = Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>;
+
+/** Returns a run's duration from its submission, because that is how long the user waits. */
+export function elapsedMs({ submittedAt, finishedAt }: Times, now: number): number {
+  const start = Date.parse(submittedAt ?? '');
+  if (finishedAt !== null) return Math.max(0, Date.parse(finishedAt) - start);
+  return Math.max(0, Math.floor((now - start) / 1000) * 1000);
+}
+
+/** Splits a run's `paramSummary` into names and values. */
+export function paramsOf({
+  paramSummary,
+}: Pick<RunSummaryJson, 'paramSummary'>): Record<string, string> {
+  const pairs = paramSummary?.split(/, (?=\w[\w-]*=)/) ?? [];
+  return Object.fromEntries(
+    pairs.map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]),
+  );
+}
+
+/** Returns why a run did not succeed or what it waits for, or '' if there is nothing to say. */
+export function causeOf({ approvals, failure, modules, paused, reason }: RunSummaryJson): string {
+  const [approval] = approvals ?? [];
+  if (approval !== undefined) return approval.message || `${approval.module} needs approval`;
+  if (failure === undefined) return paused?.reason || reason;
+  const others = modules.failed > 1 ? ` and ${modules.failed - 1} more` : '';
+  return `${failure.module}${others}: ${failure.message}`;
+}
+
+/** Merges lists of runs, newest first. The first list that has a run provides its summary. */
+export function mergedRuns(
+  ...lists: readonly (readonly RunSummaryJson[] | undefined)[]
+): RunSummaryJson[] {
+  const byId = new Map<string, RunSummaryJson>();
+  for (const run of lists.flatMap((list) => list ?? []))
+    if (!byId.has(run.runId)) byId.set(run.runId, run);
+  return [...byId.values()].toSorted(
+    (a, b) => Date.parse(b.submittedAt ?? '') - Date.parse(a.submittedAt ?? ''),
+  );
+}
+
+/**
+ * Returns the failures that need attention: for each pipeline the newest run that succeeded or
+ * failed, if it failed and was neither rerun nor dismissed. A rejected approval is a decision, and
+ * is ignored like a cancellation.
+ * @param runs The runs, newest first.
+ */
+export function openFailures(
+  runs: readonly RunSummaryJson[],
+  dismissed: readonly string[],
+): RunSummaryJson[] {
+  const handled = new Set([...dismissed, ...runs.map(({ rerunOf }) => rerunOf)]);
+  const newest = new Map<string, RunSummaryJson>();
+  for (const run of runs) {
+    const isFailure = run.phase === 'failed' && run.failure?.code !== 'MODULE_REJECTED';
+    if ((isFailure || run.phase === 'succeeded') && !newest.has(run.name))
+      newest.set(run.name, run);
+  }
+  return [...newest.values()].filter(
+    ({ phase, runId }) => phase === 'failed' && !handled.has(runId),
+  );
+}

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
+import type { RunSummaryJson } from '../../src/io/http/views/runs.ts';
+import { binsOf } from '../../src/web/overview/activity-bins.ts';
+import { openFailures, paramsOf } from '../../src/web/overview/run-facts.ts';
+
+const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
+
+test('a failure needs attention until it is superseded, rerun or dismissed', () => {
+  const failed = { runId: 'old', phase: 'failed' };
+  const rejected = { module: 'confirm', code: 'MODULE_REJECTED', message: '' };
+  const cases: readonly (readonly [newer: Partial<RunSummaryJson>, open: readonly string[]])[] = [
+    [{ phase: 'succeeded' }, []],
+    [{ phase: 'succeeded', name: 'other' }, ['old']],
+    [{ phase: 'running' }, ['old']],
+    [{ phase: 'cancelled' }, ['old']],
+    [{ phase: 'running', rerunOf: 'old' }, []],
+    [{ phase: 'failed' }, ['new']],
+    [{ phase: 'failed', runId: 'dismissed' }, []],
+    [{ phase: 'failed', failure: rejected }, ['old']],
+  ];
+  for (const [newer, open] of cases) {
+    const runs = [newer, failed].map(
+      (run) => ({ runId: 'new', name: 'ci', rerunOf: '', ...run }) as RunSummaryJson,
+    );
+    const found = openFailures(runs, ['dismissed']).map(({ runId }) => runId);
+    assert.deepEqual(found, open, JSON.stringify(newer));
+  }
+});
+
+test('parameter values keep their commas and equals signs', () => {
+  assert.deepEqual(paramsOf({}), {});
+  assert.deepEqual(paramsOf({ paramSummary: 'flags=-O2, -Dx=1, title=a, b' }), {
+    flags: '-O2, -Dx=1',
+    title: 'a, b',
+  });
+  assert.deepEqual(paramsOf({ paramSummary: 'a=1, cli…' }), { a: '1, cli…' });
+});
+
+test("a node's bins hold the average number of its running modules", () => {
+  const bar = { node: 'a', run: 'r', name: 'ci', module: 'm', state: 'running' } as const;
+  const activity: ActivityJson = {
+    since: at(100),
+    now: at(700),
+    stepMs: 5000,
+    bars: [
+      { ...bar, from: at(50), to: at(115) },
+      { ...bar, from: at(690), to: at(701) },
+      { ...bar, node: 'b', from: at(100), to: at(700) },
+    ],
+    busy: [{ node: 'a', at: at(105), ms: 2500, failed: 0 }],
+    led: [],
+  };
+  const running = binsOf(activity, 'a').map((bin) => bin.running);
+  assert.deepEqual([...running.slice(0, 3), running.at(-1)], [1.25, 0.5, 0, 1]);
+});
