@@ -266,7 +266,7 @@ const exceptions = new Set([
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
   'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
-  'src/web/overview/runs.tsx → src/core/lib/module-counts.ts',
+  'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
 ]);
 
