@@ -58,11 +58,7 @@ const alone: readonly Bench[] = [
     describeThroughput,
   ),
   bench('latency', (full) => measureLatency(full ? 500 : 60), describeLatency),
-  bench(
-    'plan',
-    (full) => measurePlan(full ? [10_000, 100_000] : [10_000], full ? 15 : 5),
-    describePlan,
-  ),
+  bench('plan', (full) => measurePlan([10_000, 100_000], full ? 15 : 5), describePlan),
   bench('loop', (full) => measureLoop(full ? [1000, 10_000, 100_000] : [1000]), describeLoop),
   bench('makespan', (full) => measureMakespan(full), describeMakespan),
   bench('scale', (full) => measureScale(full), describeScale),
@@ -91,7 +87,7 @@ const alone: readonly Bench[] = [
   bench(
     'page',
     async (full) => ({
-      page: await measurePage(full ? [10_000, 100_000] : [10_000], full ? 5 : 3),
+      page: await measurePage([10_000, 100_000], full ? 5 : 3),
       simulator: await measureSimulator(SIMULATOR_SIZES.slice(0, 1), 600),
     }),
     ({ page, simulator }) => `${describePage(page)}\n${describeSimulator(simulator)}`,

@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core';
 import type { ModuleAction } from '../src/core/cell/spec/types.ts';
 import { BenchCluster, type BenchNode } from './cluster.ts';
 import type { Usage } from './node-program.ts';
-import { once, PAGE_MS, SLOWER, valueOf, Visitor, when } from './page-visitor.ts';
+import { HEALTHY, once, PAGE_MS, SLOWER, valueOf, Visitor, when } from './page-visitor.ts';
 import { spec } from './specs.ts';
 import { within } from './within.ts';
 
@@ -44,7 +44,7 @@ export async function measureGeneral(
 
 async function openFirst(visitor: Visitor): Promise<void> {
   const { ms } = visitor;
-  const first = await visitor.open('/', 'leader', 'leader shown');
+  const first = await visitor.open('/', 'health', 'health shown');
   ms.note('first paint', await when(first, 'paint'));
   const files = await valueOf<string[]>(
     first,
@@ -56,7 +56,7 @@ async function openFirst(visitor: Visitor): Promise<void> {
   ms.note('first page, brotli KB', kb('.br'));
   ms.note('first page, gzip KB', kb('.gz'));
   await first.close();
-  const slow = await visitor.open('/', 'leader', 'leader shown, slow CPU', SLOWER);
+  const slow = await visitor.open('/', 'health', 'health shown, slow CPU', SLOWER);
   ms.note('first paint, slow CPU', await when(slow, 'paint'));
   await slow.close();
 }
@@ -75,11 +75,7 @@ async function openTabs(visitor: Visitor, node: BenchNode, count: number): Promi
     await Promise.all(
       pages.map(async (page) => {
         await page.goto(url);
-        await valueOf(
-          page,
-          'a leader',
-          once(`document.querySelector('.cluster:is(.good, .warn)')`),
-        );
+        await valueOf(page, 'a healthy cluster', once(`document.querySelector('${HEALTHY}')`));
       }),
     );
     return performance.now() - began;
@@ -104,14 +100,14 @@ async function readLog(visitor: Visitor, node: BenchNode, mib: number): Promise<
     'a module with a long log',
     node.request<{ readonly runId: string }>({ op: 'runOnce', spec: spec(1, action) }),
   );
-  const page = await visitor.open(`/runs/${runId}`, 'row');
+  const page = await visitor.open(`/runs/${runId}?tab=modules`, 'row');
   await page.waitForTimeout(500);
   const shown = await valueOf<number>(
     page,
     'the last line',
     `(() => {
       const began = performance.now();
-      document.querySelector('.list tbody button').click();
+      document.querySelector('.module-rows tbody button').click();
       return ${once(`document.querySelector('.log')?.textContent.includes('${lines} ${LINE}')`)}.then((at) => at - began);
     })()`,
   );
@@ -142,24 +138,26 @@ async function heapOf(page: Page): Promise<Record<string, number>> {
 
 /**
  * Kills the leader of a three-node cluster, and measures how soon a follower's web UI shows the
- * loss and the new leader.
+ * loss and names the offline node.
  */
 export async function measureLeaderLoss({ browser, ms }: Visitor): Promise<void> {
   const cluster = new BenchCluster();
   try {
     await within(PAGE_MS, 'three nodes', cluster.start(1));
     const [leader, follower] = [await cluster.leader(), await cluster.follower()];
-    const page = await new Visitor(browser, (await follower.started).httpUrl).open('/', 'leader');
-    const leads = `document.querySelector('.cluster').textContent.includes('Leader: ${leader.init.name} ')`;
-    await valueOf(page, 'the name of the leader', once(leads));
-    const said = valueOf<number>(page, 'the loss of the leader', once(`!${leads}`, 'Date.now()'));
-    const another = `!${leads} && document.querySelector('.cluster').textContent.includes('Leader: ')`;
-    const next = valueOf<number>(page, 'the next leader', once(another, 'Date.now()'));
+    const page = await new Visitor(browser, (await follower.started).httpUrl).open('/', 'health');
+    const says = (text: string): string =>
+      `document.querySelector('.health').textContent.includes('${text}')`;
+    const healthy = says('3 nodes onlineTolerates');
+    await valueOf(page, 'three nodes online', once(healthy));
+    const said = valueOf<number>(page, 'the loss of the leader', once(`!${healthy}`, 'Date.now()'));
+    const named = says(`${leader.init.name} is offline`);
+    const next = valueOf<number>(page, 'the offline node', once(named, 'Date.now()'));
     const killedAt = Date.now();
     await leader.kill('SIGKILL');
     const [saidAt, nextAt] = await Promise.all([said, next]);
     ms.note('leader killed, loss shown', saidAt - killedAt);
-    ms.note('leader killed, new leader shown', nextAt - killedAt);
+    ms.note('leader killed, offline node named', nextAt - killedAt);
     await page.close();
   } finally {
     await cluster.stop();

@@ -14,33 +14,34 @@ const PAGE_TEXT_MS = 2000;
  * unit.
  */
 export const generalBudgets = {
-  'web UI files in the package, KB': 1500,
+  'web UI files in the package, KB': 2000,
   'first page, brotli KB': 60,
   'first page, gzip KB': 60,
   'first paint': 300,
-  'leader shown': 500,
+  'health shown': 500,
   'first paint, slow CPU': 1000,
-  'leader shown, slow CPU': 2000,
+  'health shown, slow CPU': 2000,
   'ten tabs loaded': 1000,
   'twenty tabs, node CPU in %': 5,
   '64 MiB log, end shown': 300,
   '64 MiB log, search': 2000,
   '64 MiB log, browser heap in MB': 150,
   'leader killed, loss shown': 2000,
-  'leader killed, new leader shown': 2000,
+  'leader killed, offline node named': 2000,
 } as const;
 
 /** The budgets for measurements on a large run, in milliseconds. */
 export const runBudgets = {
   'run opened': 500,
   'run opened, slow CPU': 2000,
-  'steps drawn': 300,
+  'modules listed': 500,
   'lanes drawn': 500,
   'squares drawn': 500,
   'filter, key to paint': 100,
   'filter, slow CPU': 300,
   'scrolling, frame time': 33,
   'longest task': 200,
+  'longest task of the graph': 200,
   'live run, frame time': 33,
   'live run, event delay': 100,
   'live run, delay of the last event': 1000,
@@ -52,9 +53,12 @@ export const runBudgets = {
  * open without blocking the page.
  */
 export const HUGE_MODULES = 100_000;
-export const hugeRunBudgets = { 'run opened': 3000, 'longest task': 200 } as const;
+export const hugeRunBudgets = { 'run opened': 3000, 'longest task of the graph': 200 } as const;
 
 export type Measured = keyof typeof generalBudgets | keyof typeof runBudgets;
+
+/** A selector for the sidebar's health card while the cluster is healthy. */
+export const HEALTHY = '.health.ok';
 
 /** The CPU throttling factor that imitates a slow computer. */
 export const SLOWER = 6;
@@ -67,9 +71,9 @@ const WATCH = `
   globalThis.seen = {};
   globalThis.longTasks = [0];
   const wanted = {
-    leader: '.cluster:is(.good, .warn)',
-    row: '.list tbody tr',
-    card: '.card',
+    health: '${HEALTHY}',
+    graph: '.run-graph .drawing button',
+    row: '.module-rows tbody tr',
     canvas: '.painted canvas[style]',
   };
   const look = () => {

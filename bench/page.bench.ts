@@ -31,8 +31,11 @@ const SLOTS = 100;
 const AT_ONCE = 20;
 const STEPS = ['fetch', 'cut', 'draw', 'pack'];
 const SCROLLED_FRAMES = 90;
+const LONGEST_TASK = 'Math.max(...longTasks)';
 /** An expression for the number of finished modules that the page shows. */
-const DONE = `Number(document.querySelector('.filters .done')?.textContent.replaceAll(/\\D/g, '') ?? 0)`;
+const DONE = `Number([...document.querySelectorAll('[aria-label="Module filters"] button')]
+  .find(({ textContent }) => textContent.startsWith('Succeeded'))
+  ?.textContent.replaceAll(/\\D/g, '') ?? 0)`;
 /** Returns the timeout for a run. On an idle host, a run takes about 1 ms per module. */
 const runMs = (modules: number): number => PAGE_MS + 10 * modules;
 /** These flags keep Chromium from contacting Google's servers. */
@@ -63,24 +66,31 @@ const frames = (step: string): string => `new Promise((resolve) => {
   requestAnimationFrame(frame);
 })`;
 
+/** Opens a run on its graph, as a link to it does. */
+async function openGraph(visitor: Visitor, run: string): Promise<void> {
+  const page = await visitor.open(`/runs/${run}`, 'graph', 'run opened');
+  visitor.ms.note('longest task of the graph', await valueOf<number>(page, 'tasks', LONGEST_TASK));
+  await page.close();
+}
+
 /** Opens and measures each view of a finished run. */
 async function look(visitor: Visitor, run: string): Promise<void> {
   for (const [view, until, what] of [
-    ['steps', 'card', 'steps drawn'],
-    ['time', 'canvas', 'lanes drawn'],
-    ['all', 'canvas', 'squares drawn'],
+    ['tab=timeline', 'canvas', 'lanes drawn'],
+    ['tab=modules&view=all', 'canvas', 'squares drawn'],
   ] as const)
-    await (await visitor.open(`/runs/${run}?view=${view}`, until, what)).close();
-  const page = await visitor.open(`/runs/${run}`, 'row', 'run opened');
+    await (await visitor.open(`/runs/${run}?${view}`, until, what)).close();
+  await openGraph(visitor, run);
+  await (await visitor.open(`/runs/${run}`, 'graph', 'run opened, slow CPU', SLOWER)).close();
+  const page = await visitor.open(`/runs/${run}?tab=modules`, 'row', 'modules listed');
   const { ms } = visitor;
-  await valueOf(page, 'list', `void (globalThis.list = document.querySelector('.list'))`);
+  await valueOf(page, 'list', `void (globalThis.list = document.querySelector('.module-rows'))`);
   const scrolled = frames(`(list.scrollTop += 400, gaps.length < ${SCROLLED_FRAMES})`);
   ms.note('scrolling, frame time', ...(await valueOf<number[]>(page, 'scrolled frames', scrolled)));
   ms.note('filter, key to paint', ...(await type(page, 'draw-1')));
-  const longest = 'Math.max(...longTasks)';
-  ms.note('longest task', await valueOf<number>(page, 'tasks', longest));
+  ms.note('longest task', await valueOf<number>(page, 'tasks', LONGEST_TASK));
   await page.close();
-  const slow = await visitor.open(`/runs/${run}`, 'row', 'run opened, slow CPU', SLOWER);
+  const slow = await visitor.open(`/runs/${run}?tab=modules`, 'row', undefined, SLOWER);
   ms.note('filter, slow CPU', ...(await type(slow, 'draw-1')));
   await slow.close();
 }
@@ -96,7 +106,7 @@ async function type(page: Page, text: string): Promise<number[]> {
     `globalThis.keys = []; addEventListener('keydown', ({ timeStamp }) =>
       requestAnimationFrame(() => setTimeout(() => keys.push(performance.now() - timeStamp))), true)`,
   );
-  await page.getByRole('searchbox').focus();
+  await page.getByRole('searchbox', { name: 'Search modules' }).focus();
   for (const key of text) {
     await page.keyboard.press(key);
     await page.waitForTimeout(50);
@@ -116,7 +126,7 @@ async function follow(visitor: Visitor, node: BenchNode, run: RunSpec): Promise<
   const { url, ms } = visitor;
   // Pause the run until the page is open.
   await post(url, runId, 'pause');
-  const page = await visitor.open(`/runs/${runId}`, 'row');
+  const page = await visitor.open(`/runs/${runId}?tab=modules`, 'row');
   await valueOf(page, 'the frame recorder', 'void (globalThis.shown = [])');
   await post(url, runId, 'resume');
   const watched = frames(`(shown.push([Date.now(), ${DONE}]), shown.at(-1)[1] < ${all})`);
@@ -233,9 +243,9 @@ async function measureRun(
     const signal = AbortSignal.timeout(PAGE_MS);
     await (await fetch(`${httpUrl}/api/v1/runs/${runId}/table`, { signal })).arrayBuffer();
     visitor.ms.note('table request, event loop stall', (await usage()).loopMs);
-    await look(visitor, runId);
+    await (modules < HUGE_MODULES ? look : openGraph)(visitor, runId);
   }
-  await follow(visitor, node, runOf(modules, pause));
+  if (modules < HUGE_MODULES) await follow(visitor, node, runOf(modules, pause));
   return visitor;
 }
 
@@ -267,6 +277,6 @@ function lineOf(name: string, value: number, goal: number | undefined): string {
 if (import.meta.main) {
   const sizes = process.argv.slice(2).map(Number);
   process.stdout.write(
-    `${describePage(await measurePage(sizes.length > 0 ? sizes : [10_000], 3))}\n`,
+    `${describePage(await measurePage(sizes.length > 0 ? sizes : [10_000, HUGE_MODULES], 3))}\n`,
   );
 }
