@@ -2,6 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
 import type { RunSummaryJson } from '../../src/io/http/views/runs.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { loadPipeline } from '../../src/pipeline/load.ts';
+import { fanOut, matrix, sweep } from '../../src/web/overview/examples.ts';
 import { binsOf } from '../../src/web/overview/activity-bins.ts';
 import { openFailures, paramsOf } from '../../src/web/overview/run-facts.ts';
 
@@ -54,4 +57,11 @@ test("a node's bins hold the average number of its running modules", () => {
   };
   const running = binsOf(activity, 'a').map((bin) => bin.running);
   assert.deepEqual([...running.slice(0, 3), running.at(-1)], [1.25, 0.5, 0, 1]);
+});
+
+test('the examples of the first-run screen compile [full]', async () => {
+  for (const text of [fanOut, matrix, sweep]) {
+    const spec = await compileRun(await loadPipeline({ text, directory: process.cwd() }), {});
+    assert.ok(spec.modules.length > 0);
+  }
 });

@@ -16,7 +16,7 @@ import { InProgress } from './in-progress.tsx';
 import { NodeActivity } from './node-activity.tsx';
 import { causeOf, elapsedMs, mergedRuns } from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
-import { useRunList } from './use-run-list.ts';
+import { useRunList } from './use-run-list.tsx';
 
 const FINISHED_SHOWN = 6;
 const UPCOMING_SHOWN = 4;

@@ -11,7 +11,7 @@ import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines } from './pipelines.tsx';
 import { causeOf, elapsedMs, paramsOf } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
-import { useRunList } from './use-run-list.ts';
+import { useRunList } from './use-run-list.tsx';
 
 const PAGE_SIZE = '50';
 const PIPELINES_MAX = '200';
