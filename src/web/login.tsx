@@ -6,7 +6,6 @@ import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import { apiPost } from './api/api.ts';
 import { Logo } from './ui/icon.tsx';
-import { errorText } from './ui/toasts.tsx';
 
 /** The error message of the last login attempt. */
 export const loginError = signal('');
@@ -19,7 +18,7 @@ export function Login() {
       await apiPost('session', { token: field.value.trim() });
       location.reload();
     } catch (error) {
-      loginError.value = errorText(error);
+      loginError.value = error instanceof Error ? error.message : String(error);
     }
   };
   return (

@@ -99,7 +99,7 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
     await page.getByRole('link', { name: 'API reference' }).click();
     const health = page.getByRole('status', { name: 'Cluster health' });
     await health.getByText('Tolerates 1 failure').waitFor();
-    const { page: other } = await openPage(second, '/');
+    const { page: other } = await openPage(second, '/machines');
     await other.getByText('Connected to n1').waitFor();
 
     await cluster.kill(node);

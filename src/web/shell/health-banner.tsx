@@ -116,7 +116,9 @@ function Actions({ status: known }: { status: StatusJson }) {
 
 function Outage({ status: known }: { status: StatusJson }) {
   const report = known.health!;
-  const lost = nodes.value.filter(({ nodeId }) => lastSeen.value.has(nodeId));
+  const lost = nodes.value.filter(({ nodeId }) =>
+    report.offline.some((one) => one.nodeId === nodeId),
+  );
   const slots = lost.reduce((sum, { capabilities }) => sum + capabilities.slots, 0);
   const gpus = lost.reduce(
     (sum, { capabilities }) => sum + (capabilities.gpuDevices?.length ?? 0),
@@ -125,7 +127,7 @@ function Outage({ status: known }: { status: StatusJson }) {
   const capacity = [slots > 0 && amount(slots, 'slot'), gpus > 0 && amount(gpus, 'GPU')].filter(
     (part) => part !== false,
   );
-  const [seenAt] = lost.length === 1 ? lastSeen.value.values() : [];
+  const seenAt = lost.length === 1 ? lastSeen.value.get(lost[0]!.nodeId) : undefined;
   return (
     <section class="banner major bad">
       <StatusIcon state="offline" class="large" label="" />

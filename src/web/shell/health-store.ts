@@ -27,12 +27,16 @@ export const lastSeen = signal<ReadonlyMap<string, number>>(new Map());
 effect(() => {
   const { offline = [], code } = status.value?.health ?? {};
   if (code === 'healthy') dismissed.value = '';
-  const seen = new Map<string, number>();
+  // The status and the node list arrive separately, so an entry stays until both say it is back.
+  const seen = new Map(lastSeen.peek());
   for (const { nodeId, name, state, lastSeenMs } of nodes.value) {
-    const since = lastSeen.peek().get(nodeId);
+    const since = seen.get(nodeId);
     if (offline.some((one) => one.nodeId === nodeId))
       seen.set(nodeId, since ?? nodeNow() - lastSeenMs);
-    else if (since !== undefined && state === 'alive') announce(name, nodeNow() - since);
+    else if (since !== undefined && state === 'alive') {
+      seen.delete(nodeId);
+      announce(name, nodeNow() - since);
+    }
   }
   lastSeen.value = seen;
 });
