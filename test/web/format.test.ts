@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ago, amount, bytes, duration, leftText, when } from '../../src/web/ui/format.ts';
+import { ago, amount, bytes, duration, roughly, when } from '../../src/web/ui/format.ts';
 
 test('durations have two parts at most', () => {
   const cases: readonly (readonly [number, string])[] = [
@@ -62,10 +62,5 @@ test('amounts are grouped by thousands', () => {
 });
 
 test('the estimated time left is rounded', () => {
-  assert.deepEqual([null, 400, 12_345, 372_000].map(leftText), [
-    '',
-    '',
-    ', about 12 s left',
-    ', about 6 min left',
-  ]);
+  assert.deepEqual([12_345, 372_000].map(roughly), ['12 s', '6 min']);
 });

@@ -1,14 +1,11 @@
 /** Small components shared by all views. */
 import type { ComponentChildren } from 'preact';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
-import { useQuery } from '../api/use-query.ts';
 import { follow } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { sharesOf } from './progress-shares.ts';
-import { amount, grouped, leftText } from './format.ts';
+import { amount, grouped } from './format.ts';
 import { statuses, StatusIcon, type Status } from './icon.tsx';
-
-const LEFT_EVERY_MS = 3000;
 
 export function Link({
   to,
@@ -67,20 +64,6 @@ export function Params({
       {all.length > max ? <span class="param">+{all.length - max}</span> : null}
     </span>
   );
-}
-
-/**
- * Shows why a run did not succeed, or which run it is waiting for. Waiting is not styled as an
- * error.
- */
-export function Reason({ run: { reason, concurrency } }: { run: RunSummaryJson }) {
-  const waits = (concurrency?.waitsFor ?? '') !== '';
-  return reason === '' ? null : <p class={waits ? 'soft' : 'reason'}>{reason}</p>;
-}
-
-/** Shows the estimated time left for a run in progress, if the leader has an estimate. */
-export function TimeLeft({ run }: { run: string }) {
-  return <>{leftText(useQuery('progress', [run], LEFT_EVERY_MS)?.etaMs ?? null)}</>;
 }
 
 export function stateOfRun({ phase }: Pick<RunSummaryJson, 'phase'>): State | 'paused' {

@@ -1,5 +1,4 @@
 /** Formats durations, sizes, counts and states for display. */
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import type { State } from '../run/run-model.ts';
 
 const DAY_MS = 86_400_000;
@@ -61,30 +60,6 @@ export function ago(at: string | null, now: number): string {
   const ms = now - Date.parse(at ?? '');
   if (Number.isNaN(ms)) return '';
   return ms < 5000 ? 'just now' : `${roughly(ms)} ago`;
-}
-
-/**
- * Formats how long a run has been in progress or, for a finished run, its duration and when it
- * finished.
- */
-export function lengthOf(
-  { submittedAt, finishedAt }: Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>,
-  now: number,
-): string {
-  const end = finishedAt === null ? now : Date.parse(finishedAt);
-  const took = Math.max(0, end - Date.parse(submittedAt ?? ''));
-  return finishedAt === null
-    ? `for ${duration(Math.floor(took / 1000) * 1000)}`
-    : `in ${duration(took)} · ${ago(finishedAt, now)}`;
-}
-
-/**
- * Formats an estimate such as `, about 6 min left`, rounded to seconds or minutes. Returns '' if
- * there is no estimate.
- */
-export function leftText(ms: number | null): string {
-  if (ms === null || ms < 1000) return '';
-  return `, about ${roughly(ms)} left`;
 }
 
 export function bytes(count: number): string {
