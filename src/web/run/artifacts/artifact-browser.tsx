@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { BlobFilesJson } from '../../../io/http/views/blobs.ts';
 import type { ModuleJson } from '../../../io/http/views/runs.ts';
-import { useJson } from '../../api/use-json.ts';
+import { useJson } from '../../api/use-json.tsx';
 import { query, setQuery } from '../../route.ts';
 import { amount, bytes, grouped } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';

@@ -1,7 +1,7 @@
 /** The Artifacts tab of a run: the artifacts of all its modules. */
 import { useMemo } from 'preact/hooks';
 import type { ModuleListJson } from '../../../io/http/views/runs.ts';
-import { useJson } from '../../api/use-json.ts';
+import { useJson } from '../../api/use-json.tsx';
 import { amount, bytes } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';

@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { ModuleJson, RunSummaryJson } from '../../../io/http/views/runs.ts';
 import type { ModuleDefinitionJson } from '../../../io/http/views/specs.ts';
 import { paths } from '../../api/api.ts';
-import { useJson } from '../../api/use-json.ts';
+import { useJson } from '../../api/use-json.tsx';
 import { write } from '../../api/writes.tsx';
 import { ModuleLog } from '../../logs/module-log.tsx';
 import { go, query } from '../../route.ts';

@@ -2,7 +2,7 @@
 import { memoryAdvice, memoryCell } from '../../../core/lib/memory-text.ts';
 import type { ModuleExecutionsJson, ModuleJson } from '../../../io/http/views/runs.ts';
 import { paths } from '../../api/api.ts';
-import { useJson } from '../../api/use-json.ts';
+import { useJson } from '../../api/use-json.tsx';
 import { clock, duration } from '../../ui/format.ts';
 import { Empty } from '../../ui/layout.tsx';
 import { Values } from './values.tsx';
