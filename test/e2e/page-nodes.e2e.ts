@@ -113,8 +113,15 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
     await page.getByRole('heading', { name: `${leader.name} has been offline for` }).waitFor();
     await button('Wake').click();
     await page.getByRole('alert').getByText('has not agreed to be woken').waitFor();
-    await button('Remove node…').first().click();
-    await button('Remove').click();
+    // The cluster refuses the removal until the node's session has expired.
+    await until('the removal is accepted', async () => {
+      await button('Remove node…').first().click();
+      const [response] = await Promise.all([
+        page.waitForResponse(/:remove$/),
+        button('Remove').click(),
+      ]);
+      return response.ok();
+    });
     await rowOf(page, leader.name).waitFor({ state: 'detached' });
     assert.equal((await node.get<NodeListJson>('/api/v1/nodes')).count, 2);
     await page.close();

@@ -1,13 +1,10 @@
 /** The live status of a node, and the buttons that change it. */
 import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { nodeNow } from '../api/api.ts';
-import { nodes, now } from '../api/cluster.ts';
+import { now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { isOnline, statusOf } from './node-status.ts';
-
-const REMOVE_ATTEMPTS_MAX = 30;
-const REMOVE_RETRY_MS = 1000;
 
 const seenAt = new WeakMap<NodeJson, number>();
 
@@ -23,19 +20,6 @@ export function currentStatus(node: NodeJson): ReturnType<typeof statusOf> {
 
 export function writeNode({ nodeId }: { nodeId: string }, verb: string): Promise<unknown> {
   return write(`nodes/${encodeURIComponent(nodeId)}:${verb}`);
-}
-
-/**
- * Removes an offline node. The request has no effect during the few seconds until the node's
- * session expires, so it is repeated until the node has left the list.
- */
-async function remove(node: NodeJson): Promise<void> {
-  for (let attempt = 0; attempt < REMOVE_ATTEMPTS_MAX; attempt++) {
-    await writeNode(node, 'remove');
-    await new Promise((resolve) => setTimeout(resolve, REMOVE_RETRY_MS));
-    if (nodes.peek().every(({ nodeId }) => nodeId !== node.nodeId)) return;
-  }
-  throw new Error(`${node.name} is still listed. Try again in a minute.`);
 }
 
 export function NodeButtons({ node }: { node: NodeJson }) {
@@ -81,7 +65,7 @@ export function RemoveNode({ node }: { node: NodeJson }) {
         action: 'Remove',
       }}
       done={`Removed ${node.name}.`}
-      onClick={() => remove(node)}
+      onClick={() => writeNode(node, 'remove')}
     >
       Remove node…
     </Button>
