@@ -126,7 +126,8 @@ function Estimate({ run }: { run: string }) {
   if (leftMs < 1000) return null;
   return (
     <Fact name="Estimated finish">
-      {when(now.peek() + leftMs, now.peek())} <span class="muted">in about {roughly(leftMs)}</span>
+      {when(now.peek() + leftMs, now.peek())}{' '}
+      <span class="muted clip">in about {roughly(leftMs)}</span>
     </Fact>
   );
 }

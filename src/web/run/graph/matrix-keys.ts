@@ -24,7 +24,9 @@ export function useMatrixKeys(
           const own = itemKeys.filter((key) => key in item);
           const title = model.titles[model.positionOf(name) ?? -1] ?? '';
           // Another matrix may list the same keys in a different order. Show no keys in that case.
-          const isInOrder = title.endsWith(`(${own.map((key) => item[key]).join(', ')})`);
+          const isInOrder = title.endsWith(
+            `(${own.map((key) => item[key] as string | number).join(', ')})`,
+          );
           return [name, isInOrder && own.length > 1 ? own : []];
         }),
       );

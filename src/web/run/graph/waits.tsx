@@ -66,7 +66,7 @@ function Approval(props: { runId: string; name: string; wait: Wait; expiry: stri
         <p>
           <b dir="auto">{wait.message || `Approve ${name}?`}</b>
           <span class="sub">
-            The modules after <bdi>{name}</bdi> wait for your answer.
+            The module <code>{name}</code> is waiting for an answer.
           </span>
         </p>
         <label class="field">
