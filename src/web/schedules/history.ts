@@ -8,6 +8,7 @@ import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import { useResource } from '../api/resources.ts';
+import { causeOf } from '../overview/run-facts.ts';
 import { duration } from '../ui/format.ts';
 import { statuses, type Status, type Tone } from '../ui/icon.tsx';
 
@@ -68,7 +69,7 @@ function outcomeOf(occasion: OccasionJson, run: RunSummaryJson | undefined): Out
   const lateMs = kind === 'schedule' ? between(time, run.submittedAt) : 0;
   const took = run.phase === 'succeeded' ? duration(between(run.submittedAt, run.finishedAt)) : '';
   const late = lateMs > LATE_MS ? `started ${duration(lateMs)} late` : '';
-  const detail = [took || run.reason, late].filter((part) => part !== '').join(', ');
+  const detail = [took || causeOf(run), late].filter((part) => part !== '').join(', ');
   return { occasion, state: run.phase, tone, word, detail };
 }
 
