@@ -23,11 +23,14 @@ interface Picture {
 
 function healthyPictures(runs: SampleRuns): Record<string, Picture> {
   return {
-    overview: { path: '/', shows: 'Publish 2.4.0' },
     runs: { path: '/runs', shows: 'resnet-sweep' },
     run: { path: `/runs/${runs.failed}`, shows: 'TypeError' },
     module: { path: `/runs/${runs.failed}?module=test[7]`, shows: 'Migrate the database' },
-    artifacts: { path: `/runs/${runs.finishedSweep}?tab=artifacts`, shows: 'loss.png' },
+    artifacts: {
+      path: `/runs/${runs.finishedSweep}?tab=artifacts`,
+      shows: 'loss.png',
+      act: (page) => page.getByText('loss.png').nth(2).click(),
+    },
     results: { path: `/runs/${runs.sweep}?tab=results`, shows: 'val_loss' },
     timeline: { path: `/runs/${runs.finishedSweep}?tab=timeline`, shows: 'resnet-sweep' },
     queue: { path: '/queue', shows: 'resnet-sweep' },
@@ -35,7 +38,9 @@ function healthyPictures(runs: SampleRuns): Record<string, Picture> {
     settings: { path: '/settings', shows: 'DEPLOY_TOKEN' },
     new: { path: '/new', shows: 'New run', act: pastePipeline },
     api: { path: '/api', shows: '/api/v1' },
-    simulator: { path: '/simulator', shows: 'Simulator' },
+    simulator: { path: '/simulator', shows: 'Empty cluster', act: killSimulatedLeader },
+    // The overview comes last, so that its charts have the most history.
+    overview: { path: '/', shows: 'Publish 2.4.0' },
   };
 }
 
@@ -48,6 +53,15 @@ const offlinePictures: Record<string, Picture> = {
 async function pastePipeline(page: Page): Promise<void> {
   const text = readFileSync(new URL('sample/transcode.yaml', import.meta.url), 'utf8');
   await page.locator('textarea').first().fill(text);
+}
+
+async function killSimulatedLeader(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Empty cluster' }).click();
+  await page.getByRole('button', { name: /^Kill .*\(leader\)$/ }).click();
+  await page
+    .getByRole('button', { name: /^Restart / })
+    .first()
+    .waitFor();
 }
 
 export async function takePictures(cluster: SampleCluster, runs: SampleRuns): Promise<void> {
