@@ -1,20 +1,6 @@
 /** Formats durations, sizes, counts and states for display. */
-import type { State } from '../run/run-model.ts';
 
 const DAY_MS = 86_400_000;
-
-/** The symbol and label of each state, so that no state is conveyed by colour alone. */
-export const stateSigns: Readonly<Record<State | 'paused', readonly [sign: string, word: string]>> =
-  {
-    failed: ['✗', 'failed'],
-    running: ['▶', 'running'],
-    ready: ['◦', 'ready'],
-    waiting: ['·', 'waiting'],
-    done: ['✓', 'done'],
-    skipped: ['↷', 'skipped'],
-    cancelled: ['■', 'cancelled'],
-    paused: ['⏸', 'paused'],
-  };
 
 /** Formats a duration with at most two units, such as `850ms`, `4.2s`, `3m 05s` or `3d 4h`. */
 export function duration(ms: number): string {
