@@ -155,7 +155,10 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     const { page, wrong } = await openPage(node, `/runs/${failed}?tab=logs`);
     const log = page.getByRole('region', { name: 'Logs of check' });
     await log.getByText('<b>broken</b>').waitFor();
-    await page.goto(new URL('?tab=logs&module=check', page.url()).href);
+    await page.getByRole('link', { name: 'Graph' }).press('Enter');
+    await page.getByRole('main').getByRole('button', { name: /check/ }).first().press('Enter');
+    await page.waitForURL(/module=check/);
+    await page.reload();
     const drawer = page.getByRole('complementary', { name: 'Module' });
     await drawer.getByRole('button', { name: /Run tests/, expanded: true }).waitFor();
     await log.locator('.error', { hasText: '<b>broken</b>' }).waitFor();
