@@ -13,7 +13,6 @@ import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { get, ApiError, apiPost } from '../api/api.ts';
 import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './file-upload.ts';
 import { can } from '../api/viewer.ts';
-import { errorText } from '../ui/toasts.tsx';
 import { LocalProject } from './local-project.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
 
@@ -54,7 +53,7 @@ export const selectedSource = computed(() => {
   try {
     return patterns.length === 0 ? undefined : project.value?.select(patterns);
   } catch (error) {
-    return errorText(error);
+    return messageOf(error);
   }
 });
 
@@ -162,7 +161,7 @@ export async function openDirectory(files: readonly File[]): Promise<void> {
     // Paths are relative to the pipeline file, so find an opened file in the directory.
     setProject(opened.at(same ?? ''));
   } catch (error) {
-    formError.value = errorText(error);
+    formError.value = messageOf(error);
   }
 }
 
@@ -209,7 +208,7 @@ async function askNow(mine: number): Promise<void> {
         ? error.status === 429 || error.status >= 500
         : error instanceof TypeError;
     if (isTemporary) askFor(RETRY_MS);
-    else formError.value = errorText(error);
+    else formError.value = messageOf(error);
   }
 }
 
@@ -304,8 +303,8 @@ export async function start(): Promise<void> {
       paramErrors.value = new Map(
         problems.filter(({ param }) => param).map((problem) => [problem.param, problem]),
       );
-      formError.value = errorText(error);
-    } else if (!(error instanceof TypeError)) formError.value = errorText(error);
+      formError.value = messageOf(error);
+    } else if (!(error instanceof TypeError)) formError.value = messageOf(error);
     else
       formError.value =
         'The node did not respond. Click Start again; this will not create a duplicate run.';
@@ -320,4 +319,9 @@ export function chooseFiles({ name, type }: PipelineParamJson, files: readonly F
   if (typeof before === 'object') before.cancel();
   if (files.length === 0) setValue(name, '');
   else uploadFiles(type, files, (state) => setValue(name, state));
+}
+
+function messageOf(error: unknown): string {
+  if (error instanceof ApiError && error.hint !== '') return `${error.message}. ${error.hint}`;
+  return error instanceof Error ? error.message : String(error);
 }

@@ -4,15 +4,15 @@ import type {
   TriggerListJson,
   TriggerSummaryJson,
 } from '../../io/http/automation/trigger-views.ts';
-import { useResource } from '../api/resources.ts';
+import { useResource } from '../api/resources.tsx';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { Dialog } from '../ui/dialog.tsx';
 import { grouped } from '../ui/format.ts';
 import { Banner, Card, Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
-import { settingsOf } from './history.ts';
+import { settingsOf } from './history.tsx';
 import { TriggerDetails } from './trigger-details.tsx';
-import { triggerKinds, type TriggerKind } from './trigger-kinds.ts';
+import { triggerKinds, type TriggerKind } from './trigger-kinds.tsx';
 import { TriggerTable } from './trigger-table.tsx';
 
 const REFRESH_MS = 2000;

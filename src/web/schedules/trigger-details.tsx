@@ -8,7 +8,7 @@ import type {
 } from '../../io/http/automation/trigger-views.ts';
 import type { TriggerPipelineJson } from '../../io/http/automation/triggers.ts';
 import { now } from '../api/cluster.ts';
-import { useResource } from '../api/resources.ts';
+import { useResource } from '../api/resources.tsx';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link, Params } from '../ui/components.tsx';
@@ -17,7 +17,7 @@ import { duration, roughly, when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
-import { pathOf, settingsOf, useHistory, type Outcome } from './history.ts';
+import { pathOf, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 
 const PIPELINE_REFRESH_MS = 60_000;

@@ -2,7 +2,7 @@
 import type { TriggerSummaryJson } from '../../io/http/automation/trigger-views.ts';
 import type { AcceptedJson } from '../../io/http/views/runs.ts';
 import { now } from '../api/cluster.ts';
-import { change, reloadResources } from '../api/resources.ts';
+import { change, reloadResources } from '../api/resources.tsx';
 import { whyNot } from '../api/viewer.ts';
 import { write } from '../api/writes.tsx';
 import { isUnmodifiedClick, setQuery } from '../route.ts';
@@ -12,9 +12,9 @@ import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
 import { errorText, toast } from '../ui/toasts.tsx';
 import { cronText } from './cron-text.ts';
-import { pathOf, settingsOf, useHistory, type Outcome } from './history.ts';
+import { pathOf, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
-import type { TriggerKind } from './trigger-kinds.ts';
+import type { TriggerKind } from './trigger-kinds.tsx';
 
 const BARS = 16;
 

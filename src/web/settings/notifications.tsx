@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ReceiverListJson, ReceiverTestedJson } from '../../io/http/automation/receivers.ts';
 import { nodeNow } from '../api/api.ts';
-import { change, useResource } from '../api/resources.ts';
+import { change, useResource } from '../api/resources.tsx';
 import { Button } from '../ui/button.tsx';
 import { amount, when } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';

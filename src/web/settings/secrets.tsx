@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { SecretListJson } from '../../io/http/automation/secrets.ts';
 import { nodeNow } from '../api/api.ts';
-import { change, useResource } from '../api/resources.ts';
+import { change, useResource } from '../api/resources.tsx';
 import { can } from '../api/viewer.ts';
 import { Button } from '../ui/button.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';

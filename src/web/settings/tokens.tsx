@@ -3,7 +3,7 @@ import { signal, useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { TokenCreatedJson, TokenListJson } from '../../io/http/routes/access.ts';
 import { nodeNow } from '../api/api.ts';
-import { change, useResource } from '../api/resources.ts';
+import { change, useResource } from '../api/resources.tsx';
 import { can, viewer } from '../api/viewer.ts';
 import { Button } from '../ui/button.tsx';
 import { copyText } from '../ui/copy.ts';

@@ -7,7 +7,7 @@ import type {
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
-import { useResource } from '../api/resources.ts';
+import { useResource } from '../api/resources.tsx';
 import { causeOf } from '../overview/run-facts.ts';
 import { duration } from '../ui/format.ts';
 import { statuses, type Status, type Tone } from '../ui/icon.tsx';
