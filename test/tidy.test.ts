@@ -266,6 +266,8 @@ const exceptions = new Set([
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
   'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
+  'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
+  'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
 ]);
