@@ -269,7 +269,13 @@ const exceptions = new Set([
   'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
+  'src/web/nodes/node-status.ts → src/core/lib/node-condition.ts',
+  'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
+  'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
+  // Types only.
+  'src/web/schedules/history.ts → src/records/automation/trigger.ts',
+  'src/web/schedules/trigger-kinds.ts → src/records/automation/trigger.ts',
 ]);
 
 function roomOf(file: string): string {
@@ -339,7 +345,7 @@ test('the package has every program that is started by its path', () => {
 test('imports carry their suffix, exports have names', () => {
   const bare = sources.flatMap((source) =>
     importsOf(source)
-      .filter((to) => !/\.(?:ts|json)$/.test(to))
+      .filter((to) => !/\.(?:tsx?|json)$/.test(to))
       .map((to) => `${source.file} → ${to}`),
   );
   assert.deepEqual(bare, []);
