@@ -17,7 +17,7 @@ const SETTLE_MS = 1500;
 interface Picture {
   readonly path: string;
   /** Text that the page shows once it is ready. */
-  readonly shows: string | RegExp;
+  readonly shows: string;
   readonly act?: (page: Page) => Promise<void>;
 }
 
@@ -38,7 +38,7 @@ function healthyPictures(runs: SampleRuns): Record<string, Picture> {
     settings: { path: '/settings', shows: 'DEPLOY_TOKEN' },
     new: { path: '/new', shows: 'New run', act: pastePipeline },
     api: { path: '/api', shows: '/api/v1' },
-    simulator: { path: '/simulator', shows: 'Empty cluster', act: killSimulatedLeader },
+    simulator: { path: '/simulator', shows: '(leader)', act: killSimulatedLeader },
     // The overview comes last, so that its charts have the most history.
     overview: { path: '/', shows: 'Publish 2.4.0' },
   };
@@ -46,17 +46,18 @@ function healthyPictures(runs: SampleRuns): Record<string, Picture> {
 
 /** These pictures are taken after `gpu-box` was killed. */
 const offlinePictures: Record<string, Picture> = {
+  nodes: { path: '/nodes', shows: 'Offline since' },
   offline: { path: '/', shows: 'gpu-box is offline' },
-  nodes: { path: '/nodes', shows: /offline/i },
 };
 
 async function pastePipeline(page: Page): Promise<void> {
   const text = readFileSync(new URL('sample/transcode.yaml', import.meta.url), 'utf8');
   await page.locator('textarea').first().fill(text);
+  await page.getByText('No valid pipeline yet').waitFor({ state: 'detached' });
+  await page.locator('textarea').first().blur();
 }
 
 async function killSimulatedLeader(page: Page): Promise<void> {
-  await page.getByRole('button', { name: 'Empty cluster' }).click();
   await page.getByRole('button', { name: /^Kill .*\(leader\)$/ }).click();
   await page
     .getByRole('button', { name: /^Restart / })
@@ -96,7 +97,6 @@ async function take(browser: Browser, url: string, name: string, picture: Pictur
   const page = await browser.newPage({
     viewport: { width: 1440, height: 900 },
     locale: 'en-US',
-    reducedMotion: 'reduce',
   });
   const errors: Error[] = [];
   page.on('pageerror', (error) => errors.push(error));
@@ -106,7 +106,7 @@ async function take(browser: Browser, url: string, name: string, picture: Pictur
     await picture.act?.(page);
     await sleep(SETTLE_MS);
     if (errors[0] !== undefined) throw errors[0];
-    await page.screenshot({ path: path.join(IMAGES, `ui-${name}.png`) });
+    await page.screenshot({ path: path.join(IMAGES, `ui-${name}.png`), animations: 'disabled' });
     console.log(`docs/images/ui-${name}.png`);
   } catch (error) {
     console.error(`ui-${name}.png failed: ${String(error)}`);

@@ -7,7 +7,7 @@ modules:
   encode:
     needs: scan
     foreach: ${{ fromJSON(needs.scan.outputs.clips) }}
-    max-parallel: 4
+    limit: { key: nas, max: 4 }
     run: |
       for percent in 20 40 60 80; do
         echo "$percent% ${{ item }}" | tee -a "$SKEIN_PROGRESS"
