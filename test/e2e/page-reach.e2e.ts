@@ -109,6 +109,7 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
     await other
       .getByRole('heading', { name: 'n0 is offline. This node has taken over.' })
       .waitFor();
+    await other.getByRole('link', { name: 'Overview' }).click();
     await other.getByRole('button', { name: 'Confirm n0 is off…' }).click();
     await other.getByRole('button', { name: 'Go back' }).click();
 

@@ -78,7 +78,8 @@ function Returned() {
 function Actions({ status: known }: { status: StatusJson }) {
   const { code, offline } = known.health!;
   const [absent] = unconfirmed(known, nodes.value);
-  if (absent !== undefined)
+  // The Nodes page has its own banner for this confirmation.
+  if (absent !== undefined && path.value !== '/machines')
     return (
       <Button
         class="small danger"

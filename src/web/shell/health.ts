@@ -7,7 +7,7 @@ export type HealthStatus = Pick<
   'health' | 'asOf' | 'apart' | 'lossesTolerated' | 'standbys' | 'replication'
 >;
 type Health = NonNullable<StatusJson['health']>;
-export type HealthNode = Pick<NodeJson, 'name' | 'state'>;
+type HealthNode = Pick<NodeJson, 'name' | 'state'>;
 
 export interface HealthView {
   readonly state: 'online' | 'warning' | 'offline';
