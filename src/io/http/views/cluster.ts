@@ -184,20 +184,14 @@ export const statusSchema = z
         asleep: z.array(z.string()).readonly().exactOptional().meta({
           description: 'Names of the nodes that sleep on purpose; absent if there are none',
         }),
-        takeoverMs: z
-          .number()
-          .exactOptional()
-          .meta({
-            description:
-              'How long this node waits before it continues without a quorum; absent if it never does',
-          }),
-        takeover: z
-          .strictObject({ inSeconds: count, yields: z.boolean() })
-          .exactOptional()
-          .meta({
-            description:
-              'Set during that wait. If `yields` is true, the node will leave earlier runs to the others',
-          }),
+        takeoverMs: z.number().exactOptional().meta({
+          description:
+            'How long this node waits before it continues without a quorum; absent if it never does',
+        }),
+        takeover: z.strictObject({ inSeconds: count, yields: z.boolean() }).exactOptional().meta({
+          description:
+            'Set during that wait. If `yields` is true, the node will leave earlier runs to the others',
+        }),
         offline: z.array(
           z.strictObject({ nodeId: z.string(), name: z.string(), stopped: z.boolean() }),
         ),
