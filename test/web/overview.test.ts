@@ -6,7 +6,7 @@ import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { fanOut, matrix, sweep } from '../../src/web/overview/examples.ts';
 import { binsOf } from '../../src/web/overview/activity-bins.ts';
-import { openFailures, paramsOf } from '../../src/web/overview/run-facts.ts';
+import { causeOf, openFailures, paramsOf } from '../../src/web/overview/run-facts.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 
@@ -64,4 +64,11 @@ test('the examples of the first-run screen compile [full]', async () => {
     const spec = await compileRun(await loadPipeline({ text, directory: process.cwd() }), {});
     assert.ok(spec.modules.length > 0);
   }
+});
+
+test("the cause of a failure names an item's values once", () => {
+  const cause = (module: string, message: string): string =>
+    causeOf({ failure: { module, message }, modules: { failed: 2 } } as RunSummaryJson);
+  assert.equal(cause('test (3.13)', '3.13: exit code 1'), 'test (3.13) and 1 more: exit code 1');
+  assert.equal(cause('build', 'make: no rule'), 'build and 1 more: make: no rule');
 });

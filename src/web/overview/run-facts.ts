@@ -26,7 +26,10 @@ export function causeOf({ approvals, failure, modules, paused, reason }: RunSumm
   if (approval !== undefined) return approval.message || `${approval.module} needs approval`;
   if (failure === undefined) return paused?.reason || reason;
   const others = modules.failed > 1 ? ` and ${modules.failed - 1} more` : '';
-  return `${failure.module}${others}: ${failure.message}`;
+  // The error of an item begins with its values, which its name already shows.
+  const [start = ''] = failure.message.split(': ');
+  const isRepeated = failure.module.endsWith(`(${start})`);
+  return `${failure.module}${others}: ${failure.message.slice(isRepeated ? start.length + 2 : 0)}`;
 }
 
 /** Merges lists of runs, newest first. The first list that has a run provides its summary. */

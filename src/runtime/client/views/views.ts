@@ -123,9 +123,9 @@ const FAILURE_LENGTH_MAX = 200;
 function failureOf(run: RunRecord): Pick<RunSummary, 'failure'> {
   if (run.phase !== 'failed') return {};
   // The error of an item says more than that of its `foreach` module.
-  const failed = run.modules.find(
-    (module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0,
-  );
+  const [failed] = run.modules
+    .filter((module) => isFault(module) && (run.expansions.get(module.index)?.failed ?? 0) === 0)
+    .toSorted((a, b) => a.finishedAt - b.finishedAt);
   const error = shownError(failed?.outcome?.error);
   if (failed === undefined || error === null) return {};
   const message = error.message.slice(0, FAILURE_LENGTH_MAX).toWellFormed();
