@@ -450,7 +450,7 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
   if (options.exitWhenIdleMs !== undefined && (options.onIdle ?? options.wakeOnLan) !== undefined)
     throw new SkeinError(
       'OPTION_INVALID',
-      '--exit-when-idle cannot be combined with --on-idle or --wake-on-lan, because the node leaves for good',
+      '--exit-when-idle cannot be combined with --on-idle or --wake-on-lan, because the node leaves permanently',
       { option: 'exit-when-idle' },
     );
   if ((!options.vote || options.exitWhenIdleMs !== undefined) && options.slots === 0) {

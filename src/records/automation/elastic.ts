@@ -50,7 +50,7 @@ export const elasticReport = struct({
 /** The leader's answer to a request to sleep. An empty `refusal` grants it. */
 export const sleepAnswer = struct({ idle: name, refusal: prose(NAME_LENGTH_MAX) });
 
-/** What the `--on-backlog` command is told. */
+/** The input of the `--on-backlog` command. */
 export const backlogFacts = struct({
   modules: count,
   cpu: number(0, Number.MAX_SAFE_INTEGER),

@@ -33,7 +33,7 @@ function OfflineBanner({ node }: { node: NodeJson }) {
       {node.stopped
         ? 'It was shut down, and rejoins when Skein starts there.'
         : 'Check its power and network, and that Skein is running.'}{' '}
-      Remove it only if it is gone for good.
+      Remove it only if it will never return.
     </Banner>
   );
 }
@@ -52,7 +52,7 @@ function UnreachableBanner({ apart }: { apart: NonNullable<StatusJson['apart']> 
             role="admin"
             confirm={{
               title: `Continue without ${names}?`,
-              text: 'Do this only if the unreachable nodes are gone for good. If they are still working, modules will run twice.',
+              text: 'Do this only if the unreachable nodes will never return. If they are still working, modules will run twice.',
               action: 'Continue all runs',
             }}
             done="All runs continue here."
