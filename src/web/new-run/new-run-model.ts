@@ -167,6 +167,8 @@ export async function openDirectory(files: readonly File[]): Promise<void> {
 
 /** Opens the pipeline file of a project. */
 export async function openInProject(chosen: LocalProject): Promise<void> {
+  // If the file cannot be read, the previous pipeline must not run with this directory.
+  setText('');
   setProject(chosen);
   const { name, files } = chosen.directory;
   await openFile(files.get(chosen.pipeline)!, `${name}/${chosen.pipeline}`);

@@ -50,8 +50,9 @@ export function SourceCard() {
         <Files />
       </div>
       <p class="card-foot">
-        Files that match .gitignore or .skeinignore are left out, even if git tracks them, and .git
-        is never sent. Only scripts with #! and compiled programs stay executable.
+        Files that match a .gitignore or .skeinignore in this directory are left out, even if git
+        tracks them. Ignore files in parent directories do not apply. The .git directory is never
+        sent. Only scripts with #! and compiled programs stay executable.
       </p>
     </Card>
   );

@@ -85,7 +85,12 @@ export function Button(props: ButtonProps) {
         type={type}
         disabled={isDisabled}
         aria-busy={isBusy.value}
-        onClick={() => (confirm ? (isAsking.value = true) : perform())}
+        onClick={({ detail }) => {
+          // The first half of a double click may have moved another item's button under the pointer.
+          if (detail > 1 && props.role !== undefined) return;
+          if (confirm) isAsking.value = true;
+          else void perform();
+        }}
       >
         {content}
       </button>
