@@ -139,7 +139,9 @@ function commandLine(words: readonly Text[], node: InputNode, scope: Scope): Com
   const option =
     language === 'python' || /(?<!pw)sh$/.test(program)
       ? /^-[a-zA-Z]*c[a-z]*$/
-      : /^(?:-[a-z]*[ceEpr]|--eval|--print|-Command|eval)$/;
+      : program.includes('php')
+        ? /^-r$/
+        : /^(?:-[a-z]*[ceEp]|--eval|--print|-Command|eval)$/;
   // What follows a script file or a module is its own arguments.
   const found = known.findIndex(
     (each, index) => index > start && (option.test(each) || /^-m$|^[^-].*\.\w+$/.test(each)),

@@ -75,7 +75,7 @@ export function secretsOf(job: Job, { main, after }: Scripts, received: Set<stri
     if (variables.has(name) || received.has(name) || SHELL_VARIABLES.test(name)) continue;
     const hasDefault = preset !== undefined && text.includes(`\${${name}${preset}`);
     if (assigned.has(name) && !isPredefined(name) && !kept.has(name)) continue;
-    if (isSecret(name) && !hasDefault) secrets.add(name);
+    if (isSecret(name) && (!hasDefault || isTested(match))) secrets.add(name);
     else if (!isSecret(name) && (isPredefined(name) || isTested(match)))
       variables.parameters.variable(name, place, false);
     else unset.add(name);
