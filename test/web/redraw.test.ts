@@ -14,9 +14,12 @@ test('requests are coalesced, and a request during a redraw schedules another', 
   assert.equal(drawn, 0);
   t.mock.timers.tick(16);
   assert.equal(drawn, 1);
-  // Advance through three timers: the end of the redraw, the pause, and the next redraw.
-  for (let i = 0; i < 3; i++) t.mock.timers.tick(100);
+  t.mock.timers.tick(1);
+  assert.equal(drawn, 1);
+  // The next redraw begins as soon as the pause ends.
+  t.mock.timers.tick(60_000);
   assert.equal(drawn, 2);
+  for (let i = 0; i < 2; i++) t.mock.timers.tick(60_000);
   pace.schedule();
   pace.end();
   t.mock.timers.tick(10_000);

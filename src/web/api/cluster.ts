@@ -39,6 +39,7 @@ export function watchCluster(): void {
   let heardAt = performance.now();
   let isRefreshing = false;
   let isMissed = false;
+  let hasEvents = false;
   const heard = (): void => {
     heardAt = performance.now();
     unresponsiveSince.value = 0;
@@ -70,7 +71,9 @@ export function watchCluster(): void {
       if (type === 'nodes') nodes.value = changed(JSON.parse(data) as NodeChangesJson);
       return type === 'run' || type === 'module' || type === 'copy';
     });
-    if (ofRuns.length > 0) void refresh();
+    if (ofRuns.length === 0) return;
+    hasEvents = true;
+    void refresh();
   };
   const refresh = async (): Promise<void> => {
     isMissed = true;
@@ -78,11 +81,12 @@ export function watchCluster(): void {
     isRefreshing = true;
     while (isMissed) {
       isMissed = false;
+      const isNews = hasEvents;
+      hasEvents = false;
       // If the request fails, keep the old list. The next event triggers a retry.
-      runs.value = await get('runs').then(
-        (list) => list.runs,
-        () => runs.value,
-      );
+      const list = (await get('runs').catch(() => undefined))?.runs ?? runs.value;
+      // Other lists reload when this one is replaced, and a polling tab reconnects twice a second.
+      if (isNews || JSON.stringify(list) !== JSON.stringify(runs.value)) runs.value = list;
       await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
     }
     isRefreshing = false;

@@ -6,7 +6,7 @@
 
 const FRAME_MS = 16;
 /** The pause after a redraw is this many times as long as the redraw took. */
-const REST_SHARE = 3;
+const REST_SHARE = 2;
 
 export class RedrawScheduler {
   readonly #draw: () => void;
@@ -32,15 +32,14 @@ export class RedrawScheduler {
     // Preact renders before the next event loop task, so the time until this timer fires covers the
     // whole redraw.
     this.#timer = setTimeout(() => {
-      const rest = REST_SHARE * (performance.now() - began);
+      const rest = Math.max(FRAME_MS, REST_SHARE * (performance.now() - began));
       this.#timer = setTimeout(() => this.#rested(), rest);
     });
   }
 
   #rested(): void {
-    const isAsked = this.#state === 'asked again';
-    this.#state = 'idle';
-    if (isAsked) this.schedule();
+    if (this.#state === 'asked again') this.#begin();
+    else this.#state = 'idle';
   }
 
   end(): void {
