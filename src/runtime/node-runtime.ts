@@ -101,6 +101,8 @@ export class NodeRuntime {
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
   #leaders: Leaders = [];
+  /** The log time at which the leader was last observed. */
+  #leaderObservedAt = 0;
   /** The newest log index that a read through this node has seen. */
   readonly readFloor: ReadFloor;
   readonly #reads: Reads;
@@ -620,9 +622,16 @@ export class NodeRuntime {
   #noteLeader(): void {
     const { replica } = this;
     if (replica === undefined) return;
-    const node = this.host.hasLiveLeader() ? this.#finder.target().node : '';
-    if (node === this.#leaders.at(-1)?.node) return;
-    this.#leaders = [...this.#leaders.slice(1 - LEADERS_KEPT), { node, at: replica.logNow }];
+    const note = (node: NodeId | '', at: number): void => {
+      if (node !== (this.#leaders.at(-1)?.node ?? ''))
+        this.#leaders = [...this.#leaders.slice(1 - LEADERS_KEPT), { node, at }];
+    };
+    const { logNow } = replica;
+    // A node that was frozen or suspended does not know who led in the meantime.
+    if (logNow - this.#leaderObservedAt > this.context.timing.sessionTtlMs)
+      note('', this.#leaderObservedAt);
+    this.#leaderObservedAt = logNow;
+    note(this.host.hasLiveLeader() ? this.#finder.target().node : '', logNow);
   }
 
   #tick(): void {
