@@ -19,6 +19,12 @@ function rowOf(page: Page, name: string): Locator {
   return page.getByRole('row').filter({ has: page.getByRole('button', { name, exact: true }) });
 }
 
+function setHidden(page: Page, value: boolean): Promise<void> {
+  return page.evaluate(`
+    Object.defineProperty(document, 'hidden', { value: ${value}, configurable: true });
+    void document.dispatchEvent(new Event('visibilitychange'))`);
+}
+
 /** Waits until only the current leader is marked. On a busy machine, the leader can change. */
 async function assertLeader(page: Page, cluster: Cluster): Promise<void> {
   const marked = page.getByRole('row').filter({ hasText: '· Leader' }).getByRole('button');
@@ -103,8 +109,25 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
     assert.deepEqual(wrong, []);
   });
 
-  await step('an offline leader loses its marker, and stays listed until removed', async () => {
+  await step('a sleeping node is no outage, and a hidden tab notices its removal', async () => {
     await page.setViewportSize({ width: 1440, height: 740 });
+    await open('/machines?machine=n3');
+    await cluster.launch('n3', {
+      args: ['--no-vote', '--on-idle', 'kill -KILL $PPID', '--idle-after', '1s'],
+    });
+    await rowOf(page, 'n3').getByText('Asleep since').waitFor();
+    await page.getByText('3 of 4 online · 1 asleep').waitFor();
+    await page.locator('.banner.bad').waitFor({ state: 'detached' });
+    await setHidden(page, true);
+    await until('the node is removed', async () => {
+      await node.ask('POST', '/api/v1/nodes/n3:remove');
+      return (await node.get<NodeListJson>('/api/v1/nodes')).count === 3;
+    });
+    await setHidden(page, false);
+    await rowOf(page, 'n3').waitFor({ state: 'detached' });
+  });
+
+  await step('an offline leader loses its marker, and stays listed until removed', async () => {
     await open(`/machines?machine=${leader.name}`);
     await assertLeader(page, cluster);
     await cluster.kill(leader);

@@ -46,6 +46,12 @@ test('runs pause or stop if too few nodes would be left', () => {
   assert.equal(titles({ successors: [] }, [])[0], 'Runs would stop until a returns');
 });
 
+test('the pause before a takeover has its real length', () => {
+  const [first] = consequencesOf({ ...harmless, successors: [] }, ['b'], 30_000);
+  assert.equal(first?.title, 'Runs would pause for about 30 seconds');
+  assert.equal(first.note, 'Then b takes over.');
+});
+
 test('a node that rests on purpose is not shown as a problem', () => {
   const stateWith = (code: string): string =>
     statusOf({ state: 'alive', troubles: [{ code, text: '', forMs: 0 }] }, 0, 0).state;

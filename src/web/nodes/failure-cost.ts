@@ -16,8 +16,13 @@ const severities = ['failed', 'warning', 'info', 'succeeded'];
 /**
  * Returns at least two consequences: one for the work and one for the cluster.
  * @param others The names of the other online nodes that store the cluster's state.
+ * @param takeoverMs The time after which the other node of a pair takes over, if it can.
  */
-export function consequencesOf(loss: NodeLossJson, others: readonly string[]): Consequence[] {
+export function consequencesOf(
+  loss: NodeLossJson,
+  others: readonly string[],
+  takeoverMs?: number,
+): Consequence[] {
   const work = workConsequences(loss);
   if (work.length === 0)
     work.push({
@@ -26,7 +31,7 @@ export function consequencesOf(loss: NodeLossJson, others: readonly string[]): C
       note: `Nothing is running on ${loss.node}, and no artifact exists only there.`,
       brief: 'No work is lost',
     });
-  return [...work, clusterConsequence(loss, others)].toSorted(
+  return [...work, clusterConsequence(loss, others, takeoverMs)].toSorted(
     (a, b) => severities.indexOf(a.state) - severities.indexOf(b.state),
   );
 }
@@ -62,6 +67,7 @@ function workConsequences(loss: NodeLossJson): Consequence[] {
 function clusterConsequence(
   { node, leads, successors, lossesTolerated }: NodeLossJson,
   others: readonly string[],
+  takeoverMs: number | undefined,
 ): Consequence {
   if (others.length === 0)
     return {
@@ -70,11 +76,20 @@ function clusterConsequence(
       note: 'No other online node can take over. Add a node to keep running if this one fails.',
       brief: 'Runs stop',
     };
+  if (successors.length === 0 && takeoverMs !== undefined) {
+    const seconds = Math.round(takeoverMs / 1000);
+    return {
+      state: 'info',
+      title: `Runs would pause for about ${amount(seconds, 'second')}`,
+      note: `Then ${nameList(others)} takes over.`,
+      brief: `Runs pause for ${seconds}s`,
+    };
+  }
   if (successors.length === 0)
     return {
       state: 'warning',
       title: 'Runs would pause',
-      note: `Too few nodes would be left for an immediate handover. By default, the second node of a two-node cluster takes over after about 15 seconds; in a larger cluster, earlier runs wait for a node to return.`,
+      note: 'Too few nodes would be left. By default, earlier runs wait until a node returns.',
       brief: 'Runs pause',
     };
   const handover = leads

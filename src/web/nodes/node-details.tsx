@@ -12,7 +12,7 @@ import { currentStatus, NodeButtons } from './node-state.tsx';
 import { capitalized, hostOf, isOnline, systemName } from './node-status.ts';
 import { NodeUsage } from './node-usage.tsx';
 
-export function NodeCard({ node }: { node: NodeJson }) {
+export function NodeCard({ node, onWorkChange }: { node: NodeJson; onWorkChange: () => void }) {
   const { nodeId, name, capabilities, troubles = [] } = node;
   const { state, text } = currentStatus(node);
   return (
@@ -40,11 +40,13 @@ export function NodeCard({ node }: { node: NodeJson }) {
             </p>
           ))}
           <NodeUsage node={node} />
-          <NodeModules nodeId={nodeId} />
+          <NodeModules nodeId={nodeId} onChange={onWorkChange} />
         </>
       ) : (
         <Empty icon={node.asleep ? 'moon' : 'nodes'} title={text}>
-          It rejoins automatically when it is back.
+          {node.asleep
+            ? 'It went to sleep because it had no work, and rejoins when it wakes.'
+            : 'It rejoins automatically when it is back.'}
         </Empty>
       )}
       <Facts node={node} />

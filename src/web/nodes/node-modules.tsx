@@ -1,4 +1,5 @@
 /** The modules that are running on a node. Those of the run selected by `?run=` come first. */
+import { useEffect } from 'preact/hooks';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query } from '../route.ts';
@@ -9,8 +10,12 @@ import { StatusIcon } from '../ui/icon.tsx';
 const MODULES_SHOWN = 8;
 const POLL_MS = 2000;
 
-export function NodeModules({ nodeId }: { nodeId: string }) {
+/** @param onChange Called when the number of modules changes, so that other figures can follow. */
+export function NodeModules({ nodeId, onChange }: { nodeId: string; onChange: () => void }) {
   const work = useQuery('work', [nodeId], POLL_MS);
+  useEffect(() => {
+    if (work !== undefined) onChange();
+  }, [work?.count]);
   if (work === undefined || work.count === 0)
     return <p class="card-body muted">{work ? 'No modules are running.' : 'Loading…'}</p>;
   const isSelected = ({ shortId }: { shortId: string }): boolean => shortId === query('run');

@@ -1,24 +1,16 @@
 /** The live status of a node, and the buttons that change it. */
 import type { NodeJson } from '../../io/http/views/cluster.ts';
-import { nodeNow } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
+import { lastSeen } from '../shell/health-store.ts';
 import { Button } from '../ui/button.tsx';
 import { isOnline, statusOf } from './node-status.ts';
-
-const seenAt = new WeakMap<NodeJson, number>();
-
-/** Returns when a node last responded. `lastSeenMs` is an age, so it is converted only once. */
-export function lastSeen(node: NodeJson): number {
-  if (!seenAt.has(node)) seenAt.set(node, nodeNow() - node.lastSeenMs);
-  return seenAt.get(node)!;
-}
 
 export function currentStatus(node: NodeJson): ReturnType<typeof statusOf> {
   return statusOf(node, lastSeen(node), now.peek());
 }
 
-export function writeNode({ nodeId }: { nodeId: string }, verb: string): Promise<unknown> {
+function writeNode({ nodeId }: NodeJson, verb: string): Promise<unknown> {
   return write(`nodes/${encodeURIComponent(nodeId)}:${verb}`);
 }
 

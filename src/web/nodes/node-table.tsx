@@ -107,7 +107,11 @@ function Row({ node, isSelected, hasGpus, cost }: RowProps) {
         <DiskCell node={node} />
       </td>
       <td class="desktop-only">
-        {isOnline(node) ? <CostCell cost={cost} /> : <span class="muted">Already offline</span>}
+        {isOnline(node) ? (
+          <CostCell cost={cost} />
+        ) : (
+          <span class="muted">{node.asleep ? 'Nothing is running' : 'Already offline'}</span>
+        )}
       </td>
     </tr>
   );

@@ -18,7 +18,7 @@ export function NodeUsage({ node }: { node: NodeJson }) {
       {memoryUsed === undefined ? null : (
         <Chart
           name="Memory"
-          value={`${bytes(memoryUsed)} of ${bytes(memory)}`}
+          value={usedOf(memoryUsed, memory)}
           shares={scaled(history?.memoryUsed ?? [], (used) => used / memory)}
         />
       )}
@@ -31,6 +31,11 @@ export function NodeUsage({ node }: { node: NodeJson }) {
       )}
     </div>
   );
+}
+
+/** Formats a share such as `19 of 32 GB`. A common unit appears only once. */
+function usedOf(used: number, total: number): string {
+  return `${bytes(used)} of ${bytes(total)}`.replace(/ (\w+)( of .+ \1)$/, '$2');
 }
 
 function scaled(samples: Samples, scale: (sample: number) => number): Samples {
@@ -46,7 +51,9 @@ function Chart({ name, value, shares }: { name: string; value: string; shares: S
     0,
     shares.findIndex((share) => share !== null),
   );
-  const heights = scaled(shares.slice(first), (share) => share / top);
+  const known = scaled(shares.slice(first), (share) => share / top);
+  // A single sample is drawn as a level line, because a dot in the corner is easy to miss.
+  const heights = known.length === 1 ? [...known, ...known] : known;
   return (
     <div>
       <p class="row small">

@@ -10,13 +10,13 @@ import { Page, PageHeader } from '../ui/layout.tsx';
 import { AddNode } from './add-node.tsx';
 import { consequencesOf, type Consequence } from './failure-cost.ts';
 import { HttpWorkers } from './http-workers.tsx';
-import { NodeBanners } from './node-banners.tsx';
+import { NodeBanner } from './node-banner.tsx';
 import { FailureCard, NodeCard } from './node-details.tsx';
 import { isOnline } from './node-status.ts';
 import { NodeTable } from './node-table.tsx';
 import { usePolled } from './use-polled.ts';
 
-const PREDICTION_MS = 10_000;
+const PREDICTION_MS = 3000;
 /** A prediction scans every module, so a larger cluster gets one only for the selected node. */
 const PREDICTED_NODES_MAX = 8;
 
@@ -27,18 +27,22 @@ export function NodesPage() {
     known.find(({ name, nodeId }) => name === named || nodeId === named) ??
     known.find(({ self }) => self);
   const online = `${known.filter(isOnline).length} of ${known.length} online`;
+  const asleep = known.filter((node) => node.asleep).length;
   return (
     <Page class="nodes-page">
       <PageHeader
         title="Nodes"
-        note={selected && [online, healthSentence()].filter(Boolean).join(' · ')}
+        note={
+          selected &&
+          [online, asleep > 0 && `${asleep} asleep`, healthSentence()].filter(Boolean).join(' · ')
+        }
       >
         <RunSelector />
         <Button class="primary" icon="plus" role="admin" onClick={() => setQuery({ add: 'yes' })}>
           Add node
         </Button>
       </PageHeader>
-      <NodeBanners />
+      <NodeBanner />
       {selected ? <Nodes selected={selected} /> : <p class="muted">Loading…</p>}
       <HttpWorkers />
       {selected && query('add') !== '' ? <AddNode onClose={() => setQuery({ add: '' })} /> : null}
@@ -51,7 +55,7 @@ function Nodes({ selected }: { selected: NodeJson }) {
   const predicted = online.filter(
     (node) => online.length <= PREDICTED_NODES_MAX || node === selected,
   );
-  const { value, error } = usePolled(
+  const { value, error, refresh } = usePolled(
     () => predict(predicted),
     PREDICTION_MS,
     [status.value?.leaderId, ...[selected, ...predicted].map(({ nodeId }) => nodeId)].join(' '),
@@ -66,7 +70,7 @@ function Nodes({ selected }: { selected: NodeJson }) {
     <>
       <NodeTable selected={selected} costs={costs} />
       <div class={isOnline(selected) ? 'columns even' : ''} ref={details}>
-        <NodeCard key={selected.nodeId} node={selected} />
+        <NodeCard key={selected.nodeId} node={selected} onWorkChange={refresh} />
         {isOnline(selected) ? (
           <FailureCard node={selected} cost={costs?.get(selected.nodeId)} error={error} />
         ) : null}
@@ -79,6 +83,8 @@ function Nodes({ selected }: { selected: NodeJson }) {
 async function predict(predicted: readonly NodeJson[]): Promise<Map<string, Consequence[]>> {
   const losses = await Promise.all(predicted.map(({ nodeId }) => get('loss', nodeId)));
   const members = nodes.value.filter((node) => isOnline(node) && node.role !== 'worker');
+  const { standbys = [], health } = status.value ?? {};
+  const takeoverMs = standbys.some(({ alive }) => alive) ? health?.takeoverMs : undefined;
   return new Map(
     losses.map((loss) => {
       const others = members.filter(({ nodeId }) => nodeId !== loss.nodeId);
@@ -87,6 +93,7 @@ async function predict(predicted: readonly NodeJson[]): Promise<Map<string, Cons
         consequencesOf(
           loss,
           others.map(({ name }) => name),
+          members.length === 2 ? takeoverMs : undefined,
         ),
       ];
     }),

@@ -3,6 +3,10 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { errorText } from '../ui/toasts.tsx';
 
+/** The delay after a request is at least this many times its duration, which bounds the load. */
+const REST_FACTOR = 10;
+const REST_MS_MAX = 15_000;
+
 export interface Polled<T> {
   /** The latest response. It is kept when a later request fails. */
   readonly value: T | undefined;
@@ -23,13 +27,15 @@ export function usePolled<T>(load: () => Promise<T>, everyMs: number, key = ''):
     let isWanted = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = async (): Promise<void> => {
+      const began = performance.now();
       try {
         const loaded = document.hidden ? value.peek() : await load();
         if (isWanted) [value.value, error.value] = [loaded, ''];
       } catch (failure) {
         if (isWanted) error.value = errorText(failure);
       }
-      if (isWanted) timer = setTimeout(() => void poll(), everyMs);
+      const restMs = Math.min(REST_FACTOR * (performance.now() - began), REST_MS_MAX);
+      if (isWanted) timer = setTimeout(() => void poll(), Math.max(everyMs, restMs));
     };
     void poll();
     return () => {

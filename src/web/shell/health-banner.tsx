@@ -1,4 +1,5 @@
 /** The banners that say what is wrong with the cluster, what still works and what to do. */
+import type { ComponentChildren } from 'preact';
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import { isUnresponsive, nodes, now, status } from '../api/cluster.ts';
 import { viewer } from '../api/viewer.ts';
@@ -49,8 +50,11 @@ function otherNode(): { readonly name: string; readonly url: string } | undefine
   return found && { name: found.name, url: `${found.url}${location.pathname}${location.search}` };
 }
 
-/** Renders nothing while the cluster is healthy. `major` selects the detailed form. */
-export function HealthBanner({ major = false }: { major?: boolean }) {
+/**
+ * Renders nothing while the cluster is healthy. `major` selects the detailed form, and `actions`
+ * replaces the usual buttons.
+ */
+export function HealthBanner({ major, actions }: { major?: boolean; actions?: ComponentChildren }) {
   const { isStale, state, heading, text } = health.value;
   const known = status.value;
   if (isStale || known?.health === undefined) return null;
@@ -59,7 +63,7 @@ export function HealthBanner({ major = false }: { major?: boolean }) {
   if (major && known.health.code === 'node-offline') return <Outage status={known} />;
   const troubles = known.troubles?.map((one) => `${one.name}: ${one.text}.`).join(' ') ?? '';
   return (
-    <Banner state={state} title={heading} actions={<Actions status={known} />}>
+    <Banner state={state} title={heading} actions={actions ?? <Actions status={known} />}>
       <InlineCodeText text={text || troubles} />
     </Banner>
   );
@@ -75,26 +79,29 @@ function Returned() {
   );
 }
 
+export function ConfirmOff({ nodeId, name }: { nodeId: string; name: string }) {
+  return (
+    <Button
+      class="small danger"
+      role="admin"
+      confirm={{
+        title: `Is ${name} really off?`,
+        text: 'Exclusive modules will stop waiting for it. If it is still running, they may run twice. Confirm only after you have checked the node itself.',
+        action: 'It is off',
+      }}
+      done={`Confirmed that ${name} is off.`}
+      onClick={() => write(`nodes/${nodeId}:vouch`, { by: viewer.value?.name })}
+    >
+      Confirm {name} is off…
+    </Button>
+  );
+}
+
 function Actions({ status: known }: { status: StatusJson }) {
   const { code, offline } = known.health!;
   const [absent] = unconfirmed(known, nodes.value);
-  // The Nodes page has its own banner for this confirmation.
-  if (absent !== undefined && path.value !== '/machines')
-    return (
-      <Button
-        class="small danger"
-        role="admin"
-        confirm={{
-          title: `Is ${absent.name} really off?`,
-          text: 'Exclusive modules will stop waiting for it. If it is still running, they may run twice. Confirm only after you have checked the node itself.',
-          action: 'It is off',
-        }}
-        done={`Confirmed that ${absent.name} is off.`}
-        onClick={() => write(`nodes/${absent.nodeId}:vouch`, { by: viewer.value?.name })}
-      >
-        Confirm {absent.name} is off…
-      </Button>
-    );
+  // The key closes an open dialog, which would otherwise confirm the next node instead.
+  if (absent !== undefined) return <ConfirmOff key={absent.nodeId} {...absent} />;
   const only = offline.length === 1 ? offline[0] : undefined;
   return (
     <>
@@ -128,7 +135,7 @@ function Outage({ status: known }: { status: StatusJson }) {
   const capacity = [slots > 0 && amount(slots, 'slot'), gpus > 0 && amount(gpus, 'GPU')].filter(
     (part) => part !== false,
   );
-  const seenAt = lost.length === 1 ? lastSeen.value.get(lost[0]!.nodeId) : undefined;
+  const seenAt = lost.length === 1 ? lastSeen(lost[0]!) : undefined;
   return (
     <section class="banner major bad">
       <StatusIcon state="offline" class="large" label="" />

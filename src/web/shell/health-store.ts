@@ -1,5 +1,6 @@
 /** The current health of the cluster, the nodes that have just returned, and dismissed banners. */
 import { computed, effect, signal } from '@preact/signals';
+import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { nodeNow } from '../api/api.ts';
 import { isUnresponsive, nodes, status, unresponsiveSince } from '../api/cluster.ts';
 import { connecting, describeHealth, disconnected } from './health.ts';
@@ -21,24 +22,32 @@ export const returned = signal<{ readonly name: string; readonly offlineMs: numb
   undefined,
 );
 
+const seenAt = new WeakMap<NodeJson, number>();
+
+/** Returns when a node last responded. `lastSeenMs` is an age, so it is converted only once. */
+export function lastSeen(node: NodeJson): number {
+  if (!seenAt.has(node)) seenAt.set(node, nodeNow() - node.lastSeenMs);
+  return seenAt.get(node)!;
+}
+
 /** When each offline node was last seen, in ms since the epoch, by node ID. */
-export const lastSeen = signal<ReadonlyMap<string, number>>(new Map());
+const offlineSince = new Map<string, number>();
 
 effect(() => {
   const { offline = [], code } = status.value?.health ?? {};
   if (code === 'healthy') dismissed.value = '';
   // The status and the node list arrive separately, so an entry stays until both say it is back.
-  const seen = new Map(lastSeen.peek());
-  for (const { nodeId, name, state, lastSeenMs } of nodes.value) {
-    const since = seen.get(nodeId);
-    if (offline.some((one) => one.nodeId === nodeId))
-      seen.set(nodeId, since ?? nodeNow() - lastSeenMs);
-    else if (since !== undefined && state === 'alive') {
-      seen.delete(nodeId);
-      announce(name, nodeNow() - since);
+  for (const node of nodes.value) {
+    const { nodeId, state } = node;
+    const since = offlineSince.get(nodeId);
+    const isBack = state === 'alive' || state === 'draining';
+    if (offline.some((one) => one.nodeId === nodeId)) {
+      if (!isBack) offlineSince.set(nodeId, lastSeen(node));
+    } else if (since !== undefined && isBack) {
+      offlineSince.delete(nodeId);
+      announce(node.name, nodeNow() - since);
     }
   }
-  lastSeen.value = seen;
 });
 
 function announce(name: string, offlineMs: number): void {

@@ -1,0 +1,72 @@
+/** The banner of the Nodes page, with the actions that only an operator can take. */
+import type { NodeJson } from '../../io/http/views/cluster.ts';
+import { nodes, now, status } from '../api/cluster.ts';
+import { write } from '../api/writes.tsx';
+import { ConfirmOff, HealthBanner } from '../shell/health-banner.tsx';
+import { health, lastSeen } from '../shell/health-store.ts';
+import { unconfirmed } from '../shell/health.ts';
+import { Button } from '../ui/button.tsx';
+import { roughly } from '../ui/format.ts';
+import { Banner } from '../ui/layout.tsx';
+import { RemoveNode } from './node-state.tsx';
+import { isOnline, nameList } from './node-status.ts';
+
+export function NodeBanner() {
+  const known = status.value;
+  if (known?.health === undefined || health.value.isStale) return null;
+  const { code, offline } = known.health;
+  if (code === 'cut-off') {
+    const names = known.apart?.nodes.map(({ name }) => name) ?? [];
+    return <HealthBanner actions={<ConfirmLoss names={nameList(names)} />} />;
+  }
+  const absent = unconfirmed(known, nodes.value);
+  if (absent.length > 0)
+    return (
+      <HealthBanner
+        actions={absent.map((one) => (
+          <ConfirmOff key={one.nodeId} {...one} />
+        ))}
+      />
+    );
+  const only =
+    code === 'node-offline' && offline.length === 1
+      ? nodes.value.find((node) => node.nodeId === offline[0]!.nodeId && !isOnline(node))
+      : undefined;
+  return only ? <OfflineBanner key={only.nodeId} node={only} /> : <HealthBanner />;
+}
+
+function OfflineBanner({ node }: { node: NodeJson }) {
+  const online = nodes.value.filter(isOnline).map(({ name }) => name);
+  return (
+    <Banner
+      state="offline"
+      title={`${node.name} has been offline for ${roughly(now.value - lastSeen(node))}`}
+      actions={<RemoveNode node={node} />}
+    >
+      Runs continue on {nameList(online)}.{' '}
+      {node.stopped
+        ? 'It was shut down, and rejoins when Skein starts there.'
+        : 'Check its power and network, and that Skein is running.'}{' '}
+      Remove it only if it will never return.
+    </Banner>
+  );
+}
+
+/** Unreachable nodes may be running the same runs. Only an operator can know that they are lost. */
+function ConfirmLoss({ names }: { names: string }) {
+  return (
+    <Button
+      class="small danger"
+      role="admin"
+      confirm={{
+        title: `Continue without ${names}?`,
+        text: 'Do this only if the unreachable nodes will never return. If they are still working, modules will run twice.',
+        action: 'Continue all runs',
+      }}
+      done="All runs continue here."
+      onClick={() => write('cluster:recover')}
+    >
+      Confirm permanent loss…
+    </Button>
+  );
+}
