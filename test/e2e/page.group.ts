@@ -6,4 +6,5 @@ import './page-nodes.e2e.ts';
 import './page-reach.e2e.ts';
 import './page-results.e2e.ts';
 import './page-settings.e2e.ts';
+import './page-takeover.e2e.ts';
 import './page-times.e2e.ts';

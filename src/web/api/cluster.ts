@@ -111,8 +111,8 @@ export function watchCluster(): void {
 }
 
 /** Returns the node list with the changes applied, sorted by name. */
-function changed({ nodes: news, gone }: NodeChangesJson): NodeListJson['nodes'] {
-  const known = new Map(nodes.value.map((node) => [node.nodeId, node]));
+function changed({ nodes: news, gone, complete }: NodeChangesJson): NodeListJson['nodes'] {
+  const known = new Map(complete ? [] : nodes.value.map((node) => [node.nodeId, node]));
   for (const node of news) known.set(node.nodeId, node);
   for (const id of gone) known.delete(id);
   return [...known.values()].toSorted((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));

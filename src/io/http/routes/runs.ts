@@ -312,7 +312,7 @@ function eventRoutes(app: FastifyInstance, api: NodeApi, streams: RunStreams): v
       summary: 'Stream the events of all runs',
       role: 'viewer',
       description:
-        'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`), at the start and on every change, without an ID; and a comment every second.',
+        'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`; with `complete`, `nodes` lists them all), at the start and on every change, without an ID; and a comment every second.',
       query: allEventsQuerySchema,
     },
     ({ query, headers }, reply) => {

@@ -76,7 +76,9 @@ export class StatusBroadcaster {
       const isBehind = stream.unsentBytes() > BEHIND_BYTES;
       if (knows && isBehind) this.#readers.set(stream, news.length === 0);
       if (isBehind || (knows && !isDue)) continue;
-      all ??= Buffer.from(eventText('status', status) + eventText('nodes', { nodes, gone: [] }));
+      all ??= Buffer.from(
+        eventText('status', status) + eventText('nodes', { nodes, gone: [], complete: true }),
+      );
       void stream.sendText(knows ? some : all);
       this.#readers.set(stream, true);
     }

@@ -314,6 +314,8 @@ export type StatusJson = z.infer<typeof statusSchema>;
 export interface NodeChangesJson {
   readonly nodes: readonly NodeJson[];
   readonly gone: readonly string[];
+  /** Set if `nodes` lists every node, so that any other node has been removed. */
+  readonly complete?: true;
 }
 
 export function presentNode({ troubles, ...node }: NodeView): NodeJson {
