@@ -49,12 +49,21 @@ export function itemIndexPrefix(indexes: readonly number[]): string {
   return `set -- ${indexes.join(' ')}; shift "$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=$1; set --; `;
 }
 
-/** Matches what precedes the prelude: an `itemIndexPrefix`, and the `cd` of a `working-directory`. */
+/**
+ * Matches what precedes the prelude: an `itemIndexPrefix`, and the `cd` of a `working-directory`.
+ * The group is the escaped directory.
+ */
 const ENTER =
-  /^(?:set -- [\d ]+; shift "\$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=\$1; set --; )?(?:cd -- "(?:[^"\\]|\\.)*"; )?/s;
+  /^(?:set -- [\d ]+; shift "\$SKEIN_ITEM_INDEX"; SKEIN_ITEM_INDEX=\$1; set --; )?(?:cd -- "((?:[^"\\]|\\.)*)"; )?/s;
 /** Matches the call that starts one service. The groups are its port, name, timeout and number. */
 const CALL =
   /(?:export (\w+)=\$\(skein_port\); )?skein_service ([\w.-]+) (\d+) "\$SKEIN_SERVICE_(\d+)" "\$SKEIN_READY_\4" "(?:\$\1)?"; /gy;
+
+/** Separates a command without services from its `working-directory`, which is '' if it has none. */
+export function splitDirectory(stored: string): { directory: string; command: string } {
+  const [prefix, escaped = ''] = ENTER.exec(stored)!;
+  return { directory: escaped.replaceAll(/\\(.)/gs, '$1'), command: stored.slice(prefix.length) };
+}
 
 /** Returns the text to put in front of the command, on the same line, and its variables. */
 export function encodeServices(services: readonly ServiceSpec[]): StoredCommand {

@@ -44,6 +44,7 @@ modules:
       db: { run: 'echo listening; touch up; sleep 600', ready: test -e up }
     steps:
       - name: Install
+        working-directory: .
         run: echo "installed \${{ params.version }}"
       - name: Run tests
         run: printf '\\033[32m7 tests\\033(B\\033[m passed\\n\\033[31m<b>broken</b>\\n'; exit 1
@@ -96,6 +97,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
       wrong.push('a script ran');
       void dialog.dismiss();
     });
+    await page.getByRole('link', { name: '7 files' }).waitFor();
     const preview = async (name: string) => {
       await page.getByTitle(name, { exact: true }).click();
       return page.getByRole('region', { name: `Preview of ${name}` });
@@ -180,7 +182,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     await drawer.getByRole('link', { name: 'Command' }).click();
     await drawer.getByText('echo "installed ${{ params.version }}"').waitFor();
     await drawer.getByText('echo listening;').waitFor();
-    assert.doesNotMatch((await drawer.textContent())!, /SKEIN_(?:EXPR|SERVICE)|skein_/);
+    assert.doesNotMatch((await drawer.textContent())!, /SKEIN_(?:EXPR|SERVICE)|skein_|cd --/);
     await drawer.getByRole('button', { name: 'Re-run from here' }).click();
     await page.waitForURL(({ pathname }) => !pathname.includes(failed));
     await log.getByText('<b>broken</b>').waitFor();

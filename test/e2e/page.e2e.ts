@@ -24,6 +24,12 @@ const release = {
   publish: { needs: ['gate'], run: 'true' },
 };
 
+const deploy = {
+  gate: { wait: { message: 'Deploy?' } },
+  built: { wait: { event: 'built', message: 'CI builds it.' } },
+  tidy: { needs: ['gate', 'built'], if: 'always()', run: 'sleep 600' },
+};
+
 scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step) => {
   const [node, other] = cluster.alive as [TestNode, TestNode];
   const { ledger } = cluster;
@@ -41,6 +47,7 @@ scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step
     await page.getByText('<img src=x onerror=alert(1)> is no picture').waitFor();
     await page.getByText(/requires label gpu/).waitFor();
     await page.getByText('os × db').waitFor();
+    assert.equal(await page.getByRole('link', { name: 'Results', exact: true }).count(), 0);
     await page
       .getByRole('row', { name: /^mac/ })
       .getByRole('button', { name: /^test \(mac, pg\) Succeeded/ })
@@ -108,6 +115,66 @@ scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step
     const gate = await node.get<ModuleJson>(`/api/v1/runs/${releaseId}/modules/gate`);
     assert.equal(gate.values.comment, 'Ship it');
     assert.deepEqual(wrong, []);
+  });
+
+  const deployId = await cluster.submit(
+    node,
+    { ledger, name: 'deploy', modules: deploy },
+    'cancelled',
+  );
+  const confirm = async (name: string): Promise<void> => {
+    await button(name).click();
+    await page.getByRole('dialog').getByRole('button', { name }).click();
+  };
+
+  await step('a gate is rejected, and a second cancel stops the cleanup', async () => {
+    await visit(`/runs/${deployId}`);
+    await page.getByText('built is waiting for the event built').waitFor();
+    await page.getByText(/^skein runs signal \w+ built$/).waitFor();
+    await confirm('Reject');
+    await page.locator('.failure', { hasText: /rejected/i }).waitFor();
+    await confirm('Cancel run');
+    await button(/^Running tidy/).waitFor();
+    await page.getByRole('heading', { name: 'Cleaning up' }).waitFor();
+    await confirm('Cancel cleanup');
+    await button(/^Cancelled tidy/).waitFor();
+  });
+
+  await step('a run is repeated, and the second half of a double click does nothing', async () => {
+    await visit(`/runs/${releaseId}`);
+    const posts: string[] = [];
+    page.on('request', (request) => request.method() === 'POST' && posts.push(request.url()));
+    await button('Re-run all').click();
+    await page.getByText('Re-run of').waitFor();
+    await button('Approve').dispatchEvent('click', { detail: 2 });
+    await button('Pause').click();
+    await button('Resume').waitFor();
+    assert.deepEqual(
+      posts.map((url) => url.split(':').at(-1)),
+      ['rerun', 'pause'],
+    );
+    assert.deepEqual(wrong, []);
+  });
+
+  await step('a viewer’s controls are disabled, with the reason', async () => {
+    const again = new URL(page.url()).pathname.split('/')[2]!;
+    await node.ask('POST', `/api/v1/runs/${again}:resume`);
+    const { body } = await node.ask('POST', '/api/v1/tokens', { name: 'guest', role: 'viewer' });
+    const { token } = body as { token: string };
+    await page.setExtraHTTPHeaders({ authorization: `Bearer ${token}` });
+    await page.setViewportSize({ width: 1440, height: 740 });
+    await page.reload();
+    const assertDisabled = async (...names: readonly string[]): Promise<void> => {
+      for (const name of names) {
+        const control = page.getByRole('button', { name, exact: true, disabled: true });
+        assert.match((await control.getAttribute('title'))!, /^Requires the runner role/);
+      }
+    };
+    await assertDisabled('Pause', 'Cancel run', 'Approve', 'Reject');
+    await node.ask('POST', `/api/v1/runs/${again}:cancel`);
+    await assertDisabled('Re-run failed', 'Re-run all', 'Edit and re-run');
+    await button(/^Cancelled gate/).click();
+    await assertDisabled('Re-run from here');
   });
 
   await step('the page says so when its node stops responding', async () => {

@@ -20,3 +20,13 @@ test('modules can be sorted by state, duration or start time', () => {
   assert.equal(names('start'), 'failed runs long waits');
   assert.equal(names('unknown'), 'waits long runs failed');
 });
+
+test('in pipeline order, items take the place of their module', () => {
+  const model = runOf([
+    { name: 'test' },
+    { name: 'publish' },
+    { name: 'test[0]', itemOf: 'test' },
+    { name: 'test[1]', itemOf: 'test' },
+  ]);
+  assert.deepEqual(ordered(model, [1, 2, 3], '', 0), [2, 3, 1]);
+});

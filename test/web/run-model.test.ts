@@ -81,6 +81,18 @@ test('a module with items is counted and listed as its items', () => {
   assert.deepEqual(model.matching({ text: 'shrink', state: 'failed' }), [4]);
 });
 
+test('a run without results is fetched again only for the first item that succeeds', () => {
+  const success = event({ phase: 'succeeded' });
+  assert.equal(new RunModel(table({ hasResults: false })).apply(success), true);
+  assert.equal(new RunModel(table({ hasResults: true })).apply(success), false);
+  const { modules } = table();
+  const later = table({
+    hasResults: false,
+    modules: { ...modules, phase: modules.phase.with(4, 'succeeded') },
+  });
+  assert.equal(new RunModel(later).apply(success), false);
+});
+
 test('a newer table reuses the name index unless it adds items', () => {
   const { modules } = table();
   const first = (count: number) =>

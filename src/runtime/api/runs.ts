@@ -398,6 +398,10 @@ export interface RunTable {
    * stops those too.
    */
   readonly cleansUp?: boolean;
+  /** The number of files in all artifacts, and their size in bytes. Older nodes omit it. */
+  readonly artifacts?: { readonly count: number; readonly size: number };
+  /** Whether any item has output values. Older nodes omit it. */
+  readonly hasResults?: boolean;
   /** The open waits of `wait` modules. Absent if there are none. */
   readonly waits?: readonly {
     /** The module's index. */

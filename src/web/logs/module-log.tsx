@@ -24,10 +24,12 @@ interface ModuleLogProps {
   readonly title: string;
   readonly isRunning: boolean;
   readonly failedStep: string | undefined;
+  /** When the last execution was assigned to its node, and how long it fetched its inputs. */
+  readonly inputs: { readonly at: number; readonly ms: number };
 }
 
 /** The caller must give each module its own key. */
-export function ModuleLog({ run, module, title, isRunning, failedStep }: ModuleLogProps) {
+export function ModuleLog({ run, module, title, isRunning, failedStep, inputs }: ModuleLogProps) {
   const outline = useOutline(run, module, isRunning);
   const services = outline?.services ?? [];
   const service = services.find((name) => name === query('service')) ?? '';
@@ -35,7 +37,7 @@ export function ModuleLog({ run, module, title, isRunning, failedStep }: ModuleL
   const content = () => {
     if (outline === undefined) return <div class="log-view" aria-busy="true" />;
     if (service === '' && outline.sections.length > 0)
-      return <Steps {...{ source, title, outline, isRunning, failedStep }} />;
+      return <Steps {...{ source, title, outline, isRunning, failedStep, inputs }} />;
     const shown = service === '' ? title : `service ${service}`;
     return <LogView key={service} source={source} title={shown} chosen={query('line')} />;
   };
@@ -113,7 +115,8 @@ function Steps({
   outline: { sections, note },
   isRunning,
   failedStep,
-}: Pick<ModuleLogProps, 'title' | 'isRunning' | 'failedStep'> & {
+  inputs,
+}: Pick<ModuleLogProps, 'title' | 'isRunning' | 'failedStep' | 'inputs'> & {
   source: LogSource;
   outline: LogOutline;
 }) {
@@ -134,6 +137,7 @@ function Steps({
     picked.value = id === open ? '' : id;
     setQuery({ line: '' });
   };
+  const firstOfLatest = sections.find(({ isLatest }) => isLatest);
   return (
     <div class="log-steps">
       {sections.map((section) => {
@@ -141,6 +145,7 @@ function Steps({
         return (
           <Fragment key={id}>
             {section.note === '' ? null : <p class="log-attempt">{section.note}</p>}
+            {section === firstOfLatest ? <FetchInputs {...inputs} /> : null}
             <Step
               section={section}
               isRunning={isRunning && to === undefined}
@@ -155,6 +160,19 @@ function Steps({
       })}
       {note === '' ? null : <p class="log-attempt">{note}</p>}
     </div>
+  );
+}
+
+/** Renders nothing unless the node has reported the time, which it does when the module ends. */
+function FetchInputs({ at, ms }: ModuleLogProps['inputs']) {
+  return ms === 0 || ms === Infinity ? null : (
+    <button type="button" class="log-step" disabled>
+      <Icon name="right" />
+      <StatusIcon state="succeeded" />
+      <span class="grow">Fetch inputs</span>
+      <span class="num desktop-only">{clock(at, true)}</span>
+      <span class="num">{duration(ms)}</span>
+    </button>
   );
 }
 

@@ -1,6 +1,7 @@
 /** The Logs tab of a run: the modules that have started, beside the log of one of them. */
 import { useSignal } from '@preact/signals';
 import { query, setQuery } from '../route.ts';
+import { ordered } from '../run/orders.ts';
 import { stateOf, type RunModel } from '../run/run-model.ts';
 import { changes } from '../run/run-store.ts';
 import { duration, grouped } from '../ui/format.ts';
@@ -14,9 +15,9 @@ export function RunLogs({ model }: { model: RunModel }) {
   void changes.value;
   const filter = useSignal('');
   const run = model.runId;
-  const started = model
-    .matching({ text: filter.value, state: '' })
-    .filter((position) => model.startedAt[position] !== 0);
+  const started = ordered(model, model.matching({ text: filter.value, state: '' }), '', 0).filter(
+    (position) => model.startedAt[position] !== 0,
+  );
   const firstIn = (state: string): number | undefined =>
     started.find((position) => stateOf(model.phases[position]!) === state);
   // The first choice is kept, so that the log does not change while it is being read.
@@ -86,6 +87,7 @@ export function RunLogs({ model }: { model: RunModel }) {
             title={model.titles[chosen]!}
             isRunning={stateOf(model.phases[chosen]!) === 'running'}
             failedStep={model.failures.get(chosen)?.error?.step}
+            inputs={{ at: model.startedAt[chosen]!, ms: model.filesMs[chosen]! }}
           />
         )}
       </section>

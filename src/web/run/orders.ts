@@ -22,7 +22,7 @@ export function ordered(
   order: string,
   now: number,
 ): readonly number[] {
-  const { phases, durations, startedAt } = model;
+  const { phases, durations, startedAt, itemOf } = model;
   const by = (rank: (position: number) => number): number[] =>
     positions.toSorted((a, b) => rank(a) - rank(b));
   switch (order) {
@@ -37,6 +37,9 @@ export function ordered(
     case 'start':
       return by((position) => -startedAt[position]!);
     default:
-      return positions;
+      // Items come last in the table, but belong at the position of their `foreach` module.
+      return model.size === itemOf.length
+        ? positions
+        : by((position) => (itemOf[position] === -1 ? position : itemOf[position]!));
   }
 }

@@ -4,7 +4,7 @@ import type { RunSummaryJson, RunTableJson } from '../../io/http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Badge, Bar, Link, Params, stateOfRun } from '../ui/components.tsx';
-import { amount, clock, duration, grouped, roughly, when } from '../ui/format.ts';
+import { amount, bytes, clock, duration, grouped, roughly, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
 import type { RunModel } from './run-model.ts';
@@ -25,7 +25,7 @@ export function RunHeader({
 }) {
   // Subscribe to changes explicitly, because the model is mutated in place.
   void changes.value;
-  const { run, cleansUp = false } = table;
+  const { run, artifacts, cleansUp = false } = table;
   const params = shownParams(table);
   const { counts, size } = model;
   const { git, finishedAt, submittedAt } = run;
@@ -53,7 +53,7 @@ export function RunHeader({
           <Fact name="Commit">
             <Icon name="commit" />
             <code title={git.commit}>{git.commit.slice(0, 7)}</code>
-            <bdi class="clip">{git.tag || git.branch}</bdi>
+            <bdi class="clip">{git.message ?? (git.tag || git.branch)}</bdi>
             {git.dirty ? <span class="tag">modified</span> : null}
           </Fact>
         )}
@@ -77,6 +77,15 @@ export function RunHeader({
           </>
         ) : (
           <Fact name="Duration">{duration(tookMs)}</Fact>
+        )}
+        {finishedAt === null || !artifacts?.count ? null : (
+          <Fact name="Artifacts" class="desktop-only">
+            <Icon name="box" />
+            <Link class="link" to={`/runs/${run.runId}?tab=artifacts`}>
+              {amount(artifacts.count, 'file')}
+            </Link>
+            <span class="muted">{bytes(artifacts.size)}</span>
+          </Fact>
         )}
         {run.rerunOf === '' ? null : (
           <Fact name="Re-run of">

@@ -146,6 +146,10 @@ export class RunModel {
   readonly past: Past;
   readonly nodes: string[];
   readonly failures: ReadonlyMap<number, Failure>;
+  /** Whether any item has output values. For an older node's table, whether there are items. */
+  readonly hasResults: boolean;
+  /** The `foreach` modules with an item that succeeded, in a run that has no results. */
+  readonly #valueless = new Set<number>();
   readonly #terms: ReadonlyMap<number, Terms>;
   readonly #waits: ReadonlyMap<number, Wait>;
   readonly #hasAllFailures: boolean;
@@ -196,8 +200,12 @@ export class RunModel {
         .map((failure) => [failure.module, failure]),
     );
     this.counts = noCounts();
-    for (let position = 0; position < length; position++)
-      if (!this.#hidden.has(position)) this.counts[stateOf(this.phases[position]!)] += 1;
+    this.hasResults = table.hasResults ?? this.#hidden.size > 0;
+    for (let position = 0; position < length; position++) {
+      const state = stateOf(this.phases[position]!);
+      if (!this.#hidden.has(position)) this.counts[state] += 1;
+      if (!this.hasResults && state === 'done') this.#valueless.add(this.itemOf[position]!);
+    }
   }
 
   get size(): number {
@@ -275,6 +283,10 @@ export class RunModel {
     // Also fetch the table again after a module is cancelled. The whole run may have been cancelled
     // and be cleaning up, and events do not report that.
     if (isAgain || phase === 'cancelled' || this.#waits.has(position)) return true;
+    // Events carry no values, so the first item of each list that succeeds is checked for them.
+    const parent = this.itemOf[position]!;
+    if (stateOf(phase) === 'done')
+      return !this.hasResults && parent !== -1 && !this.#valueless.has(parent);
     return phase === 'failed' && !this.#hasAllFailures;
   }
 

@@ -45,7 +45,7 @@ const tabs: readonly Tab[] = [
   {
     id: 'results',
     label: 'Results',
-    isOffered: ({ model }) => model.size < model.names.length,
+    isOffered: ({ model }) => model.hasResults,
     View: ({ model, table: { run } }) => (
       <ResultsPart>
         {({ ResultsView }) => (
@@ -79,6 +79,7 @@ const tabs: readonly Tab[] = [
   {
     id: 'artifacts',
     label: 'Artifacts',
+    count: ({ table }) => (table.run.finishedAt && table.artifacts?.count) || undefined,
     View: ({ model }) => (
       <ArtifactsPart>{({ RunArtifacts }) => <RunArtifacts model={model} />}</ArtifactsPart>
     ),

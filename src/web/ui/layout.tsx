@@ -99,6 +99,7 @@ export function Tabs({
         <a
           key={tab.id}
           href={tab.to}
+          ref={tab.id === current ? reveal : null}
           aria-current={tab.id === current ? 'page' : undefined}
           onClick={follow}
         >
@@ -108,6 +109,11 @@ export function Tabs({
       ))}
     </nav>
   );
+}
+
+/** Scrolls the current tab into view, because a phone does not show all tabs. */
+function reveal(tab: HTMLElement | null): void {
+  tab?.parentElement!.scrollTo(tab.offsetLeft - innerWidth / 2, 0);
 }
 
 export function Banner({

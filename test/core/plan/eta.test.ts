@@ -61,6 +61,20 @@ test('of what runs the elapsed time counts; what it says of itself counts more; 
   assert.equal(eta(0.5), 23_000);
 });
 
+test('a run that has been stalled for longer than its estimate has none', () => {
+  const { cell, session, run } = learned(4);
+  const eta = (): number | null => runEtaMs(cell.state, run, cell.now, () => undefined);
+  cell.now += 15_000;
+  assert.equal(eta(), 16_000);
+  cell.now += 2_000;
+  assert.equal(eta(), null, 'no module has started');
+  for (const index of [0, 1]) cell.claim(run.number, index, session);
+  cell.now += 10_000;
+  assert.equal(eta(), 6_000);
+  cell.now += 1_000;
+  assert.equal(eta(), null, 'b is 7 s overdue');
+});
+
 test('a pipeline that never ran has no estimate until one of its modules says something', () => {
   const cell = new TestCell();
   const session = cell.open('x', { capabilities: { slots: 4 } });

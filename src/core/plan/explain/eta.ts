@@ -16,6 +16,8 @@ import type { Fence } from '../../lib/ids.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
 import { isForWorkers } from '../../cell/state/accessors.ts';
+import { readyAt } from '../../cell/state/execution-history.ts';
+import { openWaitsOf } from '../../cell/waits/status.ts';
 
 /**
  * Returns the completed fraction (0 to 1) that an execution reported. The result is null if the
@@ -44,7 +46,8 @@ export function moduleEtaMs(
 
 /**
  * Estimates the remaining time of a run in ms, or returns null if no unfinished module has a known
- * duration or progress.
+ * duration or progress. The result is also null while the run has an open wait, and once it has
+ * been stalled for longer than the estimate.
  */
 export function runEtaMs(
   state: CellState,
@@ -52,6 +55,7 @@ export function runEtaMs(
   now: number,
   fractionOf: FractionOf,
 ): number | null {
+  if (openWaitsOf(run).length > 0) return null;
   const observed = observedDurations(run, now, fractionOf);
   const isKnown = (module: ModuleRecord): boolean =>
     observed.has(module.template) || knownDurationMs(state, module) !== undefined;
@@ -95,7 +99,7 @@ export function runEtaMs(
     milliSlots += 1000 * capabilities.slots;
     gpus += capabilities.gpuDevices?.length ?? 0;
   }
-  return Math.max(
+  const etaMs = Math.max(
     paths.reduce((most, ms) => Math.max(most, ms), 0),
     sharedMs(workMs, milliSlots),
     sharedMs(gpuMs, gpus),
@@ -104,6 +108,33 @@ export function runEtaMs(
       runPolicy(run.spec).parallelMax,
     ),
   );
+  const expectedMs = (module: ModuleRecord): number =>
+    isKnown(module) ? expected[module.template]! : 0;
+  return stalledMs(run, now, fractionOf, expectedMs) > etaMs ? null : etaMs;
+}
+
+/**
+ * Returns how far a running module that reports no progress is past its expected duration. If no
+ * module is running, it returns how long the queued modules have all been waiting.
+ */
+function stalledMs(
+  run: RunRecord,
+  now: number,
+  fractionOf: FractionOf,
+  expectedMs: (module: ModuleRecord) => number,
+): number {
+  let overdueMs: number | undefined;
+  let lastChangeAt = 0;
+  for (const module of run.modules) {
+    const { phase, fence, startedAt, outcome } = module;
+    if (phase === 'claimed') {
+      const isMoving = (fractionOf(fence) ?? 0) > 0;
+      overdueMs = Math.max(overdueMs ?? 0, isMoving ? 0 : now - startedAt - expectedMs(module));
+    } else if (phase === 'ready') lastChangeAt = Math.max(lastChangeAt, readyAt(module));
+    else if (outcome !== null)
+      lastChangeAt = Math.max(lastChangeAt, startedAt + outcome.durationMs);
+  }
+  return overdueMs ?? (lastChangeAt === 0 ? 0 : now - lastChangeAt);
 }
 
 /** Returns how long work takes at a given parallelism, where 0 means that there is no limit. */

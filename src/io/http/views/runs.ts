@@ -95,6 +95,9 @@ export const runSummaryShape = {
       tag: z.string().meta({ description: 'A tag of the commit, or empty' }),
       commit: z.string(),
       dirty: z.boolean().meta({ description: 'Whether there were uncommitted changes' }),
+      message: z.string().exactOptional().meta({
+        description: 'The first line of the commit message, if the pipeline reads `git.message`',
+      }),
     })
     .exactOptional()
     .meta({ description: 'The git checkout that the run was submitted from, if any' }),
@@ -291,6 +294,14 @@ export const runTableSchema = z
       description:
         'Whether the run was cancelled and is running its cleanup modules. A second cancel stops those too',
     }),
+    artifacts: z
+      .strictObject({ count, size: count })
+      .exactOptional()
+      .meta({ description: 'The number of files in all artifacts, and their size in bytes' }),
+    hasResults: z
+      .boolean()
+      .exactOptional()
+      .meta({ description: 'Whether any item has output values' }),
     waits: z
       .array(
         z.strictObject({

@@ -32,6 +32,9 @@ export const moduleDefinitionSchema = z
     written: z.string().exactOptional().meta({
       description: 'The shell command or the steps with their expressions, as in the pipeline',
     }),
+    workingDirectory: z.string().exactOptional().meta({
+      description: 'The `working-directory` of a shell command. Absent if it has none',
+    }),
     services: z.array(z.strictObject({ name: z.string(), command: z.string() })).exactOptional(),
     variables: z
       .array(

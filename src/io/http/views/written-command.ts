@@ -1,7 +1,7 @@
 /** Recovers the text that a pipeline's author wrote from the compiled command of a module. */
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { describeSteps } from '../../../records/steps.ts';
-import { decodeServices } from '../../../records/stored-services.ts';
+import { decodeServices, splitDirectory } from '../../../records/stored-services.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -11,6 +11,7 @@ const SCRIPT_FILE =
 
 interface WrittenCommand {
   readonly written?: string;
+  readonly workingDirectory?: string;
   readonly services?: { name: string; command: string }[];
 }
 
@@ -19,27 +20,31 @@ export function writtenCommand({ action, env, wait }: ModuleSpec): WrittenComman
   if (wait !== undefined || (action.type !== 'run' && action.type !== 'steps')) return {};
   const stored = action.type === 'run' ? action.command : action.services;
   const { command, services } = decodeServices({ command: stored, env });
-  return {
-    written:
-      action.type === 'run'
-        ? asWritten(command, env)
-        : describeSteps({
-            ...action,
-            steps: action.steps.map((step) => ({
-              ...step,
-              command: asWritten(step.command, step.expressions),
-              expressions: {},
-            })),
-          }),
-    services: services.map(({ name, run }) => ({ name, command: asWritten(run, env) })),
-  };
+  const own = asWritten(command, env);
+  const writtenServices = services.map(({ name, run }) => ({
+    name,
+    command: asWritten(run, env).command,
+  }));
+  if (action.type === 'run')
+    return {
+      written: own.command,
+      ...(own.directory !== '' && { workingDirectory: own.directory }),
+      services: writtenServices,
+    };
+  const steps = action.steps.map((step) => {
+    const { directory, command: text } = asWritten(step.command, step.expressions);
+    const setting = directory === '' ? '' : `#   working-directory: ${directory}\n`;
+    return { ...step, command: setting + text, expressions: {} };
+  });
+  return { written: describeSteps({ ...action, steps }), services: writtenServices };
 }
 
-function asWritten(command: string, expressions: Variables): string {
-  return command
-    .replace(SCRIPT_FILE, '$2')
-    .replaceAll(
+function asWritten(stored: string, expressions: Variables): { directory: string; command: string } {
+  const { directory, command } = splitDirectory(stored);
+  const restore = (text: string): string =>
+    text.replaceAll(
       /\$\{(SKEIN_EXPR_\d+)\}/g,
       (reference, name: string) => expressions[name] ?? reference,
     );
+  return { directory: restore(directory), command: restore(command.replace(SCRIPT_FILE, '$2')) };
 }

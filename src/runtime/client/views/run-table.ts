@@ -72,6 +72,8 @@ export function* runTable(
   const terms: NonNullable<RunTable['terms']>[number][] = [];
   const cleansUp = run.flow?.ending?.cancelled === true;
   const waits = openWaitsOf(run).map(waitRow);
+  const artifacts = { count: 0, size: 0 };
+  let hasResults = false;
   const { length } = run.modules;
   let seen = run;
   for (let i = 0; i < length; i++) {
@@ -99,6 +101,14 @@ export function* runTable(
     columns.demand.push(demands.of(module));
     const spec = specOf(module);
     if (module.item !== -1) items.add(module);
+    if (module.item !== -1 && outcome !== null)
+      hasResults ||= outcome.valuesCut === true || Object.keys(outcome.values).length > 0;
+    // The artifacts of a `foreach` module are those of its items.
+    if (module.item !== -1 || spec.foreach === undefined)
+      for (const { kind, count, size } of Object.values(outcome?.files ?? {})) {
+        artifacts.count += kind === 'tree' ? count : 1;
+        artifacts.size += size;
+      }
     const hasTerms =
       module.item === -1
         ? spec.condition !== undefined || spec.continueOnError === true
@@ -128,6 +138,8 @@ export function* runTable(
     ...(terms.length === 0 ? {} : { terms }),
     ...(cleansUp ? { cleansUp } : {}),
     ...(waits.length === 0 ? {} : { waits }),
+    artifacts,
+    hasResults,
     past: past.columns,
     failures,
   };

@@ -142,7 +142,8 @@ function starterOf({ startedBy, spec }: RunRecord): Pick<RunSummary, 'startedBy'
 function gitOf({ spec: { git } }: RunRecord): Pick<RunSummary, 'git'> {
   if (git === undefined || git.commit + git.branch === '') return {};
   const { branch, tag, commit, dirty } = git;
-  return { git: { branch, tag, commit, dirty } };
+  const [message = ''] = (git.message ?? '').split('\n', 1);
+  return { git: { branch, tag, commit, dirty, ...(message !== '' && { message }) } };
 }
 
 function concurrencyOf(state: CellState, run: RunRecord): Pick<RunSummary, 'concurrency'> {

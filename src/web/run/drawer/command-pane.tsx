@@ -29,6 +29,7 @@ export function CommandPane({ spec, terms }: { spec: ModuleDefinitionJson; terms
         title="Settings"
         isProse
         rows={[
+          ['Working directory', spec.workingDirectory ?? ''],
           ['Condition', terms],
           ['Max attempts', String(spec.attempts)],
           ['Timeout', timeoutMs === 0 ? 'None' : `${duration(timeoutMs)} per attempt`],

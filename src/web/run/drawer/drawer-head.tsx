@@ -6,8 +6,9 @@ import { setQuery } from '../../route.ts';
 import { Button } from '../../ui/button.tsx';
 import { InlineCodeText, Link } from '../../ui/components.tsx';
 import { bytes, clock, duration } from '../../ui/format.ts';
-import { statuses, StatusIcon, type Status } from '../../ui/icon.tsx';
+import { statuses, StatusIcon } from '../../ui/icon.tsx';
 import { useMatrixKeys } from '../graph/matrix-keys.ts';
+import { statusOf } from '../module-status.ts';
 import { stateOf, type RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
 import { Progress, WaitingReason } from './notices.tsx';
@@ -39,8 +40,7 @@ export function DrawerHead({
     model.phases[position]!,
   ];
   const state = stateOf(phase);
-  const status: Status =
-    module?.waitsFor === 'approval' ? 'approval' : phase === 'cached' ? phase : state;
+  const status = statusOf(model, position);
   const [, tone, word] = statuses[status];
   const parent = model.names[model.itemOf[position]!];
   const item = parent === undefined || title === name ? '' : title.slice(parent.length + 2, -1);

@@ -93,6 +93,7 @@ function Module({ model, position }: { model: RunModel; position: number }) {
           title={model.titles[position]!}
           isRunning={yet !== ''}
           failedStep={(model.failures.get(position) ?? module)?.error?.step}
+          inputs={{ at: model.startedAt[position]!, ms: model.filesMs[position]! }}
         />
       );
     const { problem } = pane === 'command' ? spec : loaded;

@@ -63,8 +63,9 @@ export function sizeOf(step: Step, shape: Shape, model: RunModel, widthMax?: num
   switch (shape.kind) {
     case 'module': {
       const text = model.titles[step.members[0]!]!.length * PX.letter;
+      const widthMin = model.termsOf(step.members[0]!) === undefined ? 148 : 190;
       return widthMax === undefined
-        ? { width: clamped(148, text + 54, 260), height: 52 }
+        ? { width: clamped(widthMin, text + 54, 260), height: 52 }
         : { width: clamped(110, text + 104, 260), height: 34 };
     }
     case 'totals':

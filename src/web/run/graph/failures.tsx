@@ -11,7 +11,7 @@ import { StatusIcon } from '../../ui/icon.tsx';
 import type { FailureGroup, RunModel } from '../run-model.ts';
 import { ModuleLink } from './module-link.tsx';
 
-const LINES_SHOWN = 10;
+const LINES_SHOWN = 8;
 const GROUPS_SHOWN = 3;
 /** The number of other modules with the same error that are named. */
 const OTHERS_SHOWN = 3;
@@ -58,6 +58,12 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
   const log = useRef<HTMLDivElement>(null);
   const nodes = [...new Set(modules.map((module) => model.nodeOf(module)))].filter(Boolean);
   const others = modules.slice(1);
+  /** Items of the heading's module are named by their values alone. */
+  const shortTitle = (module: number): string => {
+    const title = model.titles[module]!;
+    const isSibling = model.itemOf[module] === model.itemOf[first.module];
+    return (isSibling && / \((.+)\)$/.exec(title)?.[1]) || title;
+  };
   const step = first.error?.step;
   const facts = [
     isFirst ? 'First failure' : '',
@@ -80,7 +86,7 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
             {others.slice(0, OTHERS_SHOWN).map((module, index) => (
               <span key={module}>
                 {index === 0 ? ' · Same error in ' : ', '}
-                <ModuleLink name={model.names[module]!}>{model.titles[module]}</ModuleLink>
+                <ModuleLink name={model.names[module]!}>{shortTitle(module)}</ModuleLink>
               </span>
             ))}
             {others.length > OTHERS_SHOWN
@@ -100,11 +106,13 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
             icon="copy"
             label="Copy these lines"
             done="Copied"
-            onClick={() => copyText(log.current!)}
+            onClick={() => {
+              if (!copyText(log.current!)) throw new Error('The browser refused to copy.');
+            }}
           />
         )}
         <ModuleLink class="button small optional" name={model.names[first.module]!}>
-          Open full log
+          {first.tail === '' ? 'Open module' : 'Open full log'}
         </ModuleLink>
       </header>
       {first.tail === '' ? null : (

@@ -15,7 +15,7 @@ const WaitsPart = lazy(() => import('./waits.tsx'));
 
 export function GraphTab({
   model,
-  table: { run },
+  table: { run, cleansUp },
   chosen,
 }: {
   model: RunModel;
@@ -32,7 +32,11 @@ export function GraphTab({
   const status = run.phase === 'running' ? 'info' : run.phase;
   return (
     <>
-      {run.reason === '' || isExplained ? null : (
+      {cleansUp && isLive ? (
+        <Banner state="info" title="Cleaning up">
+          This run was cancelled. It ends when its cleanup modules have finished.
+        </Banner>
+      ) : run.reason === '' || run.reason === run.phase || isExplained ? null : (
         <Banner state={status} title={statuses[status][2]}>
           <InlineCodeText text={run.reason} />
         </Banner>
