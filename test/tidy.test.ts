@@ -269,6 +269,7 @@ const exceptions = new Set([
   'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
+  'src/web/overview/examples.ts → src/pipeline/templates.ts',
   'src/web/nodes/node-status.ts → src/core/lib/node-condition.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
   // Types only.

@@ -1,6 +1,7 @@
 /** The entry point of the web UI. */
 import { render } from 'preact';
 import { isLockedOut, isUnresponsive, watchCluster } from './api/cluster.ts';
+import { watchQueuedCount } from './api/queued-count.ts';
 import { overlay } from './ui/keys.ts';
 import { lazy } from './ui/lazy.tsx';
 import { logInByLink } from './api/login-link.ts';
@@ -69,5 +70,6 @@ function View() {
 
 loginError.value = await logInByLink();
 watchCluster();
+watchQueuedCount();
 void loadViewer();
 render(<App />, document.body);

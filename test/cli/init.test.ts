@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { templates } from '../../src/cli/commands/setup/init-templates.ts';
+import { templates } from '../../src/pipeline/templates.ts';
 import { TestBed } from './harness.ts';
 
 test('every template is valid without warnings', async (t) => {

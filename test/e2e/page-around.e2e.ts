@@ -1,6 +1,6 @@
 /** The first-run screen, the overview and the list of runs, in a real browser on real nodes. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AcceptedJson, RunJson } from '../../src/io/http/views/runs.ts';
@@ -28,14 +28,28 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     return cluster.final(await cluster.submit(node, { ledger, name, modules }, phase));
   };
 
-  await step('the first-run screen runs an example with one click', async () => {
+  await step('the first-run screen runs each example with one click, also on a phone', async () => {
+    const examples = ['Split and collect', 'Test a matrix', 'Sweep parameters'];
     await tab.getByText(/Skein is ready on 2 nodes/).waitFor();
     await assertAccessible(tab);
-    await tab.getByRole('region', { name: 'Split and collect' }).getByRole('button').click();
-    await tab.waitForURL(/\/runs\/./);
-    const id = new URL(tab.url()).pathname.split('/')[2]!;
-    cluster.accepted.set(id, 'succeeded');
-    assert.equal((await cluster.final(id)).phase, 'succeeded');
+    const { page: phone } = await openPage(node, '/', 390);
+    await phone.getByText(/Skein is ready/).waitFor();
+    await assertFits(phone);
+    await phone.close();
+    // The first run ends this screen, so the page is kept from learning about it.
+    await tab.route('**/runs?limit=50', (route) => route.abort('connectionreset'));
+    const ids = [];
+    for (const name of examples) {
+      if (ids.length > 0) await tab.goBack();
+      await tab.getByRole('region', { name }).getByRole('button').click();
+      await tab.waitForURL(/\/runs\/./);
+      ids.push(new URL(tab.url()).pathname.split('/')[2]!);
+      cluster.accepted.set(ids.at(-1)!, 'succeeded');
+    }
+    await tab.unrouteAll();
+    for (const id of ids) assert.equal((await cluster.final(id)).phase, 'succeeded');
+    await visit(`${tab.url()}?tab=results`);
+    await tab.getByRole('columnheader', { name: 'loss' }).first().waitFor();
   });
 
   await step('a failure needs attention until a later success or a dismissal', async () => {
@@ -59,7 +73,8 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
       Array.from({ length: slots.total + 1 }, (_, at) => [`m${at}`, { run: 'sleep 600' }]),
     );
     const full = await cluster.submit(node, { ledger, name: 'full', modules }, 'cancelled');
-    await tab.getByText(`0 of ${slots.total + 1} done · 1 queued: `).waitFor();
+    await tab.getByText(/^0 of \d+ done · \d+ running · 1 queued for a free slot$/).waitFor();
+    await assertQueued(1);
     assert.equal(await tab.locator('main .warn, main .attention').count(), 0);
     const unfit = { render: { requires: { labels: ['gpu'] }, run: 'true' } };
     const stuck = await cluster.submit(node, { ledger, modules: unfit }, 'cancelled');
@@ -73,6 +88,10 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     const cards = tab.getByRole('region', { name: /^Approval of confirm/ });
     await cards.nth(1).getByText('Expires in 2 h').waitFor();
     await assertAccessible(tab);
+    await visit('/queue');
+    await tab.getByText('confirm needs approval: Publish <i>2.4</i>? · Expires in 2 h').waitFor();
+    await useAsViewer();
+    await tab.goBack();
     await cards
       .filter({ hasText: 'Publish <i>2.4</i>?' })
       .getByRole('button', { name: 'Approve' })
@@ -109,6 +128,47 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     await shows(/<b>album<\/b>.*copy: .*3/);
     await rows.getByRole('link').click();
     await tab.getByRole('heading', { level: 1, name: /album/ }).waitFor();
+  });
+
+  await step('runs are paged, and modules of an old run still count as queued', async () => {
+    const modules = { render: { requires: { labels: ['gpu'] }, run: 'true' } };
+    const old = await cluster.submit(node, { ledger, modules }, 'cancelled');
+    const skipped = { ledger, name: 'filler', modules: { skip: { if: 'false', run: 'true' } } };
+    await Promise.all(Array.from({ length: 52 }, () => cluster.submit(node, skipped, 'succeeded')));
+    await visit('/');
+    await assertQueued(1);
+    await node.ask('POST', `/api/v1/runs/${old}:cancel`);
+    await visit('/runs?find=filler');
+    await tab.getByRole('button', { name: 'Next' }).click();
+    await tab.getByText('Showing 2 of 52 runs').waitFor();
+    assert.ok(await tab.getByRole('button', { name: 'Next' }).isDisabled());
+    await tab.getByRole('button', { name: 'Previous' }).click();
+    await tab.getByText('Showing 50 of 52 runs').waitFor();
+  });
+
+  await step('search never opens a run that matched only the previous text', async () => {
+    await tab.route('**/runs?*find=sched*', () => undefined);
+    await tab.keyboard.press('/');
+    await tab.getByRole('listbox').getByText('filler').first().waitFor();
+    await tab.keyboard.insertText('sched');
+    await tab.getByRole('listbox').getByText('Settings').waitFor({ state: 'detached' });
+    await tab.keyboard.press('Enter');
+    assert.equal(new URL(tab.url()).pathname, '/schedules');
+    await tab.unrouteAll();
+  });
+
+  await step('an unreadable pipeline of a directory does not leave the previous one', async () => {
+    const directory = join(cluster.root, 'project');
+    mkdirSync(directory);
+    writeFileSync(join(directory, 'pipeline.yaml'), JSON.stringify({ modules: passing }));
+    writeFileSync(join(directory, 'broken.yaml'), Buffer.from([0xc3, 0x28]));
+    await visit('/new');
+    await tab.getByLabel('Open a directory').setInputFiles(directory);
+    const editor = tab.getByRole('textbox', { name: 'Pipeline', exact: true });
+    await until('the pipeline is open', async () => (await editor.inputValue()) !== '');
+    await tab.getByRole('combobox', { name: 'Pipeline file' }).selectOption('broken.yaml');
+    await tab.getByText(/^broken\.yaml .*UTF/).waitFor();
+    assert.equal(await editor.inputValue(), '');
   });
 
   await step('on a phone nothing scrolls sideways', async () => {
@@ -171,6 +231,32 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
     for (const page of tabs) await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
     await tabs[0]!.context().close();
   });
+
+  /** Waits until the overview shows `count` queued modules, and compares the sidebar with it. */
+  async function assertQueued(count: number): Promise<void> {
+    await tab.getByRole('region', { name: 'Summary' }).getByText(`Queued${count} module`).waitFor();
+    assert.equal(await tab.locator('.sidebar [href="/queue"] .tally').textContent(), `${count}`);
+  }
+
+  async function useAsViewer(): Promise<void> {
+    const { body } = await node.ask('POST', '/api/v1/tokens', { name: 'guest', role: 'viewer' });
+    const { page } = await openPage(node, '/api');
+    await page.setExtraHTTPHeaders({
+      authorization: `Bearer ${(body as { token: string }).token}`,
+    });
+    for (const [path, names] of [
+      ['/', ['New run', 'Approve', 'Reject']],
+      ['/runs', ['New run']],
+      ['/queue', ['Pause queue…']],
+    ] as const) {
+      await page.goto(new URL(path, page.url()).href);
+      for (const name of names) {
+        const control = page.getByRole('button', { name, exact: true, disabled: true }).first();
+        assert.match((await control.getAttribute('title'))!, /^Requires the \w+ role/);
+      }
+    }
+    await page.close();
+  }
 
   async function ask(version: string, phase: RunJson['phase']): Promise<string> {
     const { body } = await node.ask('POST', '/api/v1/runs', {

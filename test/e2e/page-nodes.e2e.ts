@@ -46,11 +46,11 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
 
   await step('the queue gives reasons and holders, and can be paused with a reason', async () => {
     const queued = page.getByRole('list', { name: 'Queued modules' });
-    await queued.getByText(/mutex nas-writer is held by run/).waitFor();
-    await queued.getByText(/requires label tape, which no node has/).waitFor();
+    await queued.getByText('Queued for the mutex nas-writer').waitFor();
+    await queued.getByText(/Requires label tape, which no node has/).waitFor();
     await page
       .getByRole('list', { name: 'Mutexes and limits' })
-      .getByRole('link', { name: new RegExp(`run ${shortId}/\\w+ on n\\d`) })
+      .getByText(/^n\d · \d+ \w+$/)
       .waitFor();
     await button('Pause queue…').press('Enter');
     await page.getByLabel('Reason').fill('the <i>NAS</i> is full');

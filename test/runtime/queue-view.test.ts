@@ -59,6 +59,11 @@ test('runs that wait for another one of their group, and for which', () => {
   assert.deepEqual(waits(), [
     `${second!.shortId} waiting for run ${first!.shortId} of concurrency group deploy`,
   ]);
+  assert.deepEqual(queueView(cell.state, cell.now).waitingRuns[0]!.behind, {
+    shortId: first!.shortId,
+    kind: 'group',
+    name: 'deploy',
+  });
   cell.apply({ type: 'cancel', run: first!.number, reason: '' });
   assert.deepEqual(waits(), [
     `${second!.shortId} waiting for run ${first!.shortId} of concurrency group deploy, which is still stopping on node-x`,
@@ -160,6 +165,7 @@ test('pauses and limits, with who holds them, also when the run is gone', () => 
     module: name,
     node: 'node-x',
     text: `run ${shortId}/${name} on node-x for 5 s`,
+    since: cell.now - 5_000,
   });
   assert.deepEqual(
     [view.limits, view.limitsCount],

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
+import type { QueueExplanationJson } from '../../src/io/http/views/queue.ts';
 import type { RunSummaryJson } from '../../src/io/http/views/runs.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { fanOut, matrix, sweep } from '../../src/web/overview/examples.ts';
 import { binsOf } from '../../src/web/overview/activity-bins.ts';
-import { causeOf, openFailures, paramsOf } from '../../src/web/overview/run-facts.ts';
+import { causeOf, openFailures, paramsOf, queueReason } from '../../src/web/overview/run-facts.ts';
+import { groupText, waitingText } from '../../src/web/overview/queue-text.ts';
+import { when } from '../../src/web/ui/format.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 
@@ -71,4 +74,66 @@ test("the cause of a failure names an item's values once", () => {
     causeOf({ failure: { module, message }, modules: { failed: 2 } } as RunSummaryJson);
   assert.equal(cause('test (3.13)', '3.13: exit code 1'), 'test (3.13) and 1 more: exit code 1');
   assert.equal(cause('build', 'make: no rule'), 'build and 1 more: make: no rule');
+});
+
+type Group = QueueExplanationJson['groups'][number];
+const gpu = { code: 'full', text: 'all 2 nodes have too few free GPUs', awaits: 'a GPU' } as const;
+const mutex = {
+  code: 'limit',
+  text: 'mutex nas is held by run a/b',
+  awaits: 'the mutex nas',
+} as const;
+
+function groupOf(...reasons: NonNullable<Group['reasons']>): Group {
+  const summary = reasons.map(({ text }) => text).join('; ');
+  const run = { runId: 'r', shortId: 'r', name: 'ci', count: 1, modules: ['m'] };
+  return { summary, reasons, count: 1, runsCount: 1, runs: [run] };
+}
+
+test('a group of queued modules is headed by what it waits for', () => {
+  const { reasons: _, ...ofOlderLeader } = groupOf(gpu);
+  const unfit = { ...groupOf({ code: 'unfit', text: 'requires label tape' }), stuck: true };
+  const paused = groupOf({ code: 'queue-paused', text: 'the queue has been paused' }, mutex);
+  assert.deepEqual([groupOf(gpu), groupOf(mutex), paused, unfit, ofOlderLeader].map(groupText), [
+    ['Queued for a GPU', 'All 2 nodes have too few free GPUs'],
+    ['Queued for the mutex nas', ''],
+    ['The queue is paused', 'Also queued for the mutex nas'],
+    ['Cannot run on any node', 'Requires label tape'],
+    ['All 2 nodes have too few free GPUs', ''],
+  ]);
+});
+
+test("a run's queued modules get a reason only if it applies to all of them", () => {
+  const reason = (...groups: Group[]): string =>
+    queueReason({ runId: 'r' }, { runs: 1, explainedRuns: 1, groups });
+  assert.equal(reason(groupOf(gpu), { ...groupOf(mutex), runs: [] }), ' for a GPU');
+  assert.equal(reason(groupOf(gpu), groupOf(mutex)), '');
+  assert.equal(reason(), '');
+});
+
+test('a waiting run is described without commands or ISO times', () => {
+  const run = { runId: 'r', shortId: 'r', name: 'ci', waits: 'skein runs approve r gate' };
+  const wait = {
+    module: 'gate',
+    event: 'paid',
+    message: '',
+    elapsesAt: null,
+    expiresAt: null,
+    count: 1,
+  };
+  const texts = [
+    { wait: { ...wait, kind: 'approval', message: 'Publish?', expiresAt: at(7200) } },
+    { wait: { ...wait, kind: 'event', count: 3 } },
+    { wait: { ...wait, kind: 'duration', elapsesAt: at(60) } },
+    { behind: { shortId: 'ab3d', kind: 'group', name: 'deploy' } },
+  ] as const;
+  assert.deepEqual(
+    texts.map((cause) => waitingText({ ...run, ...cause }, 0)),
+    [
+      'gate needs approval: Publish? · Expires in 2 h',
+      'gate waits for the event paid · 2 more waits',
+      `gate waits until ${when(at(60), 0)}`,
+      'Starts after run ab3d of the concurrency group deploy',
+    ],
+  );
 });

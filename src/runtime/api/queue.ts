@@ -2,7 +2,7 @@
 import type { RunId } from '../../core/lib/ids.ts';
 import type { Pause } from '../../core/cell/state/state.ts';
 import type { RunPhase } from '../../core/cell/spec/types.ts';
-import type { ExplainedGroup, Explanation } from '../../core/plan/explain/explain.ts';
+import type { ExplainedGroup, Explanation, Reason } from '../../core/plan/explain/explain.ts';
 import type { CacheExplanation } from '../../core/plan/explain/cache.ts';
 import type { ModulePhaseShown } from './runs.ts';
 
@@ -52,6 +52,8 @@ export interface QueueGroup {
    * responses from older nodes.
    */
   readonly stuck?: boolean;
+  /** The parts of `summary`. Absent in responses from older nodes. */
+  readonly reasons?: readonly Reason[];
   readonly count: number;
   readonly runsCount: number;
   /** The first few affected runs, oldest first. */
@@ -75,13 +77,29 @@ export interface PausedRun {
   readonly paused: Pause;
 }
 
-/** A run that is waiting for another run in its `concurrency` group. */
+/** A run that is waiting for an earlier run, an approval, an event or a time. */
 export interface WaitingRun {
   readonly runId: RunId;
   readonly shortId: string;
   readonly name: string;
-  /** A human-readable description of the run that must finish first. */
+  /** A human-readable description of what the run is waiting for. */
   readonly waits: string;
+  /** The run that must finish first, and the trigger or `concurrency` group that both share. */
+  readonly behind?: {
+    readonly shortId: string;
+    readonly kind: 'trigger' | 'group';
+    readonly name: string;
+  };
+  /** The first of the run's `count` open waits. Times are in Unix milliseconds, or 0 for none. */
+  readonly wait?: {
+    readonly module: string;
+    readonly kind: 'approval' | 'event' | 'duration';
+    readonly event: string;
+    readonly message: string;
+    readonly elapsesAt: number;
+    readonly expiresAt: number;
+    readonly count: number;
+  };
 }
 
 /** The number of modules of one priority in each phase. */
@@ -111,6 +129,10 @@ export interface LimitView {
     readonly node: string;
     /** A human-readable summary of the run, module, node and duration. */
     readonly text: string;
+    /** The display name, if the module is a `foreach` item. */
+    readonly title?: string;
+    /** When the execution started, in Unix milliseconds. Absent once it is stopping. */
+    readonly since?: number;
   }[];
 }
 

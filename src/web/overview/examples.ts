@@ -1,4 +1,5 @@
 /** The example pipelines of the first-run screen. They need only a shell and awk. */
+import { templates } from '../../pipeline/templates.ts';
 
 export const fanOut = `name: count-primes
 modules:
@@ -39,24 +40,4 @@ modules:
     run: echo "Replace this with your tests for version $VERSION and $DATABASE"
 `;
 
-export const sweep = `name: sweep
-params:
-  steps: { type: integer, default: 20, min: 1 }
-modules:
-  trial:
-    description: Minimises (x - 3)^2 by gradient descent
-    strategy:
-      matrix:
-        rate: [0.01, 0.03, 0.1]
-        momentum: [0, 0.5, 0.9]
-    env:
-      RATE: \${{ matrix.rate }}
-      MOMENTUM: \${{ matrix.momentum }}
-      STEPS: \${{ params.steps }}
-      LC_ALL: C
-    run: |
-      awk -v rate="$RATE" -v momentum="$MOMENTUM" -v steps="$STEPS" 'BEGIN {
-        for (i = 0; i < steps; i++) { v = momentum * v - rate * 2 * (x - 3); x += v }
-        printf "loss=%.6f\\n", (x - 3) ^ 2
-      }' | tee -a "$SKEIN_OUTPUT"
-`;
+export const sweep = templates.sweep.text;

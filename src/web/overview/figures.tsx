@@ -2,17 +2,16 @@
 import type { ComponentChildren } from 'preact';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import { nodes, now, status } from '../api/cluster.ts';
-import { useQuery } from '../api/use-query.ts';
+import { queuedCount } from '../api/queued-count.ts';
 import { grouped } from '../ui/format.ts';
 
 export const DAY_MS = 86_400_000;
 const HOURS = 24;
-const QUEUE_EVERY_MS = 3000;
 /** A gauge has at most this many segments. Beyond that, one segment stands for several units. */
 const SEGMENTS_MAX = 16;
 
 export function Figures({ day }: { day: RunListJson | undefined }) {
-  const queued = useQuery('queue', [], QUEUE_EVERY_MS)?.modules.ready;
+  const queued = queuedCount.value;
   const { used = 0, total = 0 } = status.value?.slots ?? {};
   const online = nodes.value.filter(({ state }) => state === 'alive' || state === 'draining');
   const gpus = online.flatMap(({ capabilities }) => capabilities.gpuDevices ?? []).length;

@@ -7,7 +7,7 @@ import { Bar, countsOf, Link } from '../ui/components.tsx';
 import { amount, duration, grouped, roughly, when } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card, Empty } from '../ui/layout.tsx';
-import { causeOf, elapsedMs } from './run-facts.ts';
+import { causeOf, elapsedMs, queueReason } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
 
 const SHOWN = 8;
@@ -25,13 +25,11 @@ export function InProgress({
   waits: QueueExplanationJson | undefined;
 }) {
   // Runs that are working come first, so that a long queue does not hide them.
-  const shown = runs.toSorted(
-    (a, b) => Math.sign(b.modules.claimed) - Math.sign(a.modules.claimed),
-  );
-  const listed = runs.filter((run) => shown.indexOf(run) < SHOWN);
+  const shown = runs
+    .toSorted((a, b) => Math.sign(b.modules.claimed) - Math.sign(a.modules.claimed))
+    .slice(0, SHOWN);
+  const listed = runs.filter((run) => shown.includes(run));
   const estimated = listed.filter(({ modules }) => modules.claimed > 0).slice(0, ESTIMATED_MAX);
-  const queueReason = ({ runId }: RunSummaryJson): string =>
-    waits?.groups.find((group) => group.runs.some((run) => run.runId === runId))?.summary ?? '';
   return (
     <Card
       title="In progress"
@@ -50,7 +48,7 @@ export function InProgress({
       ) : (
         <ul class="list active-runs" aria-label="In progress">
           {listed.map((run) => {
-            const progress = progressText(run, queueReason(run));
+            const progress = progressText(run, queueReason(run, waits));
             return (
               <li key={run.runId}>
                 <StatusIcon state={statusOf(run)} />
@@ -83,15 +81,15 @@ export function InProgress({
   );
 }
 
-function progressText(run: RunSummaryJson, queueReason: string): string {
+function progressText(run: RunSummaryJson, reason: string): string {
   const { total, succeeded, skipped, failed, claimed, ready } = run.modules;
   const [approval] = run.approvals ?? [];
   return [
     `${grouped(succeeded + skipped)} of ${grouped(total)} done`,
     failed > 0 && `${grouped(failed)} failed`,
-    claimed > 0 && queueReason === '' && `${grouped(claimed)} running`,
+    claimed > 0 && `${grouped(claimed)} running`,
     approval ? `${approval.module} needs approval` : causeOf(run),
-    ready > 0 && `${grouped(ready)} queued${queueReason && `: ${queueReason.replaceAll('`', '')}`}`,
+    ready > 0 && `${grouped(ready)} queued${reason}`,
   ]
     .filter(Boolean)
     .join(' · ');

@@ -15,6 +15,8 @@ import { ago, amount, grouped, roughly } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { errorText } from '../ui/toasts.tsx';
+import { groupText, waitingText, type WaitingRun } from './queue-text.ts';
+import { RunLink } from './run-link.tsx';
 
 const POLL_MS = 2000;
 const RUNS_SHOWN = 5;
@@ -159,14 +161,6 @@ function Totals({ queue: { modules, slots } }: { queue: QueueJson }) {
   );
 }
 
-function RunLink({ run, query = '' }: { run: { name: string; shortId: string }; query?: string }) {
-  return (
-    <Link class="link" to={`/runs/${run.shortId}${query}`}>
-      <bdi>{run.name}</bdi> <span class="id">{run.shortId}</span>
-    </Link>
-  );
-}
-
 function More({ count, children }: { count: number; children: ComponentChildren }) {
   return count > 0 ? (
     <p class="card-foot">
@@ -196,7 +190,7 @@ function QueuedModules({
           ))}
         </ul>
       )}
-      <More count={runs - explainedRuns}>of the newest runs</More>
+      <More count={runs - explainedRuns}>runs with queued modules</More>
       {oldest && (
         <p class="card-foot">
           <span>
@@ -216,26 +210,36 @@ function QueuedModules({
 }
 
 function Reason({ group }: { group: QueueExplanationJson['groups'][number] }) {
-  const { summary, stuck, count, runs, runsCount } = group;
+  const { stuck, count, runs, runsCount } = group;
+  const [title, note] = groupText(group);
   const shown = runs.slice(0, RUNS_SHOWN);
   return (
     <li>
       <StatusIcon state={stuck ? 'warning' : 'queued'} />
       <div class="grow">
-        <b>
-          <InlineCodeText text={summary} />
-        </b>
+        <div class="row">
+          <b class="grow">
+            <InlineCodeText text={title} />
+          </b>
+          <span class="soft num">{amount(count, 'module')}</span>
+        </div>
+        {note !== '' && (
+          <span class="note">
+            <InlineCodeText text={note} />
+          </span>
+        )}
         {shown.map((run) => (
-          <div key={run.runId} class="queue-entry">
-            <RunLink run={run} query="?state=ready" />{' '}
-            <span class="muted">· {nameList(run.titles ?? run.modules, run.count)}</span>
+          <div key={`${run.runId} ${run.modules[0]}`} class="queue-entry row">
+            <RunLink run={run} query="?state=ready" />
+            <span class="muted small grow clip">
+              {nameList(run.titles ?? run.modules, run.count)}
+            </span>
           </div>
         ))}
         {runsCount > shown.length ? (
           <div class="queue-entry muted">and {amount(runsCount - shown.length, 'more run')}</div>
         ) : null}
       </div>
-      <span class="soft num">{amount(count, 'module')}</span>
     </li>
   );
 }
@@ -246,19 +250,30 @@ function WaitingRuns({ queue: { waitingRuns = [], waitingRunsCount = 0 } }: { qu
     <Card title="Waiting runs" count={waitingRunsCount}>
       <ul class="list roomy">
         {waitingRuns.map((run) => (
-          <li key={run.runId}>
-            <StatusIcon state="queued" />
-            <div class="grow">
-              <RunLink run={run} />
-              <span class="note">
-                <InlineCodeText text={run.waits} />
-              </span>
-            </div>
-          </li>
+          <Waiting key={run.runId} run={run} />
         ))}
       </ul>
       <More count={waitingRunsCount - waitingRuns.length}>waiting</More>
     </Card>
+  );
+}
+
+function Waiting({ run }: { run: WaitingRun }) {
+  const isApproval = run.wait?.kind === 'approval';
+  const query = run.wait ? `?module=${encodeURIComponent(run.wait.module)}` : '';
+  return (
+    <li>
+      <StatusIcon state={isApproval ? 'approval' : 'queued'} />
+      <div class="grow">
+        <RunLink run={run} query={query} />
+        <span class="note">{waitingText(run, now.value)}</span>
+      </div>
+      {isApproval && (
+        <Button class="small" to={`/runs/${run.shortId}`}>
+          Review
+        </Button>
+      )}
+    </li>
   );
 }
 
@@ -324,17 +339,24 @@ function Limit({ limit: { key, max, held, holders } }: { limit: QueueJson['limit
             <span class="tag">{max === 1 ? 'Mutex' : `${held} held`}</span>
           )}
         </div>
-        {holders.map(({ runId, module, node, text }) => (
-          <div key={`${runId} ${module} ${node}`} class="queue-entry">
-            {runId === '' ? (
-              text
-            ) : (
-              <Link class="link" to={`/runs/${runId}?module=${encodeURIComponent(module)}`}>
-                {text}
+        {holders.map(({ runId, module, title, node, since, text }) =>
+          runId === '' ? (
+            <div key={`${runId} ${module} ${node}`} class="queue-entry muted">
+              {text}
+            </div>
+          ) : (
+            <div key={`${runId} ${module} ${node}`} class="queue-entry row">
+              <Link class="link clip" to={`/runs/${runId}?module=${encodeURIComponent(module)}`}>
+                {title ?? module}
               </Link>
-            )}
-          </div>
-        ))}
+              <span class="id num">{runId.split('-')[0]}</span>
+              <span class="muted small push clip" title={text}>
+                {node}
+                {since && ` · ${roughly(now.value - Date.parse(since))}`}
+              </span>
+            </div>
+          ),
+        )}
         {held > holders.length ? (
           <div class="queue-entry muted">and {grouped(held - holders.length)} more</div>
         ) : null}

@@ -1,4 +1,5 @@
 /** Derives from run summaries what the overview and the list of runs show. */
+import type { QueueExplanationJson } from '../../io/http/views/queue.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 
 type Times = Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>;
@@ -30,6 +31,22 @@ export function causeOf({ approvals, failure, modules, paused, reason }: RunSumm
   const [start = ''] = failure.message.split(': ');
   const isRepeated = failure.module.endsWith(`(${start})`);
   return `${failure.module}${others}: ${failure.message.slice(isRepeated ? start.length + 2 : 0)}`;
+}
+
+/**
+ * Returns the text that follows "3 queued", such as " for a GPU". It is '' if the run's modules are
+ * queued for different reasons, because no single one applies to all of them.
+ */
+export function queueReason(
+  { runId }: Pick<RunSummaryJson, 'runId'>,
+  waits: QueueExplanationJson | undefined,
+): string {
+  const texts = (waits?.groups ?? [])
+    .filter(({ runs }) => runs.some((run) => run.runId === runId))
+    .map(({ reasons: [first] = [], summary }) =>
+      first?.awaits ? ` for ${first.awaits}` : `: ${summary.replaceAll('`', '')}`,
+    );
+  return new Set(texts).size === 1 ? texts[0]! : '';
 }
 
 /** Merges lists of runs, newest first. The first list that has a run provides its summary. */

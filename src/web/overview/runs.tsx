@@ -221,7 +221,7 @@ function Table({
         </table>
       </div>
       <footer class="card-foot">
-        {runs.length < count && `${runs.length} of `}
+        {runs.length < count && `Showing ${runs.length} of `}
         {amount(count, 'run')}
         {runs.length < count && (
           <div class="actions">

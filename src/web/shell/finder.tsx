@@ -8,9 +8,10 @@ import { useEffect } from 'preact/hooks';
 import type { RunListJson } from '../../io/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../io/http/views/runs.ts';
 import { apiFetch } from '../api/api.ts';
-import { nodes, runs } from '../api/cluster.ts';
-import { stateOfRun } from '../ui/components.tsx';
+import { nodes, now, runs } from '../api/cluster.ts';
+import { statusOf } from '../overview/run-link.tsx';
 import { Dialog } from '../ui/dialog.tsx';
+import { when } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
 import { PageLink, TABS_SHOWN } from './navigation.tsx';
@@ -118,22 +119,26 @@ function Finder() {
 
 /** Searches runs on the node, because the browser holds only the most recent ones. */
 function useRuns(text: string): readonly RunSummaryJson[] {
-  const found = useSignal<readonly RunSummaryJson[]>([]);
+  const found = useSignal({ text: '', runs: runs.peek() ?? [] });
   useEffect(() => {
     const left = new AbortController();
-    if (text === '') found.value = runs.peek() ?? [];
+    if (text === '') found.value = { text, runs: runs.peek() ?? [] };
     else
       void apiFetch(`runs?limit=${OF_EACH}&find=${encodeURIComponent(text)}`, {
         signal: left.signal,
       })
         .then((response) => response.json() as Promise<RunListJson>)
         .then(
-          (list) => (found.value = list.runs),
+          (list) => (found.value = { text, runs: list.runs }),
           () => undefined,
         );
     return () => left.abort();
   }, [text]);
-  return found.value;
+  // Until the response arrives, Enter must not open a run that only matched the previous text.
+  return found.value.runs.filter(
+    ({ name, shortId }) =>
+      found.value.text === text || `${name} ${shortId}`.toLowerCase().includes(text.toLowerCase()),
+  );
 }
 
 function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
@@ -143,25 +148,28 @@ function foundFor(text: string, known: readonly RunSummaryJson[]): Found[] {
   const modules =
     open === undefined || wanted === ''
       ? []
-      : open.model.matching({ text, state: '' }).map((position): Found => {
-          const name = open.model.names[position]!;
-          const { shortId } = open.table.run;
-          const to = `/runs/${shortId}?module=${encodeURIComponent(name)}`;
-          const title = open.model.titles[position]!;
-          return {
-            icon: <Icon name="box" />,
-            what: `module in ${open.table.run.name}`,
-            name: title,
-            to,
-          };
-        });
+      : open.model
+          .matching({ text, state: '' })
+          .slice(0, OF_EACH)
+          .map((position): Found => {
+            const name = open.model.names[position]!;
+            const { shortId } = open.table.run;
+            const to = `/runs/${shortId}?module=${encodeURIComponent(name)}`;
+            const title = open.model.titles[position]!;
+            return {
+              icon: <Icon name="box" />,
+              what: `module in ${open.table.run.name}`,
+              name: title,
+              to,
+            };
+          });
   return [
     modules,
-    known.map(({ name, shortId, phase }): Found => ({
-      icon: <StatusIcon state={stateOfRun({ phase })} label="" />,
-      what: `run ${shortId}`,
-      name,
-      to: `/runs/${shortId}`,
+    known.map((run): Found => ({
+      icon: <StatusIcon state={statusOf(run)} label="" />,
+      what: `run ${run.shortId} · ${when(run.submittedAt, now.value)}`,
+      name: run.name,
+      to: `/runs/${run.shortId}`,
     })),
     nodes.value
       .filter(({ name }) => wanted !== '' && hasIt(name))

@@ -1,6 +1,7 @@
 /** The sidebar, and the top bar and tab bar that replace it on phones. */
 import type { ComponentChildren } from 'preact';
-import { runs, status } from '../api/cluster.ts';
+import { status } from '../api/cluster.ts';
+import { queuedCount } from '../api/queued-count.ts';
 import { viewer } from '../api/viewer.ts';
 import { mainPages, toolPages, type pages } from '../pages.ts';
 import { follow, path } from '../route.ts';
@@ -73,19 +74,12 @@ function Mark({ to }: { to: string }) {
     return <StatusIcon state="offline" label="" />;
   if (to === '/queue' && known.queuePaused !== null)
     return <span class="tally paused">Paused</span>;
-  const count =
-    to === '/runs' ? known.runs.live : to === '/queue' ? queuedCount(known.runs.live) : 0;
+  const count = to === '/runs' ? known.runs.live : to === '/queue' ? (queuedCount.value ?? 0) : 0;
   return count === 0 ? null : (
     <span class="tally" aria-hidden="true">
       {grouped(count)}
     </span>
   );
-}
-
-/** Counts the queued modules. Returns 0 if the recent runs do not include every run in progress. */
-function queuedCount(liveCount: number): number {
-  const live = (runs.value ?? []).filter(({ finishedAt }) => finishedAt === null);
-  return live.length < liveCount ? 0 : live.reduce((sum, { modules }) => sum + modules.ready, 0);
 }
 
 function HealthCard() {

@@ -84,6 +84,20 @@ test('a device is busy while the node reports a process on it, even without a cl
   assert.deepEqual(cell.next(), ['g']);
 });
 
+test('a module that lacks only a GPU is not told that the node is full', () => {
+  for (const [slots, text, awaits] of [
+    [8, 'the only node, node-a, has too few free GPUs', 'a GPU'],
+    [1, 'the only node, node-a, is full', 'a free slot'],
+  ] as const) {
+    const cell = new GpuCell([SMALL_GPU], false, slots);
+    const run = cell.submit(many('g', 2, wants(1)));
+    cell.next();
+    assert.deepEqual(new Explainer(cell.state).module(cell.module(run, 1)).reasons, [
+      { code: 'full', text, awaits },
+    ]);
+  }
+});
+
 test('explain names the GPUs that no node has', () => {
   const cell = new GpuCell([16 * 2 ** 30, 0]);
   const run = cell.submit([module('g', [], wants(2, 2 ** 30))]);

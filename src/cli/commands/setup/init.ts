@@ -7,7 +7,7 @@ import { programName } from '../../../io/program-name.ts';
 import { action, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { templates, type TemplateName } from './init-templates.ts';
+import { templates, type TemplateName } from '../../../pipeline/templates.ts';
 
 interface InitFlags {
   readonly dir?: string;

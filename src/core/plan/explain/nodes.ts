@@ -100,7 +100,11 @@ export interface NodeAssessment extends NodeExplanation {
   readonly ahead: number;
   /** Set if the node is closed on purpose. Its `text` then completes a sentence about it. */
   readonly isDeliberate?: true;
+  /** The first resource that a full node is short of. */
+  readonly shortage?: keyof typeof shortages;
 }
+
+const shortages = { cpu: 'a free slot', memory: 'memory', gpus: 'a GPU' } as const;
 
 /** The priority of a module and the other modules that it competes with. */
 export interface Rank {
@@ -146,7 +150,9 @@ function verdictOf(
   lacks: readonly string[],
   soft: Pick<SessionStatus, 'slots' | 'silentMs' | 'running' | 'gpuHolders' | 'closed'>,
   { priority, competition }: Rank,
-): Pick<NodeAssessment, 'verdict' | 'text' | 'isDeliberate'> & { readonly ahead?: number } {
+): Pick<NodeAssessment, 'verdict' | 'text' | 'isDeliberate' | 'shortage'> & {
+  readonly ahead?: number;
+} {
   const { capabilities, milliCpuUsed, memoryUsed } = session;
   if (capabilities.slots === 0)
     return { verdict: 'unfit', text: 'has no cpu slots, so it does not run modules' };
@@ -173,18 +179,21 @@ function verdictOf(
   if (milliCpuUsed + requirement.milliCpu > total)
     return {
       verdict: 'full',
+      shortage: 'cpu',
       ahead: waiting(),
       text: `full (${milliCpuUsed / MILLI} of ${total / MILLI} cpu in use; needs ${requirement.milliCpu / MILLI})${stopping > 0 ? `; additional ${taken}` : ''}`,
     };
   if (requirement.memory > 0 && memoryUsed + requirement.memory > capabilities.memory) {
     return {
       verdict: 'full',
+      shortage: 'memory',
       ahead: waiting(),
       text: `full (${sizeText(memoryUsed)} of ${sizeText(capabilities.memory)} of memory in use; needs ${sizeText(requirement.memory)})`,
     };
   }
   const noGpus = gpuShortage(state, session, requirement, soft.gpuHolders);
-  if (noGpus !== undefined) return { verdict: 'full', ahead: waiting(), text: noGpus };
+  if (noGpus !== undefined)
+    return { verdict: 'full', shortage: 'gpus', ahead: waiting(), text: noGpus };
   const ahead = competition.ahead(priority, session, {
     milliCpu: total - milliCpuUsed,
     memory: capabilities.memory - memoryUsed,
@@ -255,7 +264,7 @@ export function placementReason(
     const more = deliberate.length - closed.length;
     if (more > 0) closed.push(`the same or similar applies to ${formatCount(more, 'more node')}`);
     if (other === undefined) return { code: 'closed', text: closed.join('; ') };
-    return { code: other.code, text: `${closed.join('; ')}; otherwise, ${other.text}` };
+    return { ...other, text: `${closed.join('; ')}; otherwise, ${other.text}` };
   }
   if (full.length === 0) {
     const silent = active.every(({ verdict }) => verdict === 'silent');
@@ -273,7 +282,18 @@ export function placementReason(
   const ahead = Math.max(...full.map((stand) => stand.ahead));
   const behind =
     ahead > 0 ? `, and ${others(ahead, isPart)} with higher priority will be scheduled first` : '';
-  return { code: 'full', text: `${who(full, stands)} ${is(full)} full${behind}` };
+  const shortage = full.find((stand) => stand.shortage !== full[0]!.shortage)
+    ? undefined
+    : full[0]!.shortage;
+  const state =
+    shortage === 'gpus'
+      ? `${full.length === 1 ? 'has' : 'have'} too few free GPUs`
+      : `${is(full)} full`;
+  return {
+    code: 'full',
+    text: `${who(full, stands)} ${state}${behind}`,
+    awaits: shortage === undefined ? 'a free node' : shortages[shortage],
+  };
 }
 
 function others(count: number, isPart: boolean): string {

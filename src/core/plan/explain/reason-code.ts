@@ -45,4 +45,6 @@ export interface Reason {
   readonly code: ReasonCode;
   /** The reason as one clause without a full stop. */
   readonly text: string;
+  /** What the module is queued for, such as `a GPU`. Only reasons that can name one thing have it. */
+  readonly awaits?: string;
 }

@@ -242,6 +242,7 @@ export function groupReason(state: CellState, run: RunRecord): Reason[] {
       {
         code: 'group',
         text: `waiting for run ${earlier.shortId} of trigger ${run.spec.trigger!.name}`,
+        awaits: 'an earlier run',
       },
     ];
   const ahead = aheadOf(state, run);
@@ -256,7 +257,9 @@ export function groupReason(state: CellState, run: RunRecord): Reason[] {
   const holder = state.runs.get(ahead.run);
   const wait = holder === undefined ? '' : runWaitText(holder);
   const because = wait === '' ? '' : `, in which ${wait}`;
-  return [{ code: 'group', text: `waiting for ${where}${until}${because}` }];
+  return [
+    { code: 'group', text: `waiting for ${where}${until}${because}`, awaits: 'an earlier run' },
+  ];
 }
 
 function parallelReason(run: RunRecord): Reason[] {
@@ -316,7 +319,13 @@ function limitReasons(state: CellState, module: ModuleRecord, now: number): Reas
       ];
     return holders.length < limit.max
       ? []
-      : [{ code: 'limit', text: limitText(state, limit, holders, now) }];
+      : [
+          {
+            code: 'limit',
+            text: limitText(state, limit, holders, now),
+            awaits: `the ${limit.max === 1 ? 'mutex' : 'limit'} ${limit.key}`,
+          },
+        ];
   });
 }
 

@@ -103,10 +103,19 @@ const placementSchema = z
   })
   .meta({ id: 'Placement' });
 
+const reasonSchema = z.strictObject({
+  code: z.enum(reasonCodes),
+  text: z.string(),
+  awaits: z
+    .string()
+    .exactOptional()
+    .meta({ description: 'What the module is queued for, such as `a GPU`' }),
+});
+
 const explanationShape = {
   summary: z.string().meta({ description: 'The reasons in one line' }),
   reasons: z
-    .array(z.strictObject({ code: z.enum(reasonCodes), text: z.string() }))
+    .array(reasonSchema)
     .meta({ description: 'All current reasons, in the order in which they must be resolved' }),
   nodes: z
     .array(
@@ -167,6 +176,10 @@ export const queueExplanationSchema = z
           .boolean()
           .exactOptional()
           .meta({ description: 'Whether no node meets the requirements of these modules' }),
+        reasons: z
+          .array(reasonSchema)
+          .exactOptional()
+          .meta({ description: 'The parts of `summary`' }),
         count,
         runsCount: count,
         runs: z.array(
@@ -188,11 +201,39 @@ const queueShape = {
   runs: count,
   pausedRunsCount: count,
   pausedRuns: z.array(z.strictObject({ ...ofRun, name: z.string(), paused: pauseSchema })),
-  waitingRunsCount: count
-    .exactOptional()
-    .meta({ description: 'Number of runs waiting for another run in their `concurrency` group' }),
+  waitingRunsCount: count.exactOptional().meta({
+    description: 'Number of runs waiting for an earlier run, an approval, an event or a time',
+  }),
   waitingRuns: z
-    .array(z.strictObject({ ...ofRun, name: z.string(), waits: z.string() }))
+    .array(
+      z.strictObject({
+        ...ofRun,
+        name: z.string(),
+        waits: z.string(),
+        behind: z
+          .strictObject({
+            shortId: z.string(),
+            kind: z.enum(['trigger', 'group']),
+            name: z.string(),
+          })
+          .exactOptional()
+          .meta({
+            description: 'The run that must finish first, and the trigger or group that both share',
+          }),
+        wait: z
+          .strictObject({
+            module: z.string(),
+            kind: z.enum(['approval', 'event', 'duration']),
+            event: z.string(),
+            message: z.string(),
+            elapsesAt: time,
+            expiresAt: time,
+            count,
+          })
+          .exactOptional()
+          .meta({ description: 'The first of `count` open waits' }),
+      }),
+    )
     .exactOptional(),
   modules: z.strictObject({
     waiting: count,
@@ -227,6 +268,10 @@ const queueShape = {
           module: z.string(),
           node: z.string(),
           text: z.string(),
+          title: itemTitle,
+          since: time
+            .exactOptional()
+            .meta({ description: 'When the execution started; absent once it is stopping' }),
         }),
       ),
     }),
@@ -289,13 +334,24 @@ export function presentQueue(
       }) => ({ runId, shortId, name, paused: presentPause(of) }),
     ),
     waitingRunsCount,
-    waitingRuns: [...waitingRuns],
+    waitingRuns: waitingRuns.map(({ wait, ...run }) => ({
+      ...run,
+      ...(wait && {
+        wait: { ...wait, elapsesAt: timeText(wait.elapsesAt), expiresAt: timeText(wait.expiresAt) },
+      }),
+    })),
     modules,
     priorities: [...priorities],
     oldest: oldest === null ? null : { ...oldest, since: timeText(oldest.since) },
     slots,
     limitsCount,
-    limits: limits.map((limit) => ({ ...limit, holders: [...limit.holders] })),
+    limits: limits.map((limit) => ({
+      ...limit,
+      holders: limit.holders.map(({ since, ...holder }) => ({
+        ...holder,
+        ...(since !== undefined && { since: timeText(since) }),
+      })),
+    })),
   };
 }
 
@@ -305,8 +361,9 @@ export function presentQueueExplanation({
 }: QueueExplanation): QueueExplanationJson {
   return {
     ...counts,
-    groups: groups.map((group) => ({
+    groups: groups.map(({ reasons, ...group }) => ({
       ...group,
+      ...(reasons && { reasons: [...reasons] }),
       runs: group.runs.map(({ titles: called, ...run }) => ({
         ...run,
         modules: [...run.modules],

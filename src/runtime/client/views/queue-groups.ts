@@ -35,7 +35,7 @@ export function* queueExplanation(
       if (group === undefined)
         groups.set(
           summary,
-          (group = { summary, stuck: isStuck(reasons), count: 0, runsCount: 0, runs: [] }),
+          (group = { summary, stuck: isStuck(reasons), reasons, count: 0, runsCount: 0, runs: [] }),
         );
       group.count += count;
       group.runsCount += 1;

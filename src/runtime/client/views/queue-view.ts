@@ -26,6 +26,11 @@ import {
 } from '../../limits.ts';
 import { nodeName, shownCount } from './views.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
+import { aheadOf } from '../../../core/cell/state/groups.ts';
+import { publicIdOf } from '../../../core/cell/state/lineage.ts';
+import { queuedBehind } from '../../../core/cell/state/trigger-runs.ts';
+import { parseRunId } from '../../../core/cell/spec/run-id.ts';
+import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
 
 /**
  * Returns the queue summary.
@@ -41,7 +46,9 @@ export function queueView(state: CellState, now: number): QueueView {
   const waitingRuns = runs.flatMap((run): WaitingRun[] => {
     const { runId, shortId, spec } = run;
     const waits = groupReason(state, run)[0]?.text ?? runWaitText(run);
-    return waits === '' ? [] : [{ runId, shortId, name: spec.name, waits }];
+    return waits === ''
+      ? []
+      : [{ runId, shortId, name: spec.name, waits, ...waitingCause(state, run) }];
   });
   return {
     paused: state.queuePaused,
@@ -69,6 +76,33 @@ export function queueView(state: CellState, now: number): QueueView {
     oldest: oldestReady(runs),
     slots: slots(state),
     ...limits(state, Math.max(now, state.now)),
+  };
+}
+
+function waitingCause(state: CellState, run: RunRecord): Pick<WaitingRun, 'behind' | 'wait'> {
+  const { trigger, concurrency } = run.spec;
+  const earlier = queuedBehind(state, run);
+  if (earlier !== undefined)
+    return { behind: { shortId: earlier.shortId, kind: 'trigger', name: trigger!.name } };
+  const ahead = aheadOf(state, run);
+  if (ahead !== undefined) {
+    const shortId = parseRunId(publicIdOf(state, ahead.run)).short;
+    return { behind: { shortId, kind: 'group', name: concurrency?.group ?? '' } };
+  }
+  const open = openWaitsOf(run);
+  const module = open[0]!;
+  const { kind, event, message } = waitOf(module)!;
+  const [elapses, expires] = [elapsesAt(module), timesOutAt(module)];
+  return {
+    wait: {
+      module: moduleName(module),
+      kind,
+      event,
+      message,
+      elapsesAt: kind === 'duration' ? elapses : 0,
+      expiresAt: expires < elapses ? expires : 0,
+      count: open.length,
+    },
   };
 }
 
@@ -187,5 +221,7 @@ function holder(state: CellState, seat: Permit, now: number): LimitView['holders
     module: record === undefined ? '' : moduleName(record),
     node: nodeName(state, state.sessions.get(seat.session)?.nodeId ?? ''),
     text: holderText(state, seat, now),
+    ...(record && titleField(record)),
+    ...(record?.phase === 'claimed' && record.fence === seat.fence && { since: record.startedAt }),
   };
 }

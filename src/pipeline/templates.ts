@@ -1,4 +1,7 @@
-/** The pipelines that `skein init` writes. They are strings, so that every bundle contains them. */
+/**
+ * The pipelines that `skein init` writes and the web UI offers. They are strings, so that every
+ * bundle contains them.
+ */
 
 const hello = `# Two modules that pass a file. Each may run on a different node.
 #
@@ -92,6 +95,7 @@ modules:
         for (i = 0; i < steps; i++) { v = momentum * v - rate * 2 * (x - 3); x += v }
         printf "%s,%s,%.12f\\n", rate, momentum, (x - 3) ^ 2
       }' > result.csv
+      echo "loss=$(cut -d, -f3 result.csv)" | tee -a "$SKEIN_OUTPUT"
     outputs: { result: result.csv }
   rank:
     needs: trial
