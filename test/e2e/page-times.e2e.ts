@@ -1,8 +1,10 @@
 /** What happened when, over HTTP and on the page: executions of a module, machines that come and go, who led. */
 import assert from 'node:assert/strict';
-import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ActivityJson, NodeListJson } from '../../src/io/http/views/cluster.ts';
 import type { ClusterEventJson, RunEventJson } from '../../src/io/http/views/events.ts';
-import type { ModuleExecutionsJson } from '../../src/io/http/views/runs.ts';
+import type { ModuleExecutionsJson, RunTableJson } from '../../src/io/http/views/runs.ts';
 import { EventParser, type StreamEvent } from '../../src/web/api/event-parser.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
@@ -112,6 +114,26 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
       await page.close();
     });
 
+  // This run occupies every slot until the gate opens, so the loss of any node interrupts it.
+  const gate = join(cluster.root, 'gate');
+  const busy = {
+    hold: {
+      strategy: { matrix: { slot: Array.from({ length: 3 * cluster.slots }, (_, slot) => slot) } },
+      run: `until [ -e '${gate}' ]; do sleep 0.2; done # \${{ matrix.slot }}`,
+    },
+  };
+  const busyId = await cluster.submit(node, {
+    ledger: cluster.ledger,
+    name: 'busy',
+    modules: busy,
+  });
+  await cluster.run(
+    busyId,
+    'is on every node',
+    ({ moduleList }) => moduleList.some((module) => module.node === leader.name),
+    node,
+  );
+
   await step('machines, queue and leader are events of the same stream', async () => {
     const news = (): string[] =>
       all
@@ -142,6 +164,29 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
       });
       assert.ok(led.some(({ node: earlier }) => earlier === leader.name));
     }
+  });
+
+  await step('the timeline keeps an outage after the node has returned', async () => {
+    await until('an execution is lost', async () =>
+      (await node.get<RunTableJson>(`/api/v1/runs/${busyId}/table`)).past?.state.includes('lost')
+        ? true
+        : undefined,
+    );
+    await cluster.launch(leader.name);
+    await until('the node is back', async () => {
+      const { nodes } = await node.get<NodeListJson>('/api/v1/nodes');
+      return nodes.find(({ name }) => name === leader.name)?.onlineSince ?? undefined;
+    });
+    await writeFile(gate, '');
+    await cluster.final(busyId, node);
+    if (noBrowser !== undefined) return;
+    const { page, wrong } = await openPage(node, `/runs/${busyId}?tab=timeline`);
+    const events = page.getByRole('region', { name: 'Events' });
+    await events.getByText(`${leader.name} came back online`).waitFor();
+    await events.getByText(`${leader.name} went offline`).waitFor();
+    await page.getByText('Node offline').waitFor();
+    assert.deepEqual(wrong, []);
+    await page.close();
   });
 
   await step('who asked for the events of runs hears of nothing else', async () => {

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleOf, timesOf } from '../../src/web/run/timeline/executions.ts';
 import { criticalPath, summaryOf } from '../../src/web/run/timeline/critical-path.ts';
-import { runOf, type TestModule } from './support/run.ts';
+import { runOf, submittedAt, type TestModule } from './support/run.ts';
 
-function told(modules: readonly TestModule[]): readonly [path: string, words: string] {
+function told(modules: readonly TestModule[], nowMs = 0): readonly [path: string, words: string] {
   const model = runOf(modules);
   const times = timesOf(model, 0);
   const path = criticalPath(model, times);
-  const words = summaryOf(model, times, path);
+  const words = summaryOf(model, times, path, submittedAt + nowMs);
   return [
     path.map((execution) => model.names[moduleOf(model, execution)]).join(' '),
     words === undefined ? '' : `${words.headline} ${words.detail}`,
@@ -111,4 +111,21 @@ test('retries and file transfers are reported when they dominate', () => {
     ]),
     ['first last', '60% of the critical path was spent fetching inputs. That is 60ms of 100ms.'],
   );
+});
+
+test('the time for which a run has been stalled counts as waiting', () => {
+  const modules = [
+    { name: 'build', from: 0, to: 2000 },
+    { name: 'deploy', needs: ['build'] },
+  ];
+  assert.deepEqual(told(modules, 20_000), [
+    'build',
+    '90% of the critical path so far was spent waiting to start. That is 18s of 20s. The longest wait, 18s, is still in progress.',
+  ]);
+});
+
+test('the path ends although two executions began and ended in the same millisecond', () => {
+  const instant = { from: 5, to: 5 };
+  const [path] = told([{ name: 'a', from: 10, to: 20, earlier: [instant, instant] }]);
+  assert.match(path, /^a a/);
 });

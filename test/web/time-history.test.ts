@@ -1,10 +1,10 @@
 /** Tests the totals, events, outages and forecast of a run's timeline. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
 import { timesOf } from '../../src/web/run/timeline/executions.ts';
-import { eventsOf, totalsOf } from '../../src/web/run/timeline/history.ts';
-import { forecastOf, outagesOf } from '../../src/web/run/timeline/outlook.ts';
+import { eventsOf, totalsOf, withMilestones } from '../../src/web/run/timeline/history.ts';
+import { outagesOf, type Presence } from '../../src/web/run/timeline/outages.ts';
+import { forecastOf } from '../../src/web/run/timeline/outlook.ts';
 import { runOf, submittedAt } from './support/run.ts';
 
 const now = submittedAt + 100;
@@ -32,17 +32,42 @@ test('a failed attempt does not also count as time in the queue', () => {
 });
 
 test('events list failures, restarts and the outages of the nodes of this run', () => {
-  const nodes = [
-    { name: 'anser', state: 'dead', lastSeenMs: 20 },
-    { name: 'branta', state: 'dead', asleep: true, lastSeenMs: 20 },
-    { name: 'chen', state: 'dead', lastSeenMs: 20 },
-  ] as NodeListJson['nodes'];
+  const nodes = ['anser', 'chen'].map((name) => ({ name, offlineSince: now - 20 }));
   assert.deepEqual(
-    eventsOf(model, times, outagesOf(model, nodes, now, now)).map(
+    eventsOf(model, times, outagesOf(model, times, nodes, now)).map(
       ({ at, subject, text }) => `${at - submittedAt} ${subject} ${text}`,
     ),
     ['80 anser went offline', '40 flaky started again on anser', '30 flaky failed on anser'],
   );
+});
+
+test('successes on the critical path fill the list of events, but displace nothing', () => {
+  const events = eventsOf(model, times, []);
+  const kinds = (wanted: number): string[] =>
+    withMilestones(events, model, times, [3, 0, 1], wanted).map(({ kind }) => kind);
+  assert.deepEqual(kinds(4), ['succeeded', 'restarted', 'failed']);
+  assert.deepEqual(kinds(1), ['restarted', 'failed']);
+});
+
+test('an outage that interrupted executions stays after the node has returned', () => {
+  const lostOn = 'branta';
+  const run = runOf([
+    { name: 'a', from: 30, to: 90, earlier: [{ from: 0, to: 20, lostOn }] },
+    { name: 'b', from: 30, to: 90, earlier: [{ from: 5, to: 25, lostOn }] },
+    { name: 'c', from: 80, to: 90, earlier: [{ from: 60, to: 70, lostOn }] },
+  ]);
+  const outages = (since: Partial<Record<Exclude<keyof Presence, 'name'>, number>>): string[] => {
+    const absolute = Object.entries(since).map(([key, ms]) => [key, submittedAt + ms] as const);
+    const nodes = [{ name: lostOn, ...Object.fromEntries(absolute) }];
+    return outagesOf(run, timesOf(run, now), nodes, now).map(
+      ({ node, from, to, end }) => `${node} ${from - submittedAt}-${to - submittedAt} ${end}`,
+    );
+  };
+  const first = 'branta 20-60 unknown';
+  assert.deepEqual(outages({ onlineSince: 85 }), [first, 'branta 70-85 returned']);
+  assert.deepEqual(outages({ offlineSince: 65 }), [first, 'branta 65-100 open']);
+  // A restart after the run says nothing about the end of an outage during it.
+  assert.deepEqual(outages({ onlineSince: 5000 }), [first, 'branta 70-100 unknown']);
 });
 
 test('the forecast has only the estimates that the node gives', () => {

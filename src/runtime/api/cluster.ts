@@ -55,6 +55,11 @@ export interface NodeView {
   readonly receiveBytesPerSecond: number;
   /** The time since the last message from the node, in milliseconds. */
   readonly lastSeenMs: number;
+  /**
+   * When the node last joined or rejoined the cluster, in Unix milliseconds. It is absent if the
+   * node is offline, or if the responding node does not hold the cluster's state.
+   */
+  readonly onlineSince?: number;
   readonly version: string;
   /**
    * The node's current problems, oldest first.

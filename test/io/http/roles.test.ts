@@ -13,7 +13,7 @@ const granted = {
     POST ~/session`,
   viewer: `
     GET ~/runs ~/runs/{run} ~/runs/{run}/table ~/runs/{run}/explain ~/runs/{run}/progress
-    GET ~/runs/{run}/files ~/runs/{run}/spec ~/runs/{run}/pipeline ~/runs/{run}/log
+    GET ~/runs/{run}/artifacts ~/runs/{run}/files ~/runs/{run}/spec ~/runs/{run}/pipeline ~/runs/{run}/log
     GET ~/runs/{run}/results ~/runs/{run}/events ~/runs/{run}/modules ~/runs/{run}/modules/{module}
     GET ~/runs/{run}/modules/{module}/executions ~/runs/{run}/modules/{module}/explain
     GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log

@@ -17,8 +17,12 @@ export interface TestModule {
   /** The part of the time between `from` and `to` that was spent fetching files. */
   readonly fetchedMs?: number;
   readonly readyAfterMs?: number;
-  /** Earlier executions of the module, which failed. */
-  readonly earlier?: readonly { readonly from: number; readonly to: number }[];
+  /** Earlier executions of the module, which failed unless they were lost. */
+  readonly earlier?: readonly {
+    readonly from: number;
+    readonly to: number;
+    readonly lostOn?: string;
+  }[];
 }
 
 export function runOf(modules: readonly TestModule[]): RunModel {
@@ -31,9 +35,9 @@ export function tableOf(
 ): RunTableJson {
   const positions = new Map(modules.map(({ name }, position) => [name, position]));
   const earlier = modules.flatMap(({ earlier: list = [], node = 'anser' }, module) =>
-    list.map((execution) => ({ module, node, ...execution })),
+    list.map((execution) => ({ module, node: execution.lostOn ?? node, ...execution })),
   );
-  const nodes = [...new Set(modules.map(({ node = 'anser' }) => node))];
+  const nodes = [...new Set([...modules, ...earlier].map(({ node = 'anser' }) => node))];
   return {
     sequence: 1,
     run: { submittedAt: new Date(submittedAt).toISOString(), ...run } as RunTableJson['run'],
@@ -43,7 +47,7 @@ export function tableOf(
     past: {
       module: earlier.map(({ module }) => module),
       node: earlier.map(({ node }) => nodes.indexOf(node)),
-      state: earlier.map(() => 'failed'),
+      state: earlier.map(({ lostOn }) => (lostOn === undefined ? 'failed' : 'lost')),
       readyAfterMs: earlier.map(({ from }) => from),
       startedAfterMs: earlier.map(({ from }) => from),
       filesMs: earlier.map(() => 0),

@@ -1,4 +1,4 @@
-/** The route that downloads all artifacts of a run. */
+/** The routes that list and download the artifacts of a run. */
 import type { FastifyInstance } from 'fastify';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
@@ -17,11 +17,25 @@ import {
 } from '../server/archive.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { route } from '../server/route.ts';
+import { artifactsQuerySchema, presentArtifacts, runArtifactsSchema } from '../views/artifacts.ts';
 import { lazyRunJson } from '../views/runs.ts';
 import { runFilesQuerySchema } from '../server/schemas.ts';
 import { finalArtifacts, layOutResults } from '../../results/layout.ts';
 
 export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/artifacts',
+    {
+      summary: "List a run's artifacts, one page of modules at a time",
+      role: 'viewer',
+      query: artifactsQuerySchema,
+      answer: runArtifactsSchema,
+    },
+    async ({ params, query }) =>
+      presentArtifacts((await api.run(params.run)).moduleList, query.module),
+  );
   route(
     app,
     'GET',

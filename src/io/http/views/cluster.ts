@@ -54,6 +54,10 @@ export const nodeViewSchema = z
       .number()
       .meta({ description: 'Measured speed of blob downloads; 0 if not measured yet' }),
     lastSeenMs: z.number(),
+    onlineSince: time.exactOptional().meta({
+      description:
+        'When the node last joined or rejoined the cluster; absent if offline or unknown',
+    }),
     version: z.string(),
     troubles: z.array(z.strictObject(trouble)).optional(),
   })
@@ -318,9 +322,10 @@ export interface NodeChangesJson {
   readonly complete?: true;
 }
 
-export function presentNode({ troubles, ...node }: NodeView): NodeJson {
+export function presentNode({ troubles, onlineSince, ...node }: NodeView): NodeJson {
   return {
     ...node,
+    ...(onlineSince !== undefined && { onlineSince: timeText(onlineSince) }),
     ...(troubles && { troubles: [...troubles] }),
     addresses: [...node.addresses],
   };

@@ -103,7 +103,7 @@ export const runSummaryShape = {
     .meta({ description: 'The git checkout that the run was submitted from, if any' }),
 };
 
-const filesRef = z
+export const filesRef = z
   .strictObject({
     kind: z.enum(['file', 'program', 'tree']),
     cid: z.string(),

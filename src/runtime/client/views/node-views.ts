@@ -3,6 +3,7 @@
  * This node is always included.
  */
 import { isUnlisted, joinedNode, type JoinedNode } from '../../../core/cell/rules/joined-nodes.ts';
+import { sessionOf } from '../../../core/cell/state/accessors.ts';
 import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
 import type { NodeCondition } from '../../../core/lib/node-condition.ts';
@@ -16,7 +17,7 @@ import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
 export function nodeViews(runtime: NodeRuntime): NodeView[] {
   const { context, discovery } = runtime;
   const told = toldByLeader(runtime);
-  const views: NodeView[] = [selfView(runtime, told)];
+  const views: NodeView[] = [{ ...selfView(runtime, told), ...onlineSince(runtime, context.self) }];
   for (const known of discovery.nodes()) {
     const { beacon } = known;
     const lastSeenMs = Math.round(context.now() - known.seenAt);
@@ -42,6 +43,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       ...beacon.room,
       receiveBytesPerSecond: beacon.receiveBytesPerSecond,
       lastSeenMs,
+      ...(!isGone && onlineSince(runtime, beacon.node)),
       version: beacon.version,
       ...troubled(asleep ? [] : troublesOf(runtime, told, beacon.node, beacon.troubles)),
     });
@@ -50,6 +52,11 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
   return views.sort((a, b) =>
     a.name === b.name ? compare(a.nodeId, b.nodeId) : compare(a.name, b.name),
   );
+}
+
+function onlineSince({ current }: NodeRuntime, node: NodeId): Pick<NodeView, 'onlineSince'> {
+  const session = current && sessionOf(current.state, node);
+  return session === undefined ? {} : { onlineSince: session.openedAt };
 }
 
 /** Whether an unreachable node was asked to sleep. */

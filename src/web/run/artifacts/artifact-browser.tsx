@@ -1,6 +1,6 @@
 /** Lists the artifacts of some modules, and previews the selected file. */
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import type { BlobFilesJson } from '../../../io/http/views/blobs.ts';
 import type { ModuleJson } from '../../../io/http/views/runs.ts';
 import { useJson } from '../../api/use-json.tsx';
@@ -11,7 +11,7 @@ import { Empty } from '../../ui/layout.tsx';
 import { contentUrl, isImage, Preview, type ArtifactFile } from './preview.tsx';
 
 const THUMBNAIL_BYTES_MAX = 4_000_000;
-/** The number of modules, or of files in a directory, that is added to the list at a time. */
+/** The number of files in a directory that is added to the list at a time. */
 const PAGE = 100;
 /** A directory with more files can only be downloaded as a whole. */
 const LISTED_MAX = 20_000;
@@ -31,19 +31,23 @@ interface Selection {
 
 export function ArtifactBrowser({ groups }: { groups: readonly ArtifactGroup[] }) {
   const wanted = query('file');
-  const wantedAt = groups.findIndex(({ name }) => wanted.startsWith(`${name}/`));
-  const shown = useSignal(PAGE);
-  const file = useSignal<ArtifactFile | undefined>(undefined);
-  const [first] = groups;
+  const wantedAt = groups.findLastIndex(({ name }) => wanted.startsWith(`${name}/`));
+  const last = useSignal<{ readonly id: string; readonly file: ArtifactFile } | undefined>(
+    undefined,
+  );
+  const group = groups[Math.max(0, wantedAt)]!;
+  const outputs = Object.keys(group.files).map((output) => `${group.name}/${output}`);
+  const selectedId = outputs.some((id) => `${wanted}/`.startsWith(`${id}/`)) ? wanted : outputs[0]!;
   const selection = {
-    id: wantedAt === -1 ? `${first!.name}/${Object.keys(first!.files)[0]}` : wanted,
-    show: (selected: ArtifactFile) => void (file.value = selected),
+    id: selectedId,
+    show: (file: ArtifactFile) => void (last.value = { id: selectedId, file }),
   };
-  const count = Math.max(shown.value, wantedAt + 1);
+  // The selected file may not be listed, and the previous one must not stand in for it.
+  const file = last.value?.id === selectedId ? last.value.file : undefined;
   return (
     <>
       <div class="browser-list">
-        {groups.slice(0, count).map(({ name, title, files }, at) => (
+        {groups.map(({ name, title, files }, at) => (
           <div key={name}>
             {title === '' ? null : (
               <p class="browser-heading clip">
@@ -64,12 +68,11 @@ export function ArtifactBrowser({ groups }: { groups: readonly ArtifactGroup[] }
             })}
           </div>
         ))}
-        <More left={groups.length - count} onClick={() => (shown.value = count + PAGE)} />
       </div>
-      {file.value === undefined ? (
+      {file === undefined ? (
         <Empty icon="file" title="Select a file to preview it" />
       ) : (
-        <Preview file={file.value} />
+        <Preview file={file} />
       )}
     </>
   );
@@ -86,17 +89,19 @@ function More({ left, onClick }: { left: number; onClick: () => void }) {
 function FileRow({
   id,
   file,
+  label = file.name,
   selection,
 }: {
   id: string;
   file: ArtifactFile;
+  label?: string;
   selection: Selection;
 }) {
   const isSelected = id === selection.id;
   const isBroken = useSignal(false);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (isSelected) selection.show(file);
-  }, [isSelected, file.cid]);
+  }, [isSelected && query('file'), file.cid]);
   return (
     <button
       type="button"
@@ -110,7 +115,7 @@ function FileRow({
       ) : (
         <Icon name="file" class="muted" />
       )}
-      <bdi class="grow clip">{file.name}</bdi>
+      <bdi class="grow clip">{label}</bdi>
       <span class="num muted small">{bytes(file.size)}</span>
     </button>
   );
@@ -160,13 +165,23 @@ function Directory({
       {!isOpen.value ? null : count > LISTED_MAX ? (
         <p class="browser-note">This directory has too many files to list.</p>
       ) : (
-        <DirectoryFiles id={id} cid={cid} selection={selection} />
+        <DirectoryFiles output={output} id={id} cid={cid} selection={selection} />
       )}
     </>
   );
 }
 
-function DirectoryFiles({ id, cid, selection }: { id: string; cid: string; selection: Selection }) {
+function DirectoryFiles({
+  id,
+  output,
+  cid,
+  selection,
+}: {
+  id: string;
+  output: string;
+  cid: string;
+  selection: Selection;
+}) {
   const { value, problem } = useJson<BlobFilesJson>(`blobs/${cid}/files`);
   const shown = useSignal(PAGE);
   if (value === undefined) return <p class="browser-note">{problem ?? 'Loading…'}</p>;
@@ -184,6 +199,9 @@ function DirectoryFiles({ id, cid, selection }: { id: string; cid: string; selec
           key={file.path}
           id={`${id}/${file.path}`}
           file={{ ...file, name: file.path }}
+          label={
+            file.path.startsWith(`${output}/`) ? file.path.slice(output.length + 1) : file.path
+          }
           selection={{ ...selection, id: selected }}
         />
       ))}

@@ -1,8 +1,9 @@
 /** The Artifacts tab of a run: the artifacts of all its modules. */
-import { useMemo } from 'preact/hooks';
-import type { ModuleListJson } from '../../../io/http/views/runs.ts';
+import { useRef } from 'preact/hooks';
+import type { RunArtifactsJson } from '../../../io/http/views/artifacts.ts';
 import { useJson } from '../../api/use-json.tsx';
-import { amount, bytes } from '../../ui/format.ts';
+import { query, setQuery } from '../../route.ts';
+import { amount, bytes, grouped } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import type { RunModel } from '../run-model.ts';
@@ -11,6 +12,7 @@ import { ArtifactBrowser } from './artifact-browser.tsx';
 
 /** The list of a run in progress is loaded again at most this many times. */
 const RELOADS_MAX = 50;
+const NAME_PARTS_MAX = 64;
 
 export function RunArtifacts({ model }: { model: RunModel }) {
   void changes.value;
@@ -18,18 +20,11 @@ export function RunArtifacts({ model }: { model: RunModel }) {
   const isOver = running + ready + waiting === 0;
   const version = isOver ? -1 : Math.floor(((done + failed) * RELOADS_MAX) / model.size);
   const path = `runs/${model.runId}`;
-  const { value, problem } = useJson<ModuleListJson>(`${path}/modules`, version);
-  const groups = useMemo(
-    () =>
-      (value?.modules ?? [])
-        .filter(({ files, items }) => items === null && Object.keys(files).length > 0)
-        .map(({ name, files }) => ({
-          name,
-          files,
-          title: model.titles[model.positionOf(name) ?? -1] ?? name,
-        })),
-    [value],
-  );
+  const { value, problem } = usePage(model, version);
+  const groups = (value?.modules ?? []).map((module) => ({
+    ...module,
+    title: model.titles[model.positionOf(module.name) ?? -1] ?? module.name,
+  }));
   if (problem !== undefined)
     return (
       <Empty icon="warning" title="The artifacts could not be loaded">
@@ -43,14 +38,13 @@ export function RunArtifacts({ model }: { model: RunModel }) {
         The files that a module lists under <code>outputs</code> appear here when it finishes.
       </Empty>
     );
-  const all = groups.flatMap(({ files }) => Object.values(files));
-  const count = all.reduce((sum, each) => sum + (each.kind === 'tree' ? each.count : 1), 0);
   return (
     <>
       <div class="row wrap">
-        <span class="soft grow">
-          {amount(count, 'file')}, {bytes(all.reduce((sum, { size }) => sum + size, 0))}
+        <span class="soft grow artifact-total">
+          {amount(value.files, 'file')}, {bytes(value.size)}
         </span>
+        {groups.length < value.count ? <Pages page={value} /> : null}
         <a class="button small" href={`/api/v1/${path}/files?layout=final`} download>
           Download results
         </a>
@@ -61,9 +55,57 @@ export function RunArtifacts({ model }: { model: RunModel }) {
       </div>
       <div class="browser-frame">
         <section class="card browser" aria-label="Artifacts">
-          <ArtifactBrowser groups={groups} />
+          <ArtifactBrowser key={value.offset} groups={groups} />
         </section>
       </div>
     </>
+  );
+}
+
+/** Loads the page that has the selected file. Selecting another file on it loads nothing. */
+function usePage(model: RunModel, version: number): ReturnType<typeof useJson<RunArtifactsJson>> {
+  const parts = query('file').split('/', NAME_PARTS_MAX);
+  // The name of a module may itself contain slashes.
+  const wanted = parts
+    .map((_, index) => parts.slice(0, index).join('/'))
+    .findLast((name) => model.positionOf(name) !== undefined);
+  const page = useRef<{ module: string; value?: RunArtifactsJson | undefined }>({
+    module: '',
+  }).current;
+  const isLoaded =
+    wanted === undefined
+      ? page.value?.offset === 0
+      : page.value?.modules.some(({ name }) => name === wanted) === true;
+  if (!isLoaded) page.module = wanted ?? '';
+  const search = new URLSearchParams({ module: page.module }).toString();
+  const loaded = useJson<RunArtifactsJson>(`runs/${model.runId}/artifacts?${search}`, version);
+  page.value = loaded.value;
+  return loaded;
+}
+
+function Pages({ page: { count, offset, modules, previous, next } }: { page: RunArtifactsJson }) {
+  const buttons = [
+    ['Previous modules', 'left', previous],
+    ['Next modules', 'right', next],
+  ] as const;
+  return (
+    <div class="row">
+      <span class="muted small num">
+        Modules {grouped(offset + 1)}–{grouped(offset + modules.length)} of {grouped(count)}
+      </span>
+      {buttons.map(([label, icon, module]) => (
+        <button
+          key={label}
+          type="button"
+          class="button square small"
+          aria-label={label}
+          title={label}
+          disabled={module === null}
+          onClick={() => setQuery({ file: `${module}/` })}
+        >
+          <Icon name={icon} />
+        </button>
+      ))}
+    </div>
   );
 }

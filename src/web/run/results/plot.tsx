@@ -1,7 +1,7 @@
 /** Plots one output of a sweep against one key, with a series for each combination of the others. */
 import { useMemo } from 'preact/hooks';
 import { setQuery } from '../../route.ts';
-import { scaleOf, tickText } from './scale.ts';
+import { alignedTickTexts, scaleOf, tickText } from './scale.ts';
 import {
   areNumbers,
   labelOf,
@@ -145,7 +145,8 @@ function layoutOf({ across, values, others, series }: Pivot, metric: Column): La
   if (numbers.length === 0) return undefined;
   const vertical = scaleOf(numbers);
   const yOf = (value: number): number => BOTTOM - vertical.shareOf(value) * (BOTTOM - TOP);
-  const yTicks = vertical.ticks.map((tick) => [yOf(tick), tickText(tick)] as const);
+  const texts = alignedTickTexts(vertical.ticks);
+  const yTicks = vertical.ticks.map((tick, index) => [yOf(tick), texts[index]!] as const);
   const left = 10 + LETTER_PX * Math.max(...yTicks.map(([, text]) => text.length));
   const { xOf, xTicks } = horizontal(values, left + INSET, WIDTH - INSET);
   const isDense = numbers.length > LARGE_POINTS_MAX;

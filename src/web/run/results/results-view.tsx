@@ -9,11 +9,12 @@ import { Icon } from '../../ui/icon.tsx';
 import type { RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
 import { useProgress } from '../use-progress.ts';
-import { ItemIcon, type Items } from './item-status.tsx';
+import type { Items } from './item-status.tsx';
 import { Matrix } from './matrix.tsx';
 import { Picker } from './picker.tsx';
 import { Plot } from './plot.tsx';
 import { ResultsTable } from './results-table.tsx';
+import { SelectedItem } from './selected-item.tsx';
 import {
   csvOf,
   distinct,
@@ -23,7 +24,6 @@ import {
   sorted,
   startsDescending,
   sweepOf,
-  type Row,
   type Sweep,
 } from './sweep.ts';
 
@@ -225,32 +225,10 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
               items={items}
             />
           )}
-          <Selected row={selected} items={items} />
+          <SelectedItem row={selected} items={items} />
         </div>
       )}
     </div>
-  );
-}
-
-function Selected({ row, items }: { row: Row; items: Items }) {
-  const { model } = items;
-  return (
-    <section class="card card-body row roomy" aria-label="Selected item">
-      <ItemIcon row={row} items={items} />
-      <p class="grow">
-        <b>
-          <bdi>{model.titles[model.positionOf(row.name) ?? -1] ?? row.name}</bdi>
-        </b>
-        <span class="sub">Log, outputs and artifacts</span>
-      </p>
-      <button
-        type="button"
-        class="button small"
-        onClick={() => setQuery({ module: row.name }, true)}
-      >
-        Open
-      </button>
-    </section>
   );
 }
 

@@ -46,3 +46,11 @@ export function tickText(tick: number): string {
   const size = Math.abs(value);
   return size !== 0 && (size < 0.001 || size >= 1e6) ? value.toExponential() : String(value);
 }
+
+/** Formats ticks with the same number of decimals, such as 0.8, 1.0 and 1.2. */
+export function alignedTickTexts(ticks: readonly number[]): string[] {
+  const texts = ticks.map(tickText);
+  if (texts.some((text) => text.includes('e'))) return texts;
+  const decimals = Math.max(...texts.map((text) => text.split('.')[1]?.length ?? 0));
+  return texts.map((text) => Number(text).toFixed(decimals));
+}

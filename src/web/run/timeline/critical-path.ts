@@ -35,7 +35,8 @@ export function criticalPath(model: RunModel, { from, to, order }: Times): numbe
     let found = -1;
     for (const one of earlier.get(module) ?? [])
       if (
-        one !== execution &&
+        // Executions of no length would otherwise precede each other.
+        (one < execution || from[one]! < from[execution]! || !isEarlier(model, execution)) &&
         to[one]! <= from[execution]! &&
         (found === -1 || to[one]! > to[found]!)
       )
@@ -67,11 +68,13 @@ export interface Summary {
 /**
  * Describes the largest use of time on the critical path. It states measurements only. The run does
  * not record why a module waited, and shortening one module may just make another path critical.
+ * @param now The current time, which counts while an unfinished run has nothing running.
  */
 export function summaryOf(
   model: RunModel,
   times: Times,
   path: readonly number[],
+  now: number,
 ): Summary | undefined {
   const { from, fetched, to, begin } = times;
   const uses = new Map<string, Use>();
@@ -99,6 +102,13 @@ export function summaryOf(
     add(isEarlier(model, execution) ? 'repeated' : 'ran', execution, ranMs);
     reached = Math.max(reached, to[execution]!);
   }
+  const { running, ready, waiting } = model.counts;
+  // A run that is stalled, such as at an approval, is still adding to its critical path.
+  const stalledMs = running === 0 && ready + waiting > 0 ? Math.max(0, now - reached) : 0;
+  if (stalledMs > 0 && path.length > 0) {
+    add('waited', path.at(-1)!, stalledMs);
+    reached = now;
+  }
   const [most] = [...uses.values()].toSorted((a, b) => b.ms - a.ms);
   if (most === undefined || reached <= begin) return undefined;
   const title = model.titles[most.longest]!;
@@ -112,13 +122,12 @@ export function summaryOf(
         ? `running ${name}`
         : `running ${grouped(most.count)} ${name} modules in sequence`,
   }[most.kind];
+  const wait =
+    stalledMs > 0 && stalledMs === most.longestMs ? 'is still in progress' : `was before ${title}`;
   const longest =
-    most.kind === 'waited'
-      ? ` The longest wait, ${duration(most.longestMs)}, was before ${title}.`
-      : '';
+    most.kind === 'waited' ? ` The longest wait, ${duration(most.longestMs)}, ${wait}.` : '';
   const percent = Math.round((100 * most.ms) / (reached - begin));
-  const soFar =
-    model.counts.running + model.counts.ready + model.counts.waiting > 0 ? ' so far' : '';
+  const soFar = running + ready + waiting > 0 ? ' so far' : '';
   return {
     headline: `${percent}% of the critical path${soFar} was spent ${activity}.`,
     detail: `That is ${duration(most.ms)} of ${duration(reached - begin)}.${longest}`,

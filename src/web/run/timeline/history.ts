@@ -1,7 +1,7 @@
 /** Derives the totals and the notable events of a run from its executions. */
 import type { RunModel } from '../run-model.ts';
 import { isEarlier, moduleOf, nodeOf, stateOfExecution, type Times } from './executions.ts';
-import type { Span } from './time-axis.ts';
+import type { Outage } from './outages.ts';
 
 /** Returns the time that all modules together spent in each activity, in ms. */
 export function totalsOf(
@@ -31,24 +31,20 @@ export function totalsOf(
 
 export interface RunEvent {
   readonly at: number;
-  readonly kind: 'failed' | 'requeued' | 'restarted' | 'offline';
+  readonly kind: 'failed' | 'requeued' | 'restarted' | 'offline' | 'online' | 'succeeded';
   /** The module or node that the event is about. */
   readonly subject: string;
   readonly text: string;
 }
 
 /** Returns the failures, interruptions, restarts and outages, newest first. */
-export function eventsOf(
-  model: RunModel,
-  times: Times,
-  outages: ReadonlyMap<string, Span>,
-): RunEvent[] {
-  const events = Array.from(outages, ([subject, { from }]): RunEvent => ({
-    at: from,
-    kind: 'offline',
-    subject,
-    text: 'went offline',
-  }));
+export function eventsOf(model: RunModel, times: Times, outages: readonly Outage[]): RunEvent[] {
+  const events = outages.flatMap(({ node: subject, from, to, end }): RunEvent[] => {
+    const left: RunEvent = { at: from, kind: 'offline', subject, text: 'went offline' };
+    return end === 'returned'
+      ? [left, { at: to, kind: 'online', subject, text: 'came back online' }]
+      : [left];
+  });
   const unfinished = new Set<number>();
   for (const execution of times.order) {
     const module = moduleOf(model, execution);
@@ -72,4 +68,27 @@ export function eventsOf(
     unfinished.add(module);
   }
   return events.toReversed().toSorted((a, b) => b.at - a.at);
+}
+
+/**
+ * Adds the latest successes on the critical path to the events, until there are `wanted` events.
+ * Successes never displace a failure or an outage.
+ */
+export function withMilestones(
+  events: readonly RunEvent[],
+  model: RunModel,
+  { to }: Times,
+  path: readonly number[],
+  wanted: number,
+): RunEvent[] {
+  const milestones = path
+    .filter((execution) => model.phases[execution] === 'succeeded')
+    .toReversed()
+    .slice(0, Math.max(0, wanted - events.length))
+    .map((module): RunEvent => {
+      const node = model.nodeOf(module);
+      const text = node === '' ? 'succeeded' : `succeeded on ${node}`;
+      return { at: to[module]!, kind: 'succeeded', subject: model.titles[module]!, text };
+    });
+  return [...milestones, ...events].toSorted((a, b) => b.at - a.at);
 }

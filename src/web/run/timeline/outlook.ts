@@ -1,9 +1,8 @@
-/** What the timeline shows besides executions: nodes that are offline, and the forecast. */
-import type { NodeListJson } from '../../../io/http/views/cluster.ts';
+/** What the timeline shows besides executions: outages, and the forecast. */
 import type { RunProgressJson } from '../../../io/http/views/events.ts';
 import { stateOf, type RunModel } from '../run-model.ts';
 import type { Lane } from './lanes.ts';
-import type { Span } from './time-axis.ts';
+import type { Outage } from './outages.ts';
 
 /** The row for modules that have not started. Their nodes are not known yet. */
 export const FORECAST_LANE: Lane = { name: 'Not started', executions: [] };
@@ -20,32 +19,7 @@ export interface Forecast {
 export interface Outlook extends Forecast {
   /** The current time, or undefined if the run has finished. */
   readonly now: number | undefined;
-  readonly outages: ReadonlyMap<string, Span>;
-}
-
-/**
- * Returns the outages of the run's nodes that began before `until`. Only nodes that are still
- * offline are included, because the cluster does not record when a node came back.
- */
-export function outagesOf(
-  model: RunModel,
-  nodes: NodeListJson['nodes'],
-  now: number,
-  until: number,
-): Map<string, Span> {
-  const outages = new Map<string, Span>();
-  for (const { name, state, asleep, lastSeenMs } of nodes) {
-    const from = now - lastSeenMs;
-    if (
-      state === 'dead' &&
-      asleep !== true &&
-      model.nodes.includes(name) &&
-      from > model.submittedAt &&
-      from < until
-    )
-      outages.set(name, { from, to: until });
-  }
-  return outages;
+  readonly outages: readonly Outage[];
 }
 
 export function forecastOf(

@@ -5,10 +5,12 @@ import { Icon, StatusIcon } from '../../ui/icon.tsx';
 import type { RunModel } from '../run-model.ts';
 import { summaryOf } from './critical-path.ts';
 import type { Times } from './executions.ts';
-import { eventsOf, totalsOf } from './history.ts';
+import { eventsOf, totalsOf, withMilestones } from './history.ts';
 import type { Outlook } from './outlook.ts';
 
 const EVENTS_MAX = 8;
+/** A list with fewer events is filled up with successes. */
+const EVENTS_WANTED = 3;
 
 export function TimeSpent({
   model,
@@ -22,7 +24,7 @@ export function TimeSpent({
   now: number;
 }) {
   const [summary, totals] = useMemo(
-    () => [summaryOf(model, times, path), totalsOf(model, times, now)] as const,
+    () => [summaryOf(model, times, path, now), totalsOf(model, times, now)] as const,
     [times],
   );
   const rows = [
@@ -38,6 +40,12 @@ export function TimeSpent({
         <h2 id="time-spent">Where the time went</h2>
         <span class="muted small push">Summed over all modules</span>
       </header>
+      {summary === undefined ? null : (
+        <p class="card-body time-summary">
+          <b>{summary.headline}</b> <span class="soft">{summary.detail}</span>
+          <span class="sub">The critical path is the chain of dependencies that ended last.</span>
+        </p>
+      )}
       <ul class="list">
         {rows
           .filter(([, ms]) => ms > 0)
@@ -58,12 +66,6 @@ export function TimeSpent({
             </li>
           ))}
       </ul>
-      {summary === undefined ? null : (
-        <p class="card-body ruled">
-          <b>{summary.headline}</b> <span class="soft">{summary.detail}</span>
-          <span class="sub">The critical path is the chain of dependencies that ended last.</span>
-        </p>
-      )}
     </section>
   );
 }
@@ -73,20 +75,27 @@ const icons = {
   requeued: 'queued',
   restarted: 'info',
   offline: 'offline',
+  online: 'online',
+  succeeded: 'succeeded',
 } as const;
 
 export function Events({
   model,
   times,
+  path,
   outages,
   finishedAt,
 }: {
   model: RunModel;
   times: Times;
+  path: readonly number[];
   outages: Outlook['outages'];
   finishedAt: string | null;
 }) {
-  const events = useMemo(() => eventsOf(model, times, outages), [times]);
+  const events = useMemo(
+    () => withMilestones(eventsOf(model, times, outages), model, times, path, EVENTS_WANTED),
+    [times, outages],
+  );
   return (
     <section class="card" aria-labelledby="run-events">
       <header class="card-head">

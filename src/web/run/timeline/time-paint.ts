@@ -18,6 +18,8 @@ const OUTLINED_PX_MIN = 6;
 const LABEL_WIDTH_MIN = 20;
 const LABEL_HEIGHT_MIN = 12;
 const HATCH_PX = 10;
+/** An outage whose end is unknown fades out within this width. */
+const FADE_PX_MAX = 160;
 
 /** The names of a bar's colours in the style sheet. */
 interface Look {
@@ -169,12 +171,13 @@ export function paintOutlook(
   isByNode: boolean,
 ): void {
   const { lanes, barHeight } = bars;
-  for (const [node, span] of isByNode ? outages : []) {
+  for (const outage of isByNode ? outages : []) {
+    const { node } = outage;
     const first = lanes.findIndex(({ name }) => name === node);
     if (first === -1) continue;
     const bottom = bars.topOf(lanes.findLastIndex(({ name }) => name === node)) + barHeight;
-    const box = boxOf(bars, span, bars.topOf(first), bottom - bars.topOf(first));
-    if (box !== undefined) paintOutage(canvas, box);
+    const box = boxOf(bars, outage, bars.topOf(first), bottom - bars.topOf(first));
+    if (box !== undefined) paintOutage(canvas, box, outage.end === 'unknown');
   }
   if (rest === undefined || now === undefined) return;
   const box = boxOf(
@@ -194,7 +197,9 @@ export function paintOutlook(
     ]);
 }
 
-function paintOutage({ draw, colour, font }: Canvas, { x, y, width, height }: Box): void {
+function paintOutage({ draw, colour, font }: Canvas, box: Box, isFading: boolean): void {
+  const { x, y, height } = box;
+  const width = isFading ? Math.min(FADE_PX_MAX, box.width) : box.width;
   draw.save();
   draw.fillStyle = colour('bad-tint');
   fillRounded(draw, x, y, width, height, RADIUS_PX);
@@ -207,10 +212,17 @@ function paintOutage({ draw, colour, font }: Canvas, { x, y, width, height }: Bo
     draw.lineTo(at + height, y);
   }
   draw.stroke();
+  draw.fillStyle = colour('surface');
+  for (let at = isFading ? Math.floor(width / 2) : width; at < width; at++) {
+    draw.globalAlpha = Math.max(0, (2 * at) / width - 1);
+    draw.fillRect(Math.ceil(x) + at, y, 1, height);
+  }
+  draw.globalAlpha = 1;
+  draw.fillStyle = colour('bad-tint');
   draw.font = font(500, 12);
   const text = draw.measureText('Offline').width;
   if (text + 2 * PADDING_PX < width && height >= LABEL_HEIGHT_MIN) {
-    const [left, middle] = [x + (width - text) / 2, y + height / 2];
+    const [left, middle] = [x + (isFading ? PADDING_PX : (width - text) / 2), y + height / 2];
     fillRounded(draw, left - 4, middle - 9, text + 8, 18, RADIUS_PX);
     draw.fillStyle = colour('bad-text');
     draw.fillText('Offline', left, middle + 4);

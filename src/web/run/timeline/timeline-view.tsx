@@ -1,8 +1,10 @@
 /** The Timeline tab of a run: when and where each module ran, and what is still to come. */
+import { computed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import { nodeNow } from '../../api/api.ts';
 import { nodes, now as clock } from '../../api/cluster.ts';
 import { query, setQuery } from '../../route.ts';
+import { lastSeen } from '../../shell/health-store.ts';
 import { Empty } from '../../ui/layout.tsx';
 import { amount, duration } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
@@ -15,7 +17,8 @@ import { Bars } from './bars.ts';
 import { criticalPath } from './critical-path.ts';
 import { isEarlier, moduleOf, nodeOf, timesOf, type Times } from './executions.ts';
 import { lanesOf, stepLanesOf, type Lane } from './lanes.ts';
-import { FORECAST_LANE, forecastOf, outagesOf, type Outlook } from './outlook.ts';
+import { outagesOf, type Presence } from './outages.ts';
+import { FORECAST_LANE, forecastOf, type Outlook } from './outlook.ts';
 import { idleTimes, moved, TimeAxis, zoomed, type Span } from './time-axis.ts';
 import { Events, TimeSpent } from './time-cards.tsx';
 import { paintFrame, paintNow } from './time-frame.ts';
@@ -32,6 +35,22 @@ const RIGHT_MARGIN_PX = 20;
  */
 const LANES_MAX = 600;
 const ZOOM = 2;
+
+/** Changes when a node leaves or returns, but not with its load, which would repaint the chart. */
+const nodeStates = computed(() =>
+  nodes.value.map(({ name, state, onlineSince }) => `${name} ${state} ${onlineSince}`).join(),
+);
+
+function presences(): Presence[] {
+  return nodes.peek().map((node) => ({
+    name: node.name,
+    ...(node.state === 'dead' &&
+      node.asleep !== true && {
+        offlineSince: lastSeen.peek().get(node.nodeId) ?? nodeNow() - node.lastSeenMs,
+      }),
+    ...(typeof node.onlineSince === 'string' && { onlineSince: Date.parse(node.onlineSince) }),
+  }));
+}
 
 export function TimelineView({
   model,
@@ -53,11 +72,11 @@ export function TimelineView({
     const until = isLive ? Math.max(now, times.end) : times.end;
     const outlook: Outlook = {
       now: isLive ? until : undefined,
-      outages: outagesOf(model, nodes.peek(), now, until),
+      outages: outagesOf(model, times, presences(), until),
       ...forecastOf(model, progress, until),
     };
     return { times, path: criticalPath(model, times), outlook };
-  }, [model, changes.value, progress, isLive && clock.value]);
+  }, [model, changes.value, progress, isLive && clock.value, nodeStates.value]);
   const all = useMemo(
     () => (isByModule ? stepLanesOf(model, times) : lanesOf(model, times, lanesMin(isLive))),
     [times, isByModule],
@@ -134,7 +153,13 @@ export function TimelineView({
       </section>
       <div class="columns even timeline-cards">
         <TimeSpent model={model} times={times} path={path} now={outlook.now ?? times.end} />
-        <Events model={model} times={times} outages={outlook.outages} finishedAt={finishedAt} />
+        <Events
+          model={model}
+          times={times}
+          path={path}
+          outages={outlook.outages}
+          finishedAt={finishedAt}
+        />
       </div>
     </>
   );
@@ -261,7 +286,7 @@ function Legend({ model: { counts, past }, outlook }: { model: RunModel; outlook
     ['Forecast', 'forecast', outlook.rest !== undefined],
     ['Queued', 'queued', true],
     ['Fetching inputs', 'fetching', true],
-    ['Node offline', 'offline', outlook.outages.size > 0],
+    ['Node offline', 'offline', outlook.outages.length > 0],
     ['Critical path', 'critical', true],
   ] as const;
   return (
@@ -303,7 +328,7 @@ function story(model: RunModel, times: Times, execution: number): string {
 
 /** Gives each node that takes work one row while the run is in progress, so that idle nodes show. */
 function lanesMin(isLive: boolean): Map<string, number> {
-  const taking = isLive ? nodes.value : [];
+  const taking = isLive ? nodes.peek() : [];
   return new Map(
     taking
       .filter(({ state, capabilities }) => state === 'alive' && capabilities.slots > 0)
