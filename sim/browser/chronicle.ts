@@ -123,7 +123,7 @@ export class Chronicle {
       );
     } else if (led !== undefined) {
       this.#lost(name);
-      this.#tell('leader', `${name} steps down as leader because it has no quorum.`);
+      this.#tell('leader', `${name} steps down as leader because it reaches too few nodes.`);
     }
   }
 
@@ -146,7 +146,8 @@ export class Chronicle {
     if (!first) return;
     if (entry.kind === 'config' && entry.config?.outgoing.length === 0) {
       const voters = this.#votersOf(entry.config);
-      if (voters !== this.#voters) this.#tell('voters', `The voters are now ${voters}.`);
+      if (voters !== this.#voters)
+        this.#tell('voters', `The cluster state is now kept on ${voters}.`);
       this.#voters = voters;
     }
     const runOf = (run: RunNumber): RunRecord | undefined => node.replica?.state.runs.get(run);

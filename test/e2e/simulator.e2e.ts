@@ -11,7 +11,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
 
   await step('a click kills the leader, and the page says what comes of it', async () => {
     const { page, wrong } = await openPage(node, '/simulator');
-    await page.getByText(/^anser is the leader\. .* 2 voter failures/).waitFor();
+    await page.getByText(/^anser is the leader\. .* any 2 nodes fail/).waitFor();
     await page.getByRole('button', { name: 'Encode a film' }).click();
     await page.getByText('film starts with 26 modules.').waitFor();
     await page.getByRole('button', { name: /^anser/ }).click();
@@ -60,7 +60,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     await page.getByText('branta loses power.').waitFor();
     await page.getByRole('button', { name: 'Pause' }).press('Enter');
     await page.getByRole('slider', { name: 'Timeline' }).press('Home');
-    await branta.filter({ hasText: 'voter' }).waitFor();
+    await branta.filter({ hasText: 'backup' }).waitFor();
     await page.getByText('Partition the network').press('Enter');
     await page.getByRole('checkbox', { name: 'anser' }).press('Space');
     await page.getByRole('button', { name: 'Create partition' }).press('Enter');
@@ -84,7 +84,7 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
     await page.getByRole('link', { name: 'Open in simulator' }).click();
     await page.getByRole('button', { name: /^n0/ }).filter({ hasText: 'render' }).waitFor();
     await page.getByText('n0 loses power.').waitFor();
-    await page.getByText('No quorum.').waitFor();
+    await page.getByText('Too few nodes are connected.').waitFor();
     await page.getByRole('list', { name: 'Runs' }).getByText('<i>film</i> #').waitFor();
     await page.getByText('My cluster').click();
     await assertAccessible(page);
@@ -103,7 +103,7 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
       .getByRole('alert')
       .getByText(/cannot be replayed: .*explode/)
       .waitFor();
-    await page.getByText(/^anser is the leader\. The cluster/).waitFor();
+    await page.getByText(/^anser is the leader\. Runs continue/).waitFor();
     await page.close();
   });
 

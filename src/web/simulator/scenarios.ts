@@ -51,8 +51,8 @@ export const scenarios: readonly Scenario[] = [
     deeds: '500ms+submit+film;3s+pause+leader;9s+resume+all',
   },
   {
-    name: 'Loss of quorum',
-    text: 'Three of five nodes lose power. The other two have no quorum, so no new modules start. When a third node returns, the run continues.',
+    name: 'Most nodes fail',
+    text: 'Three of five nodes lose power. The other two are too few to elect a leader, so no new modules start. When a third node returns, the run continues.',
     deeds: '500ms+submit+film;3s+power+3,4,5;10s+start+4',
   },
 ];

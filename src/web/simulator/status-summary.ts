@@ -25,13 +25,13 @@ export function statusSummaryOf(view: SessionView): StatusSummary {
     return spare < 0
       ? {
           tone: 'bad',
-          text: 'No quorum.',
-          why: `Electing a leader takes a majority of the voters, and too few of them can reach each other. No new modules start, but nothing is lost. Runs continue when enough voters are back.${parted}`,
+          text: 'Too few nodes are connected.',
+          why: `More than half of the leader and its backups must be able to reach each other. No new modules start, but nothing is lost. Runs continue when enough nodes are back.${parted}`,
         }
       : {
           tone: 'warn',
           text: 'No leader at the moment.',
-          why: `A voter starts an election after one second without a message from the leader. The candidate that wins a majority becomes the leader.${parted}`,
+          why: `After one second without a message from the leader, a backup offers to take over. It becomes the leader if most of the others agree.${parted}`,
         };
   const { name } = machines[leader]!;
   const others = machines.filter(
@@ -40,11 +40,11 @@ export function statusSummaryOf(view: SessionView): StatusSummary {
   const old =
     others.length === 0
       ? ''
-      : ` The previous leader (${others.map((one) => one.name).join(' and ')}) has not noticed the change yet. It cannot commit anything without a quorum and will step down within a second.`;
+      : ` The previous leader (${others.map((one) => one.name).join(' and ')}) has not noticed the change yet. It cannot record anything without its backups, and will step down within a second.`;
   return {
     tone: spare > 0 ? 'good' : 'warn',
-    text: `${name} is the leader. The cluster ${spare > 0 ? `can tolerate ${amount(spare, 'voter failure')}` : 'cannot tolerate a voter failure'}.`,
-    why: `The leader assigns modules to nodes and records every result in a log, which the voters replicate.${old}${parted}`,
+    text: `${name} is the leader. ${spare > 0 ? `Runs continue if any ${spare === 1 ? 'one node fails' : `${spare} nodes fail`}` : 'One more failure could stop new work'}.`,
+    why: `The leader assigns modules to nodes and records every result. Each backup keeps a copy and can take over.${old}${parted}`,
   };
 }
 

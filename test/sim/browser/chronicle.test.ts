@@ -26,16 +26,16 @@ test('a leader dies in the middle of the work, and comes back', () => {
     'X is elected leader.',
     'X is not responding, so 3 modules are requeued.',
     'thumbnails succeeded after … s. 3 modules had to restart, and each was recorded once.',
-    'The voters are now X, X and X.',
+    'The cluster state is now kept on X, X and X.',
     'X restarts.',
-    'The voters are now all 5 nodes.',
+    'The cluster state is now kept on all 5 nodes.',
   ]);
 });
 
 test('whoever does not know that it was replaced finds out', () => {
   const [, cut, ...rest] = told('500ms+submit+film;4000ms+cut+leader,follower;16000ms+heal');
   assert.match(cut ?? '', /^The network is partitioned: X X( X)? \| X X( X)?\.$/);
-  assert.equal(rest[0], 'X steps down as leader because it has no quorum.');
+  assert.equal(rest[0], 'X steps down as leader because it reaches too few nodes.');
   assert.match(rest[1] ?? '', /^X is elected leader( after … s without a leader)?\.$/);
   assert.ok(rest.includes('The network is healed: all nodes can reach each other.'));
 });

@@ -43,8 +43,8 @@ const claims: Readonly<Record<string, (seen: Seen) => void>> = {
     assert.match(told, /is paused\.\n\w+ is elected leader after .* without a leader\./);
     assert.ok(views.at(-1)!.machines.filter(({ role }) => role === 'leader').length === 1);
   },
-  'Loss of quorum': ({ views }) => {
-    assert.ok(views.some((view) => statusSummaryOf(view).text === 'No quorum.'));
+  'Most nodes fail': ({ views }) => {
+    assert.ok(views.some((view) => statusSummaryOf(view).text === 'Too few nodes are connected.'));
   },
 };
 
