@@ -11,6 +11,7 @@ import {
   NameField,
   Problem,
   REFRESH_MS,
+  RemoveButton,
   report,
   Section,
   TextField,
@@ -137,19 +138,11 @@ function Row({ receiver }: { receiver: Receiver }) {
         >
           Send test
         </Button>
-        <Button
-          class="small square quiet danger"
-          icon="trash"
-          role="admin"
-          label={`Remove ${name}`}
-          confirm={{
-            title: `Remove ${name}?`,
-            text: 'Its undelivered notifications are dropped.',
-            action: 'Remove channel',
-          }}
-          onClick={async () =>
-            report(`Removed ${name}`, await change('DELETE', `receivers/${name}`))
-          }
+        <RemoveButton
+          name={name}
+          noun="channel"
+          path={`receivers/${name}`}
+          consequence="Its undelivered notifications are dropped."
         />
       </td>
     </tr>

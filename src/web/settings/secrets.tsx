@@ -7,7 +7,15 @@ import { can } from '../api/viewer.ts';
 import { Button } from '../ui/button.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon } from '../ui/icon.tsx';
-import { FormDialog, Problem, REFRESH_MS, report, Section, TextField } from './section.tsx';
+import {
+  FormDialog,
+  Problem,
+  REFRESH_MS,
+  RemoveButton,
+  report,
+  Section,
+  TextField,
+} from './section.tsx';
 
 const problems = {
   conflict: 'Changed on both sides of a partition. Replace it to settle the value.',
@@ -106,22 +114,11 @@ function Row({
         <Button class="small" role="admin" label={`Replace ${name}`} onClick={onReplace}>
           Replace
         </Button>
-        <Button
-          class="small square quiet danger"
-          icon="trash"
-          role="admin"
-          label={`Remove ${name}`}
-          confirm={{
-            title: `Remove ${name}?`,
-            text: `Modules that need it and have not started will fail.${users ? ` It is used by ${users}.` : ''}`,
-            action: 'Remove secret',
-          }}
-          onClick={async () =>
-            report(
-              `Removed ${name}`,
-              await change('DELETE', `secrets/${name}?id=${encodeURIComponent(id)}`),
-            )
-          }
+        <RemoveButton
+          name={name}
+          noun="secret"
+          path={`secrets/${name}?id=${encodeURIComponent(id)}`}
+          consequence={`Modules that need it and have not started will fail.${users ? ` It is used by ${users}.` : ''}`}
         />
       </td>
     </tr>

@@ -2,6 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { WarningJson } from '../../io/http/views/common.ts';
+import { change } from '../api/resources.tsx';
 import { can, type Role, whyNot } from '../api/viewer.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
@@ -102,6 +103,26 @@ export function Problem({
 export function report(text: string, { warning }: WarningJson): void {
   if (warning) toast(`${text}. ${warning.message}`, 'warning');
   else toast(text);
+}
+
+/** Deletes the resource at the API path `path`, after a confirmation that states the consequence. */
+export function RemoveButton(props: {
+  name: string;
+  noun: string;
+  path: string;
+  consequence: string;
+}) {
+  const { name, noun, path, consequence } = props;
+  return (
+    <Button
+      class="small square quiet danger"
+      icon="trash"
+      role="admin"
+      label={`Remove ${name}`}
+      confirm={{ title: `Remove ${name}?`, text: consequence, action: `Remove ${noun}` }}
+      onClick={async () => report(`Removed ${name}`, await change('DELETE', path))}
+    />
+  );
 }
 
 /** A dialog with a form. It stays open and shows the error if `onSubmit` fails. */
