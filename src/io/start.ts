@@ -192,6 +192,7 @@ async function assemble(
           backup: (signal) => createBackup({ runtime, api, blobs }, signal),
           readElsewhere: (body) => submissions.read(body),
           check: (body, nodes) => submissions.check(body, nodes),
+          compileTrigger: (body) => submissions.compileTrigger(body),
           joinCommands: () => joinLines(transport, key, options).map(({ text }) => text),
           keys: {
             show: () => ({

@@ -7,6 +7,7 @@ import path from 'node:path';
 import type { Page } from 'playwright-core';
 import type { SecretListJson } from '../../src/io/http/automation/secrets.ts';
 import type { TriggerListJson } from '../../src/io/http/automation/trigger-views.ts';
+import type { CompiledTriggerJson } from '../../src/io/http/automation/triggers.ts';
 import type { LoginLinkJson } from '../../src/io/http/routes/session.ts';
 import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
 import type { ModuleJson } from '../../src/io/http/views/runs.ts';
@@ -161,12 +162,82 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await click(page, 'Run now: nightly');
     await page.getByText(/^Started run/).waitFor();
     await click(page, 'Run now: nightly');
+    await page.getByText(/^nightly started no run: run \w+ had not finished$/).waitFor();
     await page.getByRole('cell', { name: /^Run \w+ had not finished/ }).waitFor();
     await page.getByRole('switch').press('Space');
     await page.getByRole('cell', { name: /^Paused/ }).waitFor();
     await assertAccessible(page);
     await page.getByRole('switch').click();
     await page.getByRole('switch', { checked: true }).waitFor();
+  });
+
+  await step('a schedule is created from a directory, and an edit keeps its files', async () => {
+    await page.getByRole('link', { name: 'New schedule' }).click();
+    await page.getByLabel('Open a directory').setInputFiles(path.join(cluster.root, 'app'));
+    await click(page, 'Weekdays at 07:00');
+    await page.getByText('Next three').waitFor();
+    await page.getByLabel('Name', { exact: true }).fill('nightly');
+    await click(page, 'Save schedule');
+    await page.getByText('nightly already exists').waitFor();
+    await assertAccessible(page);
+    await page.getByLabel('Name', { exact: true }).fill('listing');
+    await click(page, 'Save schedule');
+    await page.getByRole('link', { name: 'Edit' }).click();
+    const text = page.getByRole('textbox', { name: 'Pipeline' });
+    const stored = await text.inputValue();
+    await text.fill(
+      stored.replace('0 7 * * 1-5', '0 5 29 2 *').replace('name: app', 'name: edited'),
+    );
+    await click(page, 'Save schedule');
+    await page.getByText('0 5 29 2 *', { exact: true }).waitFor();
+    await click(page, 'Run now: listing');
+    await page.locator('.occasions a').click();
+    assert.deepEqual(await outputsOf('edited', 'list'), {
+      files: './.gitignore ./list.sh ./pipeline.yaml ./src/main.c ./tasks.py',
+    });
+    await node.ask('DELETE', '/api/v1/triggers/listing');
+  });
+
+  await step('a watched folder is created, and an edit overwrites no other update', async () => {
+    const folder = path.join(cluster.root, 'incoming');
+    mkdirSync(folder);
+    const pipeline = `name: scan
+params: { input: { type: file } }
+on: { files: { path: ${JSON.stringify(folder)}, settled: 1s, poll: 1s } }
+modules: { read: { run: 'true' } }`;
+    await page.goto(`${httpUrl}/schedules?tab=folders&new=1`);
+    await page.getByRole('textbox', { name: 'Pipeline' }).fill(pipeline);
+    await click(page, 'Save watched folder');
+    await page.getByText('Watched by n0').waitFor();
+    writeFileSync(path.join(folder, 'one.pdf'), 'scanned');
+    await page.getByRole('cell', { name: /one\.pdf/ }).waitFor();
+    await page.getByRole('button', { name: 'Run now: scan', disabled: true }).waitFor();
+    await page.getByRole('link', { name: 'Edit' }).click();
+    await page.getByText('Set for each run').waitFor();
+    const changed = { pipeline: pipeline.replace("'true'", 'date') };
+    const { body } = await node.ask('POST', '/api/v1/triggers:compile', changed);
+    // An update may name the watching node, as an edit through another node does.
+    const compiled = body as CompiledTriggerJson;
+    const on = { ...compiled.on, files: { ...compiled.on!.files, node: 'another' } };
+    const updated = await node.ask('POST', '/api/v1/triggers', { ...compiled, on, name: 'scan' });
+    assert.match(JSON.stringify(updated.body), /"node":"another"/);
+    await click(page, 'Save watched folder');
+    await page.getByText(/^scan was changed by/).waitFor();
+    await page.getByRole('link', { name: 'Cancel' }).click();
+    await page.getByRole('link', { name: 'Schedules 1' }).click();
+    await node.ask('DELETE', '/api/v1/triggers/scan');
+  });
+
+  await step('the stand-ins for a remote source cannot be run', async () => {
+    const modules = 'modules: { test: { run: make } }';
+    const file = path.join(cluster.root, 'push.yaml');
+    writeFileSync(file, `name: push\nsource: { git: 'https://127.0.0.1:1/app.git' }\n${modules}`);
+    const added = await runCli(cluster, ['trigger', 'add', file, '--data-dir', node.dataDir]);
+    assert.equal(added.code, 0, added.stderr);
+    const submission = { pipeline: `source: .\n${modules}`, from: 'triggers/push' };
+    const { body } = await node.ask('POST', '/api/v1/runs', submission);
+    assert.match(JSON.stringify(body), /push fetches a remote `source`/);
+    await node.ask('DELETE', '/api/v1/triggers/push');
   });
 
   await step('a viewer’s controls are disabled, with the reason', async () => {
@@ -180,7 +251,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
       }
       await assertFits(viewer.page);
     };
-    await assertDisabled('New schedule', 'Run now: nightly', 'Remove nightly');
+    await assertDisabled('New schedule', 'Run now: nightly', 'Remove nightly', 'Edit');
     assert.ok(await viewer.page.getByRole('switch').isDisabled());
     await viewer.page.goto(`${httpUrl}/settings`);
     await assertDisabled(

@@ -13,6 +13,8 @@ test('describes a cron expression only if a short phrase is exact', () => {
     '0 8 * * 7': 'Sundays at 08:00',
     '0 8 * * TUE': 'Tuesdays at 08:00',
     '0 0 1 * *': 'Monthly on day 1 at 00:00',
+    '@daily': 'Daily at 00:00',
+    '@weekly': 'Sundays at 00:00',
     '*/7 * * * *': undefined,
     '* 3 * * *': undefined,
     '0 * * * 1': undefined,

@@ -7,8 +7,10 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { unplaceable, type OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { planWaves } from '../../core/plan/preview/waves.ts';
+import { nextTimes } from '../../core/schedule/cron.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { compileRun } from '../../pipeline/compile/compile.ts';
+import { suppliedParams, type PipelineOn } from '../../pipeline/fields/pipeline/on/on.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
@@ -57,6 +59,7 @@ export async function checkPipelineText(
     const loaded = await loadText(text, file, from, place, local !== undefined);
     const pipeline = withoutFileDefaults(loaded.pipeline);
     known = { ...unread, name: pipeline.name, params: paramsOf(pipeline) };
+    if (pipeline.on) known = { ...known, on: causesOf(pipeline.on) };
     const sent = local && (await previewFilesOf(pipeline, local, place));
     if (sent && Object.keys(sent.sources).length > 0)
       known = { ...known, source: [...pipeline.source] };
@@ -97,6 +100,18 @@ function withoutFileDefaults(pipeline: Pipeline): Pipeline {
     isFileType(spec.type) && spec.default !== null ? { ...spec, required: true } : spec,
   ]);
   return { ...pipeline, params: Object.fromEntries(params) as Pipeline['params'] };
+}
+
+function causesOf(on: PipelineOn): NonNullable<PipelineCheckJson['on']> {
+  const { schedule, webhook, files } = on;
+  return {
+    schedule: [...schedule],
+    next: nextTimes(schedule, Date.now(), 3).map((at) => new Date(at).toISOString()),
+    ...(webhook && { webhook: webhook.provider }),
+    ...(files && { folder: files.path }),
+    // A schedule starts the run as it is registered, so it needs every value.
+    supplied: schedule.length > 0 ? [] : [...suppliedParams(on)],
+  };
 }
 
 function paramsOf({ params }: Pipeline): PipelineParamJson[] {

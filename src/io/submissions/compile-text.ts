@@ -27,7 +27,7 @@ export type CompileText = (
 /** The node operations that compiling a submission needs. */
 export interface SubmissionStore extends BlobPlace {
   /**
-   * Returns the source files of an earlier run.
+   * Returns the source files of an earlier run, or of the trigger that `triggers/NAME` names.
    * @throws SkeinError RUN_NOT_FOUND, RUN_SPEC_GONE
    */
   beside?(run: string): Promise<AttachedFiles>;

@@ -55,3 +55,6 @@ export const CHECKED_NAMES_MAX = 10;
  * web UI validates on every keystroke.
  */
 export const CHECKED_PLANNED_MAX = 2000;
+
+/** The size of a compiled trigger as JSON. It is far more than the cluster would store. */
+export const COMPILED_TRIGGER_BYTES_MAX = 1024 * 1024;

@@ -1,12 +1,13 @@
 /** The messages between a node and its submission threads. */
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
+import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { PipelineCheckJson } from '../http/views/pipelines.ts';
 import type { SubmissionStore } from './compile-text.ts';
 
 export type ToThread =
-  | { readonly type: 'read'; readonly body: Uint8Array }
+  | { readonly type: 'read' | 'trigger'; readonly body: Uint8Array }
   /**
    * A request to validate a pipeline without submitting it. `nodes` lists the nodes that could run
    * its modules.
@@ -15,7 +16,10 @@ export type ToThread =
   | { readonly type: 'placed'; readonly id: number; readonly result: Result<unknown> };
 
 export type FromThread =
-  | { readonly type: 'done'; readonly result: Result<EncodedSpec | PipelineCheckJson> }
+  | {
+      readonly type: 'done';
+      readonly result: Result<EncodedSpec | PipelineCheckJson | Registration>;
+    }
   /** A request to the main thread, which owns the blob store. */
   | {
       readonly type: 'place';

@@ -1,6 +1,9 @@
-/** Gives submissions access to the node's blob store and to the source files of earlier runs. */
-import { attachedFilesOf } from '../../pipeline/compile/origin.ts';
+/** Gives submissions access to the node's blob store and to the files of runs and triggers. */
+import { isSourceParam } from '../../core/cell/spec/source.ts';
+import { SkeinError } from '../../errors.ts';
+import { attachedFilesOf, type AttachedFiles } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
+import { triggersOf } from '../automation/fire-trigger.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import type { SubmissionStore } from './compile-text.ts';
 
@@ -12,6 +15,22 @@ export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore
     putBytes: (bytes) => blobs.putBytes(bytes),
     fetch: (cid) => blobs.fetch(cid),
     files: (cid) => blobs.files(cid),
-    beside: async (run) => attachedFilesOf(await api.spec(run)),
+    beside: (from) => filesOf(api, from),
   };
+}
+
+async function filesOf(api: NodeApi, from: string): Promise<AttachedFiles> {
+  const [, trigger] = /^triggers\/(.+)$/.exec(from) ?? [];
+  if (trigger === undefined) return attachedFilesOf(await api.spec(from));
+  const { spec, placeholders = [] } = await triggersOf(api).get(trigger);
+  // A trigger has only stand-ins for a remote `source`, and they must never be run.
+  if (placeholders.some((name) => isSourceParam(name)))
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      `${spec.name} fetches a remote \`source\` for each run`,
+      {
+        hint: 'To change this trigger, run `skein trigger add` again.',
+      },
+    );
+  return attachedFilesOf(spec);
 }

@@ -7,6 +7,7 @@ import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { encodedSpec } from '../../protocol/spec-codec.ts';
 import { checkPipelineText } from './check.ts';
 import { compileTextWith, type SubmissionStore } from './compile-text.ts';
+import { compileTriggerText } from './compile-trigger.ts';
 import {
   failed,
   valueOf,
@@ -48,6 +49,10 @@ async function check(body: Uint8Array, nodes: readonly OfferedNode[]): Promise<v
   tell({ type: 'done', result: { ok: true, value: await checkPipelineText(body, nodes, place) } });
 }
 
+async function compileTrigger(body: Uint8Array): Promise<void> {
+  tell({ type: 'done', result: { ok: true, value: await compileTriggerText(body, place) } });
+}
+
 function tell(message: FromThread, transfer: readonly ArrayBuffer[] = []): void {
   port.postMessage(message, transfer);
 }
@@ -58,8 +63,9 @@ port.on('message', (message: ToThread) => {
     asked.delete(message.id);
     return;
   }
-  const { type, body } = message;
-  (type === 'read' ? read(body) : check(body, message.nodes)).catch((error: unknown) =>
-    tell({ type: 'done', result: failed(error) }),
-  );
+  const done =
+    message.type === 'check'
+      ? check(message.body, message.nodes)
+      : { read, trigger: compileTrigger }[message.type](message.body);
+  done.catch((error: unknown) => tell({ type: 'done', result: failed(error) }));
 });

@@ -5,6 +5,7 @@
 import { Worker } from 'node:worker_threads';
 import { SkeinError } from '../../errors.ts';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
+import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
 import type { PipelineCheckJson } from '../http/views/pipelines.ts';
@@ -23,7 +24,7 @@ import { failed, valueOf, type FromThread, type Result, type ToThread } from './
 const IDLE_MS = 300_000;
 
 type Task = Exclude<ToThread, { type: 'placed' }> & { readonly body: Uint8Array<ArrayBuffer> };
-type Answer = EncodedSpec | PipelineCheckJson;
+type Answer = EncodedSpec | PipelineCheckJson | Registration;
 
 interface Job {
   readonly task: Task;
@@ -65,6 +66,14 @@ export class SubmissionThreads {
    */
   check(body: Uint8Array<ArrayBuffer>, nodes: readonly OfferedNode[]): Promise<PipelineCheckJson> {
     return this.#perform({ type: 'check', body, nodes }) as Promise<PipelineCheckJson>;
+  }
+
+  /**
+   * @param body Transferred to the thread, so the caller must not use it afterwards.
+   * @throws SkeinError as `compileTriggerText` and `read` do
+   */
+  compileTrigger(body: Uint8Array<ArrayBuffer>): Promise<Registration> {
+    return this.#perform({ type: 'trigger', body }) as Promise<Registration>;
   }
 
   async #perform(task: Task): Promise<Answer> {

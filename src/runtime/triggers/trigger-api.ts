@@ -151,11 +151,11 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 }
 
-/** Makes `node` watch the directory of a file trigger that selects no nodes by label. */
+/** Makes `node` watch the directory of a file trigger that names no node and no labels. */
 function withWatcher(definition: TriggerDefinition, node: string): TriggerDefinition {
   const { on } = definition;
   if (on.files === undefined || on.files.labels.length > 0) return definition;
-  return { ...definition, on: { ...on, files: { ...on.files, node } } };
+  return { ...definition, on: { ...on, files: { ...on.files, node: on.files.node || node } } };
 }
 
 function onlyOne(trigger: string, found: readonly TriggerView[]): TriggerView {

@@ -1,10 +1,17 @@
 /** Describes common cron expressions in English. */
 
 const DAYS = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday'];
+const ALIASES = new Map([
+  ['@hourly', '0 * * * *'],
+  ['@daily', '0 0 * * *'],
+  ['@weekly', '0 0 * * 0'],
+  ['@monthly', '0 0 1 * *'],
+]);
 
 /** Returns a phrase such as "Weekdays at 03:30", or undefined if the expression has none. */
 export function cronText(cron: string): string | undefined {
-  const [minute = '', hour = '', day, month, weekday = ''] = cron.trim().split(/\s+/);
+  const fields = ALIASES.get(cron.trim().toLowerCase()) ?? cron.trim();
+  const [minute = '', hour = '', day, month, weekday = ''] = fields.split(/\s+/);
   if (month !== '*') return undefined;
   if (!isNumber(minute) || !isNumber(hour))
     return day === '*' && weekday === '*' ? intervalText(minute, hour) : undefined;

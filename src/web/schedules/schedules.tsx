@@ -7,9 +7,9 @@ import type {
 import { useResource } from '../api/resources.tsx';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { Dialog } from '../ui/dialog.tsx';
 import { grouped } from '../ui/format.ts';
 import { Banner, Card, Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
+import { lazy } from '../ui/lazy.tsx';
 import { settingsOf } from './history.tsx';
 import { TriggerDetails } from './trigger-details.tsx';
 import { triggerKinds, type TriggerKind } from './trigger-kinds.tsx';
@@ -19,9 +19,19 @@ const REFRESH_MS = 2000;
 /** Each row loads its own history, so long lists are shown in parts. */
 const ROWS_STEP = 20;
 
+const FormPart = lazy(() => import('./trigger-form.tsx'));
+
 export function Schedules() {
+  const edit = query('edit');
+  if (edit === '' && query('new') === '') return <TriggerList />;
+  const kind = triggerKinds.find(({ id }) => id === query('tab')) ?? triggerKinds[0]!;
+  return (
+    <FormPart>{({ TriggerForm }) => <TriggerForm key={edit} kind={kind} edit={edit} />}</FormPart>
+  );
+}
+
+function TriggerList() {
   const { value, error } = useResource<TriggerListJson>('triggers', REFRESH_MS);
-  const isAdding = useSignal(false);
   const all = value?.triggers ?? [];
   const of = (kind: TriggerKind) => all.filter((trigger) => kind.includes(settingsOf(trigger)));
   const kind =
@@ -34,7 +44,7 @@ export function Schedules() {
   return (
     <Page>
       <PageHeader title="Schedules">
-        <Button class="primary" icon="plus" role="runner" onClick={() => (isAdding.value = true)}>
+        <Button class="primary" icon="plus" role="runner" to={`/schedules?tab=${kind.id}&new=1`}>
           New {kind.noun}
         </Button>
       </PageHeader>
@@ -52,9 +62,6 @@ export function Schedules() {
       ) : (
         error === '' && <Empty title="Loading…" />
       )}
-      {isAdding.value ? (
-        <Instructions kind={kind} onClose={() => (isAdding.value = false)} />
-      ) : null}
     </Page>
   );
 }
@@ -94,28 +101,7 @@ function Triggers({
           </div>
         ) : null}
       </Card>
-      <TriggerDetails trigger={selected} />
+      <TriggerDetails key={selected.id} kind={kind} trigger={selected} />
     </>
-  );
-}
-
-function Instructions({ kind, onClose }: { kind: TriggerKind; onClose: () => void }) {
-  return (
-    <Dialog title={`New ${kind.noun}`} onClose={onClose}>
-      <p class="soft">{kind.about}</p>
-      {kind.example === '' ? null : (
-        <>
-          <p>Add this to your pipeline file:</p>
-          <pre class="snippet">{kind.example}</pre>
-        </>
-      )}
-      <p>Store the pipeline and its files in the cluster:</p>
-      <code class="command">skein trigger add pipeline.yaml</code>
-      <div class="actions">
-        <Button class="primary" onClick={onClose}>
-          Done
-        </Button>
-      </div>
-    </Dialog>
   );
 }

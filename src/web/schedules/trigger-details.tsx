@@ -19,6 +19,7 @@ import { Icon, statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
 import { pathOf, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
+import type { TriggerKind } from './trigger-kinds.tsx';
 
 const PIPELINE_REFRESH_MS = 60_000;
 const filters = { '': 'All', skipped: 'Skipped', failed: 'Failed' };
@@ -29,7 +30,13 @@ const overlaps = {
   allow: 'Start another run',
 };
 
-export function TriggerDetails({ trigger }: { trigger: TriggerSummaryJson }) {
+export function TriggerDetails({
+  kind,
+  trigger,
+}: {
+  kind: TriggerKind;
+  trigger: TriggerSummaryJson;
+}) {
   const { detail, outcomes, error } = useHistory(trigger);
   const filter = query('outcome');
   const shown = outcomes?.filter(({ state }) => filter === '' || state === filter);
@@ -65,7 +72,7 @@ export function TriggerDetails({ trigger }: { trigger: TriggerSummaryJson }) {
             <HistoryTable outcomes={shown} />
           )}
         </Card>
-        {detail && <Configuration trigger={detail} />}
+        {detail && <Configuration kind={kind} trigger={detail} />}
       </div>
     </>
   );
@@ -79,7 +86,8 @@ function Problems({
   const problems = [
     ...(watch?.problems ?? []).map(sentence),
     ...conflicts.map(
-      ({ by }) => `An update by ${by} during a partition was not applied; add the pipeline again`,
+      ({ by }) =>
+        `An update by ${by} during a partition was not applied; edit and save it to settle this`,
     ),
     ...(sameName.length === 0 ? [] : ['Another trigger has the same name; remove one of them']),
   ];
@@ -148,12 +156,11 @@ function HistoryTable({ outcomes }: { outcomes: readonly Outcome[] }) {
 
 function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[] {
   const { schedule, overlap, catchUpMs, webhook, files } = settingsOf(trigger);
-  const { pipeline, paused, next, name, updatedBy } = trigger;
+  const { paused, next, name, updatedBy } = trigger;
   const params = paramTexts(trigger);
   const isScheduled = schedule.length > 0;
   const usual = isScheduled ? 'skip' : 'allow';
   return [
-    ['Pipeline', pipeline],
     ['Parameters', Object.keys(params).length > 0 && <Params params={params} />],
     ['Paused by', paused && `${paused.by}${paused.reason && `: ${paused.reason}`}`],
     schedule.length > 1
@@ -177,16 +184,24 @@ function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[]
   ];
 }
 
-function Configuration({ trigger }: { trigger: TriggerJson }) {
+function Configuration({ kind, trigger }: { kind: TriggerKind; trigger: TriggerJson }) {
   const isOpen = useSignal(false);
-  const view = (
-    <Button class="small" onClick={() => (isOpen.value = true)}>
-      View pipeline
+  const { name, id, sameName, file, pipeline } = trigger;
+  const key = encodeURIComponent(sameName.length === 0 ? name : id);
+  const edit = (
+    <Button class="small" role="runner" to={`/schedules?tab=${kind.id}&edit=${key}`}>
+      Edit
     </Button>
   );
   return (
-    <Card title="Configuration" actions={view}>
+    <Card title="Configuration" actions={edit}>
       <ul class="list configuration">
+        <li>
+          <span class="muted">Pipeline</span>
+          <button type="button" class="link" onClick={() => (isOpen.value = true)}>
+            {file ?? pipeline}
+          </button>
+        </li>
         {factsOf(trigger).map(([label, value]) =>
           value ? (
             <li key={label}>
@@ -207,12 +222,10 @@ function PipelineText({ trigger, onClose }: { trigger: TriggerJson; onClose: () 
   const { value, error } = useResource<TriggerPipelineJson>(
     `${pathOf(trigger)}/pipeline`,
     PIPELINE_REFRESH_MS,
+    trigger.version,
   );
   return (
     <Dialog title={trigger.pipeline} class="pipeline-text" onClose={onClose}>
-      <p class="soft">
-        To change it, edit your file and run <code>skein trigger add</code> again.
-      </p>
       <pre class="snippet">
         {value ? (value.text ?? 'The text of this pipeline was not stored.') : error || 'Loading…'}
       </pre>

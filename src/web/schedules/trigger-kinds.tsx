@@ -11,8 +11,6 @@ export interface TriggerKind {
   readonly columns: readonly [string, string];
   readonly includes: (on: TriggerSettings) => boolean;
   readonly about: string;
-  /** What to add to a pipeline file. */
-  readonly example: string;
 }
 
 export const triggerKinds: readonly TriggerKind[] = [
@@ -24,7 +22,6 @@ export const triggerKinds: readonly TriggerKind[] = [
     columns: ['Repeats', 'Next run'],
     includes: ({ schedule }) => schedule.length > 0,
     about: 'A schedule starts a pipeline at fixed times, even if one of your nodes is off.',
-    example: `on:\n  schedule:\n    - cron: "0 3 * * *"\n      timezone: ${Intl.DateTimeFormat().resolvedOptions().timeZone}`,
   },
   {
     id: 'webhooks',
@@ -35,7 +32,6 @@ export const triggerKinds: readonly TriggerKind[] = [
     includes: ({ webhook }) => webhook !== undefined,
     about:
       'A webhook starts a run for each signed request, such as a push to GitHub. Add its secret in Settings first.',
-    example: 'on:\n  webhook:\n    provider: github\n    secret: HOOK_SECRET',
   },
   {
     id: 'folders',
@@ -45,8 +41,6 @@ export const triggerKinds: readonly TriggerKind[] = [
     columns: ['Folder', 'State'],
     includes: ({ files }) => files !== undefined,
     about: 'A watched folder starts a run for each new file in it.',
-    example:
-      'params:\n  video: { type: file }\non:\n  files: { path: /srv/incoming, glob: "*.mov" }',
   },
   {
     id: 'other',
@@ -56,6 +50,5 @@ export const triggerKinds: readonly TriggerKind[] = [
     columns: ['Started by', 'State'],
     includes: ({ schedule, webhook, files }) => schedule.length === 0 && !webhook && !files,
     about: 'A stored pipeline without a schedule starts when you click Run now.',
-    example: '',
   },
 ];

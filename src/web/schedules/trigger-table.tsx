@@ -1,6 +1,7 @@
 /** The table of triggers, with the controls to pause and run each one. */
 import type { TriggerSummaryJson } from '../../io/http/automation/trigger-views.ts';
 import type { AcceptedJson } from '../../io/http/views/runs.ts';
+import { ApiError } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { change, reloadResources } from '../api/resources.tsx';
 import { whyNot } from '../api/viewer.ts';
@@ -63,6 +64,8 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
   const { name, id, sameName } = trigger;
   const key = sameName.length === 0 ? name : id;
   const params = Object.entries(paramTexts(detail)).map((pair) => pair.join('='));
+  const { files } = settingsOf(trigger);
+  const lacksFile = files !== undefined && detail !== undefined && !detail.params[files.param];
   const select = (event: MouseEvent): void => {
     if (!isUnmodifiedClick(event) || (event.target as Element).closest('button, dialog')) return;
     event.preventDefault();
@@ -90,7 +93,7 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
       <td>{outcomes && <Last outcome={outcomes[0]} />}</td>
       <td class="wide-only">{outcomes && <Bars outcomes={outcomes.slice(0, BARS)} />}</td>
       <td class="narrow">
-        <Actions trigger={trigger} />
+        <Actions trigger={trigger} lacksFile={lacksFile} />
       </td>
     </tr>
   );
@@ -219,13 +222,19 @@ function Bars({ outcomes }: { outcomes: readonly Outcome[] }) {
   );
 }
 
-function Actions({ trigger }: { trigger: TriggerSummaryJson }) {
+function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFile: boolean }) {
   const { name } = trigger;
   const run = async (): Promise<void> => {
-    const { runId } = (await write(`${pathOf(trigger)}:run`).finally(
-      reloadResources,
-    )) as AcceptedJson;
-    toast(`Started run ${runId.split('-')[0]} of ${name}`);
+    try {
+      const { runId } = (await write(`${pathOf(trigger)}:run`)) as AcceptedJson;
+      toast(`Started run ${runId.split('-')[0]} of ${name}`);
+    } catch (error) {
+      // A skipped run is no failure, and the node's general hint does not apply to it.
+      if (!(error instanceof ApiError) || error.status !== 409) throw error;
+      toast(error.message.replace(/^trigger /, ''), 'warning');
+    } finally {
+      reloadResources();
+    }
   };
   const remove = async (): Promise<void> => {
     const { warning } = await change('DELETE', pathOf(trigger));
@@ -233,7 +242,14 @@ function Actions({ trigger }: { trigger: TriggerSummaryJson }) {
   };
   return (
     <span class="row">
-      <Button class="small" role="runner" label={`Run now: ${name}`} onClick={run}>
+      <Button
+        class="small"
+        role="runner"
+        label={`Run now: ${name}`}
+        disabled={lacksFile}
+        {...(lacksFile && { title: 'To start a run, put a file in the folder.' })}
+        onClick={run}
+      >
         Run now
       </Button>
       <Button

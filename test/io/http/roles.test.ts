@@ -44,7 +44,7 @@ const granted = {
     POST ~/runs ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
-    POST /jobs /api/distributed/execute
+    POST /jobs /api/distributed/execute ~/triggers:compile
     DELETE ~/triggers/{trigger}
     GET ~/uploads/{upload} ~/secrets`,
 };

@@ -68,6 +68,7 @@ export const triggerSchema = z
   .strictObject({
     ...summaryShape,
     pipeline: z.string().meta({ description: 'The name of the pipeline and of its runs' }),
+    file: z.string().exactOptional().meta({ description: 'The name of the stored pipeline file' }),
     params: values.meta({ description: 'The registered parameters' }),
     history: z
       .array(occasionSchema)
@@ -106,6 +107,7 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
   return {
     ...presentTriggerSummary(trigger, now, NEXT_TIMES),
     pipeline: trigger.spec.name,
+    ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
     params: registeredParams(trigger.spec, trigger.placeholders),
     history: trigger.history.map(presentOccasion),
   };

@@ -84,6 +84,17 @@ const addBodySchema = z
     ],
   });
 
+const {
+  spec: specShape,
+  on: onShape,
+  placeholders: names,
+  sourceSecret: secretName,
+} = addBodySchema.shape;
+export const compiledTriggerSchema = z
+  .strictObject({ spec: specShape, on: onShape, placeholders: names, sourceSecret: secretName })
+  .meta({ id: 'CompiledTrigger' });
+export type CompiledTriggerJson = z.infer<typeof compiledTriggerSchema>;
+
 const runBodySchema = z
   .strictObject({
     params: values.exactOptional().meta({ description: 'Replace the registered parameters' }),
@@ -122,7 +133,7 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
       role: 'runner',
       action: 'triggers.add',
       description:
-        'The body is what `skein trigger add` compiles from a pipeline file. No scheduled time of the past fires.',
+        'The body is what `skein trigger add` or `POST /api/v1/triggers:compile` compiles from a pipeline file. No scheduled time of the past fires.',
       headers: keyHeader,
       body: addBodySchema,
       answer: triggerSchema,

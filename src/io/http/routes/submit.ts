@@ -5,15 +5,17 @@
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { OfferedNode } from '../../../core/plan/explain/unplaceable.ts';
+import type { Registration } from '../../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../../protocol/spec-codec.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { CompileText } from '../../submissions/compile-text.ts';
 import { readSubmission } from '../../submissions/read.ts';
 import { pipelineCheckSchema, type PipelineCheckJson } from '../views/pipelines.ts';
+import { compiledTriggerSchema, type CompiledTriggerJson } from '../automation/triggers.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
 import { accepted } from './runs.ts';
-import { checkBodySchema, submitBodySchema } from '../server/schemas.ts';
+import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../server/schemas.ts';
 import { acceptedSchema } from '../views/runs.ts';
 import { SubmissionBodies } from '../server/submission-bodies.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
@@ -24,6 +26,9 @@ export type CheckPipeline = (
   nodes: readonly OfferedNode[],
 ) => Promise<PipelineCheckJson>;
 
+/** @param body May be transferred to another thread, so the caller must not use it afterwards. */
+export type CompileTrigger = (body: Uint8Array<ArrayBuffer>) => Promise<Registration>;
+
 interface SubmitRoutesInit {
   readonly api: NodeApi;
   readonly compile: CompileText;
@@ -33,6 +38,7 @@ interface SubmitRoutesInit {
    */
   readonly readElsewhere?: ((body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>) | undefined;
   readonly check: CheckPipeline;
+  readonly compileTrigger: CompileTrigger;
   readonly submissionBytesMax: number;
 }
 
@@ -91,6 +97,21 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       answer: pipelineCheckSchema,
     },
     ({ request }) => read(request, (bytes) => init.check(bytes, offered(init.api))),
+  );
+  route(
+    scope,
+    'POST',
+    '/api/v1/triggers::compile',
+    {
+      summary: 'Compile a pipeline file into a trigger, without registering it',
+      isAudited: false,
+      role: 'runner',
+      description: 'Add a `name` to the result, and send it to `POST /api/v1/triggers`.',
+      body: compileTriggerBodySchema,
+      readsBody: true,
+      answer: compiledTriggerSchema,
+    },
+    ({ request }) => read(request, init.compileTrigger) as Promise<CompiledTriggerJson>,
   );
 }
 

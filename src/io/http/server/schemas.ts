@@ -229,7 +229,7 @@ export const pipelineBodySchema = z
       .meta({ description: 'File name to show in error messages' }),
     params: record(json, pipeline.PARAMS_MAX).optional(),
     from: z.string().min(1).max(100).optional().meta({
-      description: 'An earlier run whose source files this pipeline reuses',
+      description: 'An earlier run, or `triggers/NAME`, whose source files this pipeline reuses',
     }),
     priority: priority
       .optional()
@@ -246,6 +246,10 @@ export const pipelineBodySchema = z
 
 export const checkBodySchema = pipelineBodySchema
   .extend({ local: localFilesSchema.optional() })
+  .meta({ examples: [textExample] });
+
+export const compileTriggerBodySchema = checkBodySchema
+  .omit({ priority: true, maxParallel: true, keepFailed: true })
   .meta({ examples: [textExample] });
 
 export const submitBodySchema = z

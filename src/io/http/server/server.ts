@@ -43,6 +43,7 @@ import { keyRoutes, type KeyService } from '../routes/key.ts';
 import { logRoutes } from '../routes/logs.ts';
 import type { EncodedSpec } from '../../../protocol/spec-codec.ts';
 import { checkPipelineText } from '../../submissions/check.ts';
+import { compileTriggerText } from '../../submissions/compile-trigger.ts';
 import type { CompileText } from '../../submissions/compile-text.ts';
 import { SUBMISSION_BYTES_MAX } from '../../submissions/limits.ts';
 import { readSubmission } from '../../submissions/read.ts';
@@ -51,7 +52,7 @@ import { setStalenessHeader } from './staleness.ts';
 import { specRoutes } from '../routes/spec.ts';
 import { tableRoutes } from '../routes/tables.ts';
 import { rerunSubmission } from '../routes/run-origin.ts';
-import { submitRoutes, type CheckPipeline } from '../routes/submit.ts';
+import { submitRoutes, type CheckPipeline, type CompileTrigger } from '../routes/submit.ts';
 import { answerRoutes } from '../automation/answers.ts';
 import type { ClusterSecrets } from '../../../runtime/secrets/cluster-secrets.ts';
 import type { HttpWorkersApi } from '../../../runtime/http-workers/api.ts';
@@ -75,6 +76,11 @@ export interface HttpInit extends NodeControls {
    * @default validate on this thread
    */
   readonly check?: CheckPipeline;
+  /**
+   * Compiles pipelines into triggers.
+   * @default compile on this thread
+   */
+  readonly compileTrigger?: CompileTrigger;
   /**
    * Measures a link between two nodes.
    * @default such requests are refused
@@ -216,6 +222,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
       compile: init.compile,
       readElsewhere: init.readElsewhere,
       check: init.check ?? ((body, nodes) => checkPipelineText(body, nodes, init.blobs)),
+      compileTrigger: init.compileTrigger ?? ((body) => compileTriggerText(body, init.blobs)),
       submissionBytesMax: init.bodyBytesMax ?? SUBMISSION_BYTES_MAX,
     }),
   );

@@ -79,6 +79,18 @@ export const pipelineCheckSchema = z
     concurrency: z
       .strictObject({ group: z.string(), cancelInProgress: z.boolean() })
       .exactOptional(),
+    on: z
+      .strictObject({
+        schedule: z.array(z.strictObject({ cron: z.string(), timezone: z.string() })),
+        next: z.array(z.iso.datetime()).meta({ description: 'The next three scheduled times' }),
+        webhook: z.string().exactOptional().meta({ description: 'The provider' }),
+        folder: z.string().exactOptional().meta({ description: 'The watched directory' }),
+        supplied: z.array(z.string()).meta({
+          description: 'The parameters that need no value, because each occasion has one',
+        }),
+      })
+      .exactOptional()
+      .meta({ description: 'What would start the pipeline if it were registered as a trigger' }),
     needs: z
       .strictObject({ listings: z.array(z.string()), files: z.array(z.string()) })
       .exactOptional()
