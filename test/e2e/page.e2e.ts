@@ -108,8 +108,11 @@ scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step
   await step('a release is approved with a comment', async () => {
     await visit(`/runs/${releaseId}`);
     await page.getByText('Publish <i>2.4</i>?').waitFor();
-    await page.getByRole('textbox', { name: 'Comment on gate' }).fill('Ship it');
-    await button('Approve').click();
+    // The drawer covers the page on a phone, so it has the same controls.
+    await button(/ gate Approval$/).click();
+    const drawer = page.getByRole('complementary', { name: 'Module' });
+    await drawer.getByRole('textbox', { name: 'Comment on gate' }).fill('Ship it');
+    await drawer.getByRole('button', { name: 'Approve' }).click();
     await button(/^Succeeded publish/).waitFor();
     await button('Approve').waitFor({ state: 'detached' });
     const gate = await node.get<ModuleJson>(`/api/v1/runs/${releaseId}/modules/gate`);

@@ -8,6 +8,7 @@ import { InlineCodeText, Link } from '../../ui/components.tsx';
 import { bytes, clock, duration } from '../../ui/format.ts';
 import { statuses, StatusIcon } from '../../ui/icon.tsx';
 import { useMatrixKeys } from '../graph/matrix-keys.ts';
+import { Approval } from '../graph/waits.tsx';
 import { statusOf } from '../module-status.ts';
 import { stateOf, type RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
@@ -103,7 +104,9 @@ export function DrawerHead({
           {memoryUsed > 0 && bytes(memoryUsed)}
         </Fact>
       </dl>
-      {isWaiting ? (
+      {status === 'approval' ? (
+        <Approval model={model} wait={model.waitOf(position)!} />
+      ) : isWaiting ? (
         <WaitingReason key={state} run={model.runId} module={name} />
       ) : state === 'running' ? (
         <Progress run={model.runId} module={name} />

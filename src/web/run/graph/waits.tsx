@@ -21,9 +21,7 @@ export function Waits({ model, run }: { model: RunModel; run: RunSummaryJson }) 
       {waits.slice(0, WAITS_SHOWN).map((wait) => {
         const name = model.names[wait.module]!;
         const endsAt = model.submittedAt + wait.endsAfterMs;
-        const expiry = wait.endsAfterMs < 0 ? '' : `Expires in ${roughly(endsAt - now.value)}`;
-        if (wait.kind === 'approval')
-          return <Approval key={name} runId={run.runId} name={name} wait={wait} expiry={expiry} />;
+        if (wait.kind === 'approval') return <Approval key={name} model={model} wait={wait} />;
         const what =
           wait.kind === 'event'
             ? `for the event ${wait.event}`
@@ -37,7 +35,7 @@ export function Waits({ model, run }: { model: RunModel; run: RunSummaryJson }) 
                 <code>
                   skein runs signal {run.shortId} {wait.event}
                 </code>
-                . {expiry}
+                . {expiryOf(model, wait)}
               </>
             ) : null}
           </Banner>
@@ -50,8 +48,12 @@ export function Waits({ model, run }: { model: RunModel; run: RunSummaryJson }) 
   );
 }
 
-function Approval(props: { runId: string; name: string; wait: Wait; expiry: string }) {
-  const { runId, name, wait, expiry } = props;
+function expiryOf({ submittedAt }: RunModel, { endsAfterMs }: Wait): string {
+  return endsAfterMs < 0 ? '' : `Expires in ${roughly(submittedAt + endsAfterMs - now.value)}`;
+}
+
+export function Approval({ model, wait }: { model: RunModel; wait: Wait }) {
+  const [runId, name] = [model.runId, model.names[wait.module]!];
   const comment = useSignal('');
   const answer = (verb: string) => () =>
     write(`runs/${runId}/modules/${encodeURIComponent(name)}:${verb}`, { comment: comment.value });
@@ -60,7 +62,7 @@ function Approval(props: { runId: string; name: string; wait: Wait; expiry: stri
       <header class="card-head">
         <StatusIcon state="approval" label="" />
         <h2>Approval needed</h2>
-        <span class="small push">{expiry}</span>
+        <span class="small push">{expiryOf(model, wait)}</span>
       </header>
       <div class="card-body row wrap">
         <p>
