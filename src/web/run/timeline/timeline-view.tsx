@@ -46,7 +46,7 @@ function presences(): Presence[] {
     name: node.name,
     ...(node.state === 'dead' &&
       node.asleep !== true && {
-        offlineSince: lastSeen.peek().get(node.nodeId) ?? nodeNow() - node.lastSeenMs,
+        offlineSince: lastSeen(node),
       }),
     ...(typeof node.onlineSince === 'string' && { onlineSince: Date.parse(node.onlineSince) }),
   }));
