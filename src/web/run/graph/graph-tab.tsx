@@ -7,10 +7,10 @@ import { Banner } from '../../ui/layout.tsx';
 import { lazy } from '../../ui/lazy.tsx';
 import type { RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
-import { Failures } from './failures.tsx';
 import { Graph } from './graph.tsx';
 import { QueuedModules } from './queued-modules.tsx';
 
+const FailuresPart = lazy(() => import('./failures.tsx'));
 const WaitsPart = lazy(() => import('./waits.tsx'));
 
 export function GraphTab({
@@ -56,7 +56,9 @@ export function GraphTab({
         </button>
       )}
       <Graph model={model} chosen={chosen} />
-      <Failures model={model} />
+      {model.failures.size === 0 ? null : (
+        <FailuresPart>{({ Failures }) => <Failures model={model} />}</FailuresPart>
+      )}
       {isLive && ready > 0 ? <QueuedModules model={model} /> : null}
     </>
   );
