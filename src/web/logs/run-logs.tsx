@@ -1,5 +1,6 @@
 /** The Logs tab of a run: the modules that have started, beside the log of one of them. */
 import { useSignal } from '@preact/signals';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { query, setQuery } from '../route.ts';
 import { ordered } from '../run/orders.ts';
 import { stateOf, type RunModel } from '../run/run-model.ts';
@@ -24,6 +25,10 @@ export function RunLogs({ model }: { model: RunModel }) {
   const first = useSignal<number | undefined>(undefined);
   first.value ??= firstIn('failed') ?? firstIn('running') ?? started[0];
   const chosen = model.positionOf(query('log')) ?? first.value;
+  const list = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    if (list.current) revealCurrentRow(list.current);
+  }, [chosen]);
   if (chosen === undefined)
     return (
       <Empty icon="terminal" title="No logs">
@@ -35,7 +40,7 @@ export function RunLogs({ model }: { model: RunModel }) {
   return (
     <div class="browser-frame">
       <section class="card browser" aria-label="Logs">
-        <div class="browser-list">
+        <div class="browser-list" ref={list}>
           <div class="log-tools">
             <label class="field small grow">
               <Icon name="search" />
@@ -93,4 +98,12 @@ export function RunLogs({ model }: { model: RunModel }) {
       </section>
     </div>
   );
+}
+
+/** Centres the current row if it is out of view. `scrollIntoView` would also move the page. */
+function revealCurrentRow(list: HTMLElement): void {
+  const row = list.querySelector('[aria-current="true"]')?.getBoundingClientRect();
+  const { top, bottom, height } = list.getBoundingClientRect();
+  if (row && (row.bottom <= top || row.top >= bottom - row.height / 2))
+    list.scrollTop += row.top - top - (height - row.height) / 2;
 }
