@@ -28,7 +28,7 @@ import {
 } from './placement.ts';
 import { choicesFor, newPlanContext, onlyAvoided, Placer, type PlanContext } from './placer.ts';
 import { Proposals, type Proposal } from './proposals.ts';
-import type { Bucket, Queue } from './queues.ts';
+import { pathBefore, type Bucket, type Queue } from './queues.ts';
 import { ReadyModules, type DeferredModule } from './ready.ts';
 import { Stragglers } from './stragglers.ts';
 import { Unapplied } from './unapplied.ts';
@@ -60,6 +60,18 @@ interface Front {
   readonly bucket: Bucket;
   queue: Queue;
   choices: Choices | undefined;
+}
+
+/**
+ * Whether the queues compete across runs or priorities, or for GPUs. Otherwise they all serve one
+ * run, and aging would only start its short paths before its long ones.
+ */
+function agingMatters(fronts: readonly Front[]): boolean {
+  return fronts.some(({ bucket, queue }) => {
+    const { run, priority } = fronts[0]!.queue;
+    if (bucket.queues.size > 1 || bucket.requirement.usesGpus) return true;
+    return queue.run !== run || queue.priority !== priority;
+  });
 }
 
 function newSharedState(): SharedState {
@@ -547,7 +559,8 @@ export class Planner {
       const queue = this.isFull(state, bucket) ? undefined : this.ready.head(state, bucket, now);
       if (queue !== undefined) fronts.push({ bucket, queue, choices: undefined });
     }
-    return new Heap<Front>((a, b) => frontBefore(a.queue, b.queue), fronts);
+    const before = agingMatters(fronts) ? frontBefore : pathBefore;
+    return new Heap<Front>((a, b) => before(a.queue, b.queue), fronts);
   }
 
   private isFull(state: CellState, { limits }: Bucket): boolean {

@@ -130,6 +130,11 @@ export function queueBefore(a: Queue, b: Queue): boolean {
   if (a.level !== b.level) return a.level > b.level;
   if (a.level === OVERDUE && a.since !== b.since) return a.since < b.since;
   if (a.share !== b.share) return a.share < b.share;
+  return pathBefore(a, b);
+}
+
+/** Orders queues by longest remaining path, then oldest run and file order. */
+export function pathBefore(a: Queue, b: Queue): boolean {
   if (a.pathMs !== b.pathMs) return a.pathMs > b.pathMs;
   const [first, second] = [a.run.record.number, b.run.record.number];
   return first === second ? a.best < b.best : first < second;

@@ -96,6 +96,31 @@ test('whoever is given nothing rises by one every 30 s, and falls back when it i
   assert.deepEqual(names(cell, cell.plan()), ['high0'], 'it was served, so it waits anew');
 });
 
+test('aging does not reorder the modules of a run that has no competitor', () => {
+  const firstOf = (others: readonly ModuleSpec[], policy = { priority: 0 }): string[] => {
+    const cell = new PlannedCell();
+    cell.open('a', { capabilities: { slots: 1 } });
+    submit(cell, [
+      module('first', [], { durationMs: 60_000 }),
+      module('long', [0], { durationMs: 60_000 }),
+      module('short', [], { durationMs: 1_000, requires: { memory: 1 }, policy }),
+    ]);
+    const items = cell.claimAll();
+    cell.now += 2 * AGING_STEP_MS;
+    finish(cell, items);
+    if (others.length > 0) submit(cell, others);
+    return names(cell, cell.plan());
+  };
+  assert.deepEqual(firstOf([]), ['long']);
+  assert.deepEqual(firstOf([], { priority: 4 }), ['short'], 'a lower priority still ages');
+  assert.deepEqual(firstOf(many(1, 'other')), ['short'], 'age still counts against another run');
+  assert.deepEqual(
+    firstOf(many(1, 'other', { durationMs: 1, requires: { memory: 1 } })),
+    ['short'],
+    'also if that run is behind it in the same bucket',
+  );
+});
+
 /** A stream of work of the highest priority that never ends, with paths that are longer than all others. */
 class Stream {
   private readonly cell: PlannedCell;
