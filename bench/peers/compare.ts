@@ -10,6 +10,11 @@ import { noop, spec } from '../specs.ts';
 
 const SLOTS = 1000;
 const CHAIN = 100;
+/**
+ * The unmeasured work that both sides do before each measurement, until V8 has optimized their
+ * code. BullMQ's processes are new for each configuration, and Skein's for the first.
+ */
+const WARM_UP = { modules: 30_000, runs: 500, chains: 10 };
 
 export interface Comparison {
   readonly what: 'throughput' | 'latency';
@@ -35,6 +40,7 @@ export async function compareThroughput(modules: number, rounds: number): Promis
     for (const durability of DURABILITIES) {
       const pairs = await withTheirs(durability, (peer) =>
         inTurn(
+          Math.ceil(WARM_UP.modules / modules),
           rounds,
           () => ask(run),
           () => peer.flat(modules),
@@ -62,6 +68,7 @@ export async function compareLatency(rounds: number): Promise<Comparison[]> {
     for (const durability of DURABILITIES) {
       const [single, chains] = await withTheirs(durability, async (peer) => {
         const pairs = await inTurn(
+          WARM_UP.runs,
           rounds,
           () => ask(one),
           () => peer.flat(1),
@@ -69,6 +76,7 @@ export async function compareLatency(rounds: number): Promise<Comparison[]> {
         return [
           pairs,
           await inTurn(
+            WARM_UP.chains,
             Math.ceil(rounds / 20),
             () => ask(chain),
             () => peer.chain(CHAIN),
@@ -90,16 +98,17 @@ export async function compareLatency(rounds: number): Promise<Comparison[]> {
   });
 }
 
-/** Alternates the two measurements, after one warm-up round of each. */
+/** Alternates the two measurements, and discards the first `warmUpRounds` of each. */
 async function inTurn(
+  warmUpRounds: number,
   rounds: number,
   ours: () => Promise<number>,
   theirs: () => Promise<number>,
 ): Promise<Pair[]> {
   const pairs: Pair[] = [];
-  for (let round = 0; round <= rounds; round += 1)
+  for (let round = 0; round < warmUpRounds + rounds; round += 1)
     pairs.push({ ours: await ours(), theirs: await theirs() });
-  return pairs.slice(1);
+  return pairs.slice(warmUpRounds);
 }
 
 function spreads(
