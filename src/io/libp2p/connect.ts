@@ -64,9 +64,10 @@ export class Connector {
       return { connection };
     } catch (error) {
       const failure = dialFailure(error, encrypting);
-      this.#notes.log(
+      this.#notes.limited(
         'debug',
         'dial-failed',
+        `${address} ${failure}`,
         `dialling ${address} failed: ${(error as Error).message}`,
         { address, peer, failure },
       );

@@ -1,6 +1,6 @@
 /**
- * Logs to the observer, with warnings rate-limited per subject so that a faulty peer cannot flood
- * the log.
+ * Logs to the observer, with warnings and repeated failures rate-limited per subject so that a
+ * faulty peer cannot flood the log.
  */
 import type { Clock } from '../../ports/clock.ts';
 import type { Note, NoteLevel, Observer } from '../../ports/observer.ts';
@@ -22,8 +22,18 @@ export class TransportLog {
     );
   }
 
-  /** @param subject The peer or address to which the rate limit applies. */
   warn(event: string, subject: string, message: string, data?: Note['data']): void {
+    this.limited('warn', event, subject, message, data);
+  }
+
+  /** @param subject The peer or address to which the rate limit applies. */
+  limited(
+    level: NoteLevel,
+    event: string,
+    subject: string,
+    message: string,
+    data?: Note['data'],
+  ): void {
     const key = `${event} ${subject}`;
     const now = this.#clock.now();
     const last = this.#lastMs.get(key);
@@ -31,6 +41,6 @@ export class TransportLog {
     this.#lastMs.delete(key);
     if (this.#lastMs.size >= WARN_KEYS_MAX) this.#lastMs.delete(this.#lastMs.keys().next().value!);
     this.#lastMs.set(key, now);
-    this.log('warn', event, message, data);
+    this.log(level, event, message, data);
   }
 }

@@ -11,6 +11,7 @@ import { encode } from 'cborg';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { encodeFrame } from '../../../src/io/libp2p/channels/frame.ts';
 import { encodeHello } from '../../../src/io/libp2p/channels/hello.ts';
+import { Connector } from '../../../src/io/libp2p/connect.ts';
 import { WIRE_VERSION } from '../../../src/io/libp2p/limits.ts';
 import { privateNetwork } from '../../../src/io/libp2p/protector.ts';
 import type { Note } from '../../../src/ports/observer.ts';
@@ -18,6 +19,7 @@ import { makeTransport, pskOf, silence, stopAll, testPsk, until } from './suppor
 
 test('another cluster key: no connection, and one line that names the fix', async (t) => {
   const notes: Note[] = [];
+  const dial = t.mock.method(Connector.prototype, 'dial');
   const a = await makeTransport({}, notes);
   const b = await makeTransport({ psk: pskOf(2) });
   t.after(() => stopAll([a, b]));
@@ -28,9 +30,10 @@ test('another cluster key: no connection, and one line that names the fix', asyn
   const told = (): Note[] => notes.filter((note) => note.event === 'key-mismatch');
   await until(() => told().length > 0, 'the mismatch is told');
   // The warning is logged only once, even after several more attempts.
-  const dials = (): number => notes.filter((note) => note.event === 'dial-failed').length;
+  const dials = (): number => dial.mock.callCount();
   const before = dials();
   await until(() => dials() >= before + 2, 'it tries again');
+  await dial.mock.calls.at(-1)?.result;
   assert.equal(told().length, 1);
   assert.match(
     told()[0]!.message,

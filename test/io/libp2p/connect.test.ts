@@ -1,10 +1,12 @@
-/** Tests when a failed handshake is reported as a key mismatch. */
+/** Tests when a failed handshake is reported as a key mismatch, and how often it is logged. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { Connector } from '../../../src/io/libp2p/connect.ts';
-import { KEY_PROVEN_MS } from '../../../src/io/libp2p/limits.ts';
-import type { TransportLog } from '../../../src/io/libp2p/transport-log.ts';
+import { KEY_PROVEN_MS, WARN_INTERVAL_MS } from '../../../src/io/libp2p/limits.ts';
+import { TransportLog } from '../../../src/io/libp2p/transport-log.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { Note } from '../../../src/ports/observer.ts';
 
 const ADDRESS = '/ip4/127.0.0.1/tcp/9000';
 const PEER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA';
@@ -17,7 +19,7 @@ const resetHandshake: Libp2p['dial'] = async (_address, options) => {
 test('a peer that was connected recently is not reported as having another key', async (t) => {
   const now = t.mock.method(performance, 'now', () => 0);
   const warn = t.mock.fn();
-  const notes = { log: () => undefined, warn } as unknown as TransportLog;
+  const notes = { limited: () => undefined, warn } as unknown as TransportLog;
   const connector = new Connector({ dial: resetHandshake }, notes);
   const remoteAddr = `${ADDRESS}/p2p/${PEER}`;
   const connection = { remotePeer: PEER, remoteAddr, direction: 'outbound' };
@@ -31,4 +33,25 @@ test('a peer that was connected recently is not reported as having another key',
       assert.deepEqual(await connector.dial(ADDRESS, peer), { failure: 'key' });
     assert.equal(warn.mock.callCount(), warnings);
   }
+});
+
+test('a dial that keeps failing in the same way is logged once a minute', async () => {
+  const logged: Note[] = [];
+  let now = 0;
+  let code = 'ECONNREFUSED';
+  const clock = { now: () => now } as Clock;
+  const connector = new Connector(
+    { dial: () => Promise.reject(Object.assign(new Error(code), { code })) },
+    new TransportLog({ notify: (note) => logged.push(note) }, clock),
+  );
+  const failuresLogged = async (address: string): Promise<unknown[]> => {
+    for (let attempt = 0; attempt < 3; attempt += 1) await connector.dial(address, PEER);
+    return logged.splice(0).map(({ data }) => data?.['failure']);
+  };
+  assert.deepEqual(await failuresLogged(ADDRESS), ['refused']);
+  assert.deepEqual(await failuresLogged('/ip4/127.0.0.1/tcp/9001'), ['refused']);
+  code = 'EHOSTUNREACH';
+  assert.deepEqual(await failuresLogged(ADDRESS), ['unreachable']);
+  now = WARN_INTERVAL_MS;
+  assert.deepEqual(await failuresLogged(ADDRESS), ['unreachable']);
 });
