@@ -1,10 +1,12 @@
 /**
  * Measures the gap between the last claim before the leader is lost and the first claim after it,
- * as a surviving node sees them. A round takes about three seconds, so `--full` takes two minutes.
+ * as a surviving node sees them. Most of a round is spent restarting the killed node.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BenchCluster } from './cluster.ts';
+import type { ClusterStatus, SubmitAnswer } from '../src/runtime/api.ts';
+import { BenchCluster, type BenchNode } from './cluster.ts';
 import { spread, spreadText, type Spread } from './figures.ts';
+import type { LogLine } from './node-program.ts';
 import { pause, spec } from './specs.ts';
 import { within } from './within.ts';
 
@@ -13,9 +15,19 @@ import { within } from './within.ts';
  * apart, so a long gap between claims is almost entirely failover time.
  */
 const SLOTS = 4;
-const MODULES = 4000;
+const MODULES = 1000;
+/** The number of claims after which the run is considered to be in a steady state. */
+const STEADY_CLAIMS = 60;
+const POLL_MS = 10;
+/** A slower round prints the log. A stopped leader is only noticed after 1.1 s of silence. */
+const SLOW_MS = { SIGKILL: 1000, SIGSTOP: 2000 };
+const LOG_BEFORE_MS = 2000;
 const NEXT_CLAIM_MS = 30_000;
 const ROUND_MS = 120_000;
+/** Every restart replays all earlier rounds, so a new cluster is started after this many. */
+const ROUNDS_PER_CLUSTER = 20;
+
+type Signal = 'SIGKILL' | 'SIGSTOP';
 
 export interface FailoverFigures {
   /** The failover times in milliseconds, after SIGKILL and after SIGSTOP of the leader. */
@@ -23,50 +35,89 @@ export interface FailoverFigures {
   readonly stopped: Spread;
 }
 
-export async function measureFailover(rounds: number): Promise<FailoverFigures> {
-  const cluster = new BenchCluster();
-  try {
-    await cluster.start(SLOTS);
-    const killed: number[] = [];
-    const stopped: number[] = [];
-    for (let round = 0; round < rounds; round += 1)
-      killed.push(await within(ROUND_MS, 'a round of SIGKILL', loseLeader(cluster, 'SIGKILL')));
-    for (let round = 0; round < rounds; round += 1)
-      stopped.push(await within(ROUND_MS, 'a round of SIGSTOP', loseLeader(cluster, 'SIGSTOP')));
-    return { killed: spread(killed), stopped: spread(stopped) };
-  } finally {
-    await cluster.stop();
-  }
+export async function measureFailover(kills: number, stops: number): Promise<FailoverFigures> {
+  return {
+    killed: spread(await measureRounds('SIGKILL', kills)),
+    stopped: spread(await measureRounds('SIGSTOP', stops)),
+  };
 }
 
-export async function loseLeader(
-  cluster: BenchCluster,
-  signal: 'SIGKILL' | 'SIGSTOP',
-): Promise<number> {
-  const leader = await cluster.leader();
-  const observers = cluster.nodes.filter((node) => node !== leader);
-  const observer = observers[0]!;
-  await observer.request({ op: 'watch' });
-  await observer.request({ op: 'submit', spec: spec(MODULES, pause) });
-  await sleep(1000);
-  await observer.request({ op: 'claims' });
-  await sleep(100);
-  const before = (await observer.request<number[]>({ op: 'claims' })).at(-1);
-  const lostAt = Date.now();
-  void leader.kill(signal);
-  const claims = before === undefined ? [] : [before];
-  while (!claims.some((at) => at > lostAt + 5)) {
-    await sleep(2);
-    claims.push(...(await observer.request<number[]>({ op: 'claims' })));
-    if (Date.now() - lostAt > NEXT_CLAIM_MS)
-      throw new Error(`no claim within ${NEXT_CLAIM_MS} ms of ${signal}`);
+async function measureRounds(signal: Signal, rounds: number): Promise<number[]> {
+  const gaps: number[] = [];
+  while (gaps.length < rounds) {
+    const cluster = new BenchCluster();
+    try {
+      await cluster.start(SLOTS);
+      const until = Math.min(rounds, gaps.length + ROUNDS_PER_CLUSTER);
+      while (gaps.length < until)
+        gaps.push(await within(ROUND_MS, `a round of ${signal}`, loseLeader(cluster, signal)));
+    } finally {
+      await cluster.stop();
+    }
   }
-  const gap = largestGap(claims);
+  return gaps;
+}
+
+export async function loseLeader(cluster: BenchCluster, signal: Signal): Promise<number> {
+  const leader = await cluster.leader();
+  const survivors = cluster.nodes.filter((node) => node !== leader);
+  const observer = survivors[0]!;
+  await caughtUp(survivors, leader);
+  const { runId } = await leader.request<SubmitAnswer>({
+    op: 'submit',
+    spec: spec(MODULES, pause),
+  });
+  await observer.request({ op: 'watch', runId });
+  const steady = await claimsSince(observer, 0, STEADY_CLAIMS);
+  const lostAt = Date.now();
+  const lost = leader.kill(signal);
+  // Claims that the old leader committed may still arrive, but at most one for each slot.
+  const after = await claimsSince(observer, lostAt, SLOTS * cluster.nodes.length + 1);
+  const claims = [...steady, ...after];
+  const gap = largestGap(claims.slice(claims.findLastIndex((at) => at <= lostAt)));
+  if (gap > SLOW_MS[signal]) {
+    const title = `slow failover: ${gap} ms after ${signal} of ${leader.init.name}`;
+    console.error([title, ...(await logSince(survivors, lostAt))].join('\n'));
+  }
+  await lost;
   await observer.request({ op: 'cancelAll' });
   if (signal === 'SIGKILL') await cluster.restart(leader);
   else await leader.kill('SIGCONT');
   await cluster.ready();
   return gap;
+}
+
+/** Waits for the followers' logs, because a restarted node is ready before it has replayed its log. */
+async function caughtUp(followers: readonly BenchNode[], leader: BenchNode): Promise<void> {
+  const index = await appliedIndex(leader);
+  for (const node of followers) while ((await appliedIndex(node)) < index) await sleep(POLL_MS);
+}
+
+async function appliedIndex(node: BenchNode): Promise<number> {
+  return (await node.request<ClusterStatus>({ op: 'status' })).appliedIndex;
+}
+
+/** Collects the times of the node's claims until `count` of them are later than `since`. */
+async function claimsSince(node: BenchNode, since: number, count: number): Promise<number[]> {
+  const deadline = Date.now() + NEXT_CLAIM_MS;
+  const claims: number[] = [];
+  while (claims.filter((at) => at > since).length < count) {
+    if (Date.now() > deadline)
+      throw new Error(`${node.init.name} saw fewer than ${count} claims in ${NEXT_CLAIM_MS} ms`);
+    await sleep(POLL_MS);
+    claims.push(...(await node.request<number[]>({ op: 'claims' })));
+  }
+  return claims;
+}
+
+/** Returns the nodes' merged log from shortly before `lostAt`, with times relative to it. */
+async function logSince(nodes: readonly BenchNode[], lostAt: number): Promise<string[]> {
+  const logs = await Promise.all(nodes.map((node) => node.request<LogLine[]>({ op: 'log' })));
+  return logs
+    .flat()
+    .filter(({ at }) => at >= lostAt - LOG_BEFORE_MS)
+    .toSorted((a, b) => a.at - b.at)
+    .map(({ at, text }) => `${String(at - lostAt).padStart(7)} ms  ${text}`);
 }
 
 /** Returns the longest gap between consecutive claims. That gap is the failover time. */

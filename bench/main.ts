@@ -73,7 +73,7 @@ const alone: readonly Bench[] = [
     (full) => measureLan(full ? [10, 15, 20, 25, 30, 40, 50, 75, 100] : [10]),
     describeLan,
   ),
-  bench('failover', (full) => measureFailover(full ? 20 : 2), describeFailover),
+  bench('failover', (full) => measureFailover(full ? 200 : 2, full ? 20 : 2), describeFailover),
   bench(
     'idle',
     (full) => measureIdle(full ? 120_000 : 20_000, full ? 60_000 : 10_000),

@@ -56,11 +56,13 @@ export type ProgramCommand =
   /** Submits a run without waiting for it. */
   | { readonly id: number; readonly op: 'submit'; readonly spec: RunSpec }
   /**
-   * Starts recording the wall time of every claim that this node sees. `claims` returns those
-   * times.
+   * Starts recording the wall time at which this node sees each claim of a run. `claims` returns
+   * the times since the previous request.
    */
-  | { readonly id: number; readonly op: 'watch' }
+  | { readonly id: number; readonly op: 'watch'; readonly runId: string }
   | { readonly id: number; readonly op: 'claims' }
+  /** Replies with the recent log lines that are not about modules. */
+  | { readonly id: number; readonly op: 'log' }
   | { readonly id: number; readonly op: 'cancelAll' }
   /**
    * Stores files of random bytes, or one compressible file of source code. Replies with their CIDs.
@@ -89,6 +91,15 @@ export interface Usage {
   readonly rssBytes: number;
 }
 
+export interface LogLine {
+  /** The wall time in milliseconds. */
+  readonly at: number;
+  readonly text: string;
+}
+
+const LOG_LINES_MAX = 200;
+const log: LogLine[] = [];
+
 // Use the same garbage collector settings as `skein up`.
 tuneGcForBuffers();
 const init = JSON.parse(process.argv[2]!) as ProgramInit;
@@ -104,6 +115,13 @@ const node = await createNode({
   p2pPort: { port: 0, fixed: false },
   httpPort: { port: 0, fixed: false },
   timing: timingProfiles.default,
+  observer: {
+    notify: ({ event, message }) => {
+      if (event.startsWith('module')) return;
+      log.push({ at: Date.now(), text: `${init.name} ${event}: ${message}` });
+      if (log.length > LOG_LINES_MAX) log.shift();
+    },
+  },
   modules: {
     noop: () => undefined,
     pause: () => new Promise((resolve) => setTimeout(resolve, 20)),
@@ -117,6 +135,7 @@ const node = await createNode({
 // Write the compile cache now, because benchmark nodes are killed and never exit normally.
 flushCompileCache();
 const claims: number[] = [];
+let unwatch: (() => void) | undefined;
 const watch = new LoopWatch();
 const profiler = new Session();
 const SAMPLE_US = 200;
@@ -219,12 +238,18 @@ async function perform(command: ProgramCommand): Promise<unknown> {
     case 'submit':
       return node.api.submit(command.spec);
     case 'watch':
-      node.api.watch('', undefined, (event) => {
-        if (event.type === 'module' && event.phase === 'running') claims.push(event.at);
+      unwatch?.();
+      claims.length = 0;
+      // Filter by run, because a restarted node also reports the claims that it replays.
+      unwatch = node.api.watch('', undefined, (event) => {
+        if (event.type === 'module' && event.phase === 'running' && event.runId === command.runId)
+          claims.push(Date.now());
       });
       return undefined;
     case 'claims':
       return claims.splice(0);
+    case 'log':
+      return log;
     case 'blobPut': {
       if (command.sources === true)
         return [(await node.blobs.put(sourcePieces(command.bytes))).cid];
