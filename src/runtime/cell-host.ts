@@ -18,6 +18,7 @@ import type { NodeContext } from './context.ts';
 import { run, wait, type Flow } from './flow.ts';
 import { Autopilot, type AutopilotHooks } from './leader/autopilot.ts';
 import { DiskWatch } from './member/disk-watch.ts';
+import { logReceived, logRole } from './member/election-log.ts';
 import { Leader, type LeaderHooks } from './leader/leader.ts';
 import { Links } from './member/links.ts';
 import { RaftBatcher } from './member/raft-batcher.ts';
@@ -243,7 +244,10 @@ export class CellHost {
             this.#applied(index, events);
           },
           replaced: (state) => this.#hooks.replaced(state),
-          role: (role) => this.#role(role),
+          role: (role, term, leader) => {
+            logRole(this.#context, role, term, leader);
+            this.#role(role);
+          },
           redial: (peer) => this.#links.redial(peer),
           sendSnapshot: (to) => this.#sender?.send(to),
           alarm: (bad, reason) => this.#autopilot?.alarm(bad, reason),
@@ -509,7 +513,9 @@ export class CellHost {
       if (envelope.message.type === 'append') run(this.#join(envelope.cell));
       return;
     }
-    if (envelope.cell === replica.cell) replica.receive(envelope.from, envelope.message);
+    if (envelope.cell !== replica.cell) return;
+    logReceived(this.#context, from, envelope.message);
+    replica.receive(envelope.from, envelope.message);
   }
 
   bulk(from: NodeId, message: BulkMessage): void {

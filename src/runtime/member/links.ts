@@ -7,6 +7,7 @@ import type { MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import type { LinkState } from '../../core/raft/types.ts';
 import type { NodeContext } from '../context.ts';
+import { logMemberLost, logRedial } from './election-log.ts';
 import type { Replica } from './replica.ts';
 
 export class Links {
@@ -33,8 +34,10 @@ export class Links {
   }
 
   down(peer: NodeId): void {
+    const isMember = this.#membersOf(peer).length > 0;
+    if (isMember) logMemberLost(this.#context, peer);
     this.#tell(peer, 'down');
-    if (this.#membersOf(peer).length > 0) this.#dial(peer);
+    if (isMember) this.#dial(peer);
   }
 
   redial(member: MemberId): void {
@@ -47,6 +50,7 @@ export class Links {
     this.#context.ports.transport.redial(peer, this.#boots.get(peer) ?? '', (outcome) => {
       this.#redialing.delete(peer);
       if (this.#context.stopped) return;
+      logRedial(this.#context, peer, outcome);
       const state = outcome === 'connected' ? 'up' : outcome === 'unreachable' ? 'down' : 'gone';
       this.#tell(peer, state);
       // A connection established during the redial takes precedence over the redial's result.
