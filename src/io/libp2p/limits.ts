@@ -153,8 +153,22 @@ export const WARN_KEYS_MAX = 1024;
 export const GOSSIP_FLOOD_PEERS_MAX = 32;
 
 export const MDNS_PORT = 5353;
-export const MDNS_SEEKING_MS = 1000;
-export const MDNS_INTERVAL_MS = 10_000;
+/** The first interval between mDNS queries, after a start or a change of network interfaces. */
+export const MDNS_QUERY_INTERVAL_MS_MIN = 1000;
+/**
+ * The longest interval between mDNS queries. Two clusters that do not know each other may take this
+ * long to meet after a repair that changes no host's interfaces, such as that of a switch.
+ */
+export const MDNS_QUERY_INTERVAL_MS_MAX = 16_000;
+/**
+ * The interval at which `@libp2p/mdns` repeats its first query. The library cannot back off, so
+ * this is the interval at which backing off may end (RFC 6762, section 5.2).
+ */
+export const MDNS_LIBRARY_INTERVAL_MS = 60 * 60_000;
+/** The interval between checks for changed network interfaces. */
+export const MDNS_INTERFACE_POLL_MS = 2000;
+/** The minimum delay of a response, so that the IPv4 and IPv6 copies of a query share one. */
+export const MDNS_RESPONSE_DELAY_MS = 20;
 /** The minimum interval between a node's mDNS responses (RFC 6762, section 6). */
 export const MDNS_RESPONSE_INTERVAL_MS = 1000;
 export const MDNS_TTL_S = 120;

@@ -1,15 +1,20 @@
 /**
- * Discovers nodes on the local network by mDNS. `@libp2p/mdns` uses only IPv4 on the system's
- * preferred interface. This class also uses all other current interfaces and IPv6, and queries
- * often while the node is looking for a cluster and rarely afterwards. A node receives its own
- * queries, so each query also makes it announce itself.
+ * Discovers nodes on the local network by mDNS. `@libp2p/mdns` queries over IPv4 on the system's
+ * preferred interface and reports the nodes that respond. This class adds all other interfaces,
+ * IPv6 and queries that back off. It also sends all responses, because the library cannot limit
+ * their rate. A node receives its own queries, so each query also makes it announce itself.
  */
 import type { PeerDiscovery, PeerInfo, Startable } from '@libp2p/interface';
 import { mdns, type MulticastDNSComponents } from '@libp2p/mdns';
 import { nodeId, type NodeId } from '../../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
 import { listInterfaces, type NetworkInterface } from './interfaces.ts';
-import { MDNS_RESPONSE_INTERVAL_MS, MDNS_INTERVAL_MS, MDNS_SEEKING_MS } from '../limits.ts';
+import {
+  MDNS_INTERFACE_POLL_MS,
+  MDNS_LIBRARY_INTERVAL_MS,
+  MDNS_RESPONSE_DELAY_MS,
+  MDNS_RESPONSE_INTERVAL_MS,
+} from '../limits.ts';
 import {
   encodeMdnsResponse,
   decodeMdnsPacket,
@@ -17,6 +22,7 @@ import {
   serviceTag,
 } from './mdns-packets.ts';
 import { Multicast, type Family } from './multicast.ts';
+import { QuerySchedule } from './query-schedule.ts';
 import type { TransportLog } from '../transport-log.ts';
 
 export interface DiscoveryInit {
@@ -36,9 +42,12 @@ export class Discovery {
   readonly #tag: string;
   readonly #multicast: Multicast;
   readonly #preferred: PeerDiscovery & Startable;
+  readonly #schedule = new QuerySchedule();
+  /** The network interfaces at the last poll, as JSON. */
+  #interfaces = '';
   #seeking = false;
   #running = false;
-  #asks: Timer | undefined;
+  #polls: Timer | undefined;
   #answers: Timer | undefined;
   #answeredAt = -Infinity;
 
@@ -46,7 +55,11 @@ export class Discovery {
     this.#init = init;
     this.#tag = serviceTag(init.clusterName);
     this.#multicast = new Multicast({ received: (bytes, zone) => this.#received(bytes, zone) });
-    this.#preferred = mdns({ serviceTag: this.#tag, interval: MDNS_INTERVAL_MS })({
+    this.#preferred = mdns({
+      serviceTag: this.#tag,
+      interval: MDNS_LIBRARY_INTERVAL_MS,
+      broadcast: false,
+    })({
       ...init.components,
       logger: silent,
     }) as PeerDiscovery & Startable;
@@ -60,30 +73,45 @@ export class Discovery {
     // Ignore a failure of `@libp2p/mdns`. Our own query in `#ask` then fails too, and logs the
     // error.
     Promise.resolve(this.#preferred.start()).catch(() => undefined);
-    this.#ask();
+    this.#poll();
   }
 
   setSeeking(on: boolean): void {
     if (this.#seeking === on) return;
     this.#seeking = on;
-    if (on && this.#running) this.#ask();
+    if (!on || !this.#running) return;
+    this.#schedule.restart(this.#init.clock.now());
+    this.#poll();
   }
 
   async stop(): Promise<void> {
     this.#running = false;
-    this.#asks?.cancel();
+    this.#polls?.cancel();
     this.#answers?.cancel();
     await Promise.all([this.#preferred.stop(), this.#multicast.close()]);
   }
 
-  #ask(): void {
-    this.#asks?.cancel();
-    this.#asks = this.#init.clock.setTimer(this.#seeking ? MDNS_SEEKING_MS : MDNS_INTERVAL_MS, () =>
-      this.#ask(),
-    );
+  /** Sends a query if one is due or the network interfaces have changed. */
+  #poll(): void {
+    const { clock } = this.#init;
+    const now = clock.now();
+    const cards = listInterfaces();
+    const interfaces = JSON.stringify(cards);
+    if (interfaces !== this.#interfaces) this.#schedule.restart(now);
+    this.#interfaces = interfaces;
+    if (now >= this.#schedule.dueAt) {
+      this.#schedule.queried(now, Math.random());
+      this.#ask(cards);
+    }
+    this.#polls?.cancel();
+    const waitMs = Math.min(this.#schedule.dueAt - now, MDNS_INTERFACE_POLL_MS);
+    this.#polls = clock.setTimer(waitMs, () => this.#poll());
+  }
+
+  #ask(cards: readonly NetworkInterface[]): void {
     const bytes = encodeMdnsQuery(this.#tag);
     void this.#multicast
-      .send(listInterfaces(), () => bytes)
+      .send(cards, () => bytes)
       .then((error) => {
         if (error !== undefined && this.#running) this.#failed(error);
       });
@@ -92,18 +120,24 @@ export class Discovery {
   #received(bytes: Uint8Array, zone: string): void {
     if (!this.#running) return;
     const said = decodeMdnsPacket(bytes, this.#tag, zone);
-    if (said?.type === 'question') this.#answer();
-    else if (said !== undefined) this.#init.found(said.peer, said.addresses);
+    if (said?.type === 'question') {
+      this.#schedule.queried(this.#init.clock.now(), Math.random());
+      this.#answer();
+    } else if (said !== undefined) this.#init.found(said.peer, said.addresses);
   }
 
   /**
    * Schedules one multicast response for all pending queries. Responding to each query would make a
-   * hundred nodes send a thousand responses a second.
+   * hundred nodes send a thousand responses a second. The response goes to every interface, so
+   * it also announces this node where the query was not sent.
    */
   #answer(): void {
     const { clock, self, addresses } = this.#init;
     if (this.#answers !== undefined) return;
-    const waitMs = Math.max(0, this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS - clock.now());
+    const waitMs = Math.max(
+      MDNS_RESPONSE_DELAY_MS,
+      this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS - clock.now(),
+    );
     this.#answers = clock.setTimer(waitMs, () => {
       this.#answers = undefined;
       this.#answeredAt = clock.now();

@@ -1,0 +1,75 @@
+/** mDNS queries back off, and responses are limited to one a second. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { QuerySchedule } from '../../../src/io/libp2p/discovery/query-schedule.ts';
+import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
+
+/** Returns the seconds at which the nodes of one network send their next `count` queries. */
+function queryTimes(nodes: readonly QuerySchedule[], count: number): number[] {
+  const times: number[] = [];
+  while (times.length < count) {
+    const now = Math.min(...nodes.map(({ dueAt }) => dueAt));
+    for (const { dueAt } of nodes) if (dueAt === now) times.push(now / 1000);
+    for (const [index, node] of nodes.entries()) node.queried(now, index / nodes.length);
+  }
+  return times;
+}
+
+test('queries back off to one in 16 seconds, and a restart makes them frequent again', () => {
+  const node = new QuerySchedule();
+  node.restart(0);
+  assert.deepEqual(queryTimes([node], 8), [0, 1, 2, 4, 8, 16, 32, 48]);
+  node.restart(50_000);
+  assert.deepEqual(queryTimes([node], 4), [50, 51, 52, 54]);
+});
+
+test('a hundred nodes at rest send one query per interval between them', () => {
+  const nodes = Array.from({ length: 100 }, () => new QuerySchedule());
+  for (const node of nodes) node.queried(60_000, 0);
+  const times = queryTimes(nodes, 110).slice(100);
+  for (const [index, time] of times.slice(1).entries()) {
+    const interval = time - times[index]!;
+    assert.ok(interval >= 12 && interval <= 16, `${interval} s`);
+  }
+});
+
+test(
+  'a burst of queries gets one response a second, which @libp2p/mdns understands [full]',
+  { skip: noOwnNetwork },
+  () => {
+    const { responses, seconds } = inOwnNetwork(
+      ['10.9.0.1/24'],
+      `const { execSync } = await import('node:child_process');
+      const { createSocket } = await import('node:dgram');
+      const { mdns } = await import('@libp2p/mdns');
+      const { encodeMdnsQuery, serviceTag } = await import('${new URL('../../../src/io/libp2p/discovery/mdns-packets.ts', import.meta.url).href}');
+      execSync('ip route add default dev wan');
+      const node = await makeTransport({ listen: { port: 0, fixed: true }, mdns: true });
+      const socket = createSocket({ type: 'udp4', reuseAddr: true });
+      await new Promise((resolve) => socket.bind(5353, resolve));
+      socket.addMembership('224.0.0.251');
+      let responses = 0;
+      socket.on('message', (bytes) => (responses += bytes[2] >> 7));
+
+      const log = Object.assign(() => {}, { trace() {}, error() {} });
+      const library = mdns({ serviceTag: serviceTag('test') })({
+        addressManager: { getAddresses: () => [] },
+        logger: { forComponent: () => log },
+      });
+      let isFound = false;
+      library.addEventListener('peer', ({ detail }) => (isFound ||= String(detail.id) === node.self));
+      await library.start();
+
+      const startedAt = performance.now();
+      node.start(silence);
+      await until(() => responses > 0, 'the node announces itself');
+      for (let i = 0; i < 50; i++) socket.send(encodeMdnsQuery(serviceTag('test')), 5353, '224.0.0.251');
+      await until(() => responses > 1 && isFound, 'the burst gets a response');
+      await new Promise((resolve) => setTimeout(resolve, 200));
+      console.log(JSON.stringify({ responses, seconds: (performance.now() - startedAt) / 1000 }));
+      socket.close();
+      await Promise.all([library.stop(), stopAll([node])]);`,
+    ) as { responses: number; seconds: number };
+    assert.ok(responses <= 1 + seconds, `${responses} responses in ${seconds} s`);
+  },
+);
