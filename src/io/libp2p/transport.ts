@@ -115,8 +115,8 @@ export interface Libp2pTransport extends Transport {
   /** Measures the links between nodes, for `skein bench`. */
   readonly links: LinkMeter;
   /**
-   * Sets whether the node is still looking for a cluster. If so, it sends an mDNS query every
-   * second instead of every 10 seconds. This has no effect without mDNS.
+   * Sets whether the node is still looking for a cluster. When it begins to look, its mDNS
+   * queries restart at their shortest interval. This has no effect without mDNS.
    */
   setSeeking(on: boolean): void;
   /** Returns the addresses for join commands, best first. */
