@@ -133,7 +133,7 @@ export const REDIAL_RETRY_MS = 5;
 export const STREAM_REOPEN_MS = 100;
 /** How long this node's own addresses are cached. */
 export const ADDRESS_CACHE_MS = 2000;
-/** libp2p pings each peer at this interval and closes the connection if there is no response. */
+/** Each connection is pinged at this interval, and closed if there is no response in time. */
 export const PING_INTERVAL_MS = 5000;
 /**
  * The maximum number of concurrent pings on a connection. With libp2p's default of one, a second
@@ -141,7 +141,6 @@ export const PING_INTERVAL_MS = 5000;
  */
 export const PINGS_PARALLEL_MAX = 32;
 export const PING_TIMEOUT_MS = 5000;
-export const PING_TIMEOUT_MS_MAX = 10_000;
 /** The minimum interval between identical warnings about the same peer or address. */
 export const WARN_INTERVAL_MS = 60_000;
 export const WARN_KEYS_MAX = 1024;

@@ -32,11 +32,10 @@ import {
   INBOUND_PENDING_MAX,
   PINGS_PARALLEL_MAX,
   PING_INTERVAL_MS,
-  PING_TIMEOUT_MS,
-  PING_TIMEOUT_MS_MAX,
   PORT_TRIES_MAX,
   STREAM_WINDOW_BYTES,
 } from './limits.ts';
+import { withLivenessCheck } from './liveness.ts';
 import { libp2pLogger } from './logger.ts';
 import { noiseCipher } from './noise-cipher.ts';
 import { PrivateNetwork } from './protector.ts';
@@ -165,7 +164,7 @@ async function createNode(
       (components: Parameters<typeof encrypter>[0]) =>
         withCloneCheck(encrypter(components), components.peerId, init.clones),
     ],
-    streamMuxers: [() => withFastPath(avoidDecoderExceptions(muxer()))],
+    streamMuxers: [() => withFastPath(avoidDecoderExceptions(withLivenessCheck(muxer())))],
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: {
       maxConnections: CONNECTIONS_MAX,
@@ -176,10 +175,7 @@ async function createNode(
       addressDialTimeout: DIAL_TIMEOUT_MS,
       inboundUpgradeTimeout: DIAL_TIMEOUT_MS,
     },
-    connectionMonitor: {
-      pingInterval: PING_INTERVAL_MS,
-      pingTimeout: { minTimeout: PING_TIMEOUT_MS, maxTimeout: PING_TIMEOUT_MS_MAX },
-    },
+    connectionMonitor: { enabled: false },
     services: {
       identify: identify(),
       ping: ping({ maxInboundStreams: PINGS_PARALLEL_MAX, maxOutboundStreams: PINGS_PARALLEL_MAX }),

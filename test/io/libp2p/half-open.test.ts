@@ -118,3 +118,27 @@ test('a connection that is pinged several times at once answers each time: libp2
   await asks.dial(asked.getMultiaddrs()[0]!);
   await Promise.all(Array.from({ length: 8 }, () => asks.services.ping.ping(asked.peerId)));
 });
+
+test('a silent connection is closed, and one that answers its pings stays open [full]', async (t) => {
+  const [hub, silent, healthy] = [
+    await makeTransport(),
+    await makeTransport(),
+    await makeTransport(),
+  ];
+  t.after(() => stopAll([hub, silent, healthy]));
+  const lost: string[] = [];
+  hub.start({ ...silence, peerDown: (peer) => lost.push(peer) });
+  const way = await router(t, hub.port);
+  for (const [peer, port] of [
+    [silent, way.port],
+    [healthy, hub.port],
+  ] as const) {
+    peer.start(silence);
+    peer.learn(hub.self, [`/ip4/127.0.0.1/tcp/${port}`]);
+    await until(() => hub.isConnected(peer.self), 'connected');
+  }
+  way.drop();
+  // The socket's own inactivity timeout never fires, because each ping counts as activity.
+  await until(() => lost.length > 0, 'the silent connection is closed');
+  assert.deepEqual(lost, [silent.self]);
+});
