@@ -24,6 +24,7 @@ import { notifiedApart } from '../scenarios/notified-apart.ts';
 import { pinsApart } from '../scenarios/pins-apart.ts';
 import { gpusApart } from '../scenarios/gpus-apart.ts';
 import { secretsApart } from '../scenarios/secrets-apart.ts';
+import { idleCluster } from '../scenarios/idle-cluster.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
 import { filesApart } from '../scenarios/files-apart.ts';
@@ -96,6 +97,7 @@ export const cellDrills = {
   imagesApart,
   schedulesApart,
   offlineListed,
+  idleCluster,
   notifiedAgain,
   notifiedApart,
   nodesSleep,

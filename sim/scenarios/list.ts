@@ -41,6 +41,7 @@ import { notifiedApart } from './notified-apart.ts';
 import { pinsApart } from './pins-apart.ts';
 import { gpusApart } from './gpus-apart.ts';
 import { secretsApart } from './secrets-apart.ts';
+import { idleCluster } from './idle-cluster.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
 import { filesApart } from './files-apart.ts';
@@ -144,6 +145,7 @@ export const scenarios: readonly Scenario[] = [
   imagesApart,
   schedulesApart,
   offlineListed,
+  idleCluster,
   nodesSleep,
   sleepApart,
   notifiedAgain,

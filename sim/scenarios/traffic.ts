@@ -5,12 +5,12 @@
 import type { Channel } from '../../src/ports/transport.ts';
 import { steadyCluster, type SteadyInit } from './steady.ts';
 
-/**
- * Duration of one round of beacons in a cluster of 300 nodes. After it, every node has received a
- * beacon from all others.
- */
-const SETTLE_MS = 12_000;
-const COUNTED_MS = 24_000;
+/** The time that a small cluster needs to become idle, and what each node adds to it. */
+const SETTLE_MS = 15_000;
+const SETTLE_MS_PER_NODE = 160;
+/** One round of beacons in an idle cluster takes this long, or longer with many nodes. */
+const ROUND_MS_MIN = 30_000;
+const ROUND_MS_PER_NODE = 600;
 
 export interface Traffic {
   readonly nodes: number;
@@ -27,12 +27,13 @@ export interface Traffic {
   readonly channels: Readonly<Partial<Record<Channel | 'gossip', number>>>;
 }
 
-/** Measures the traffic of a healthy, idle cluster over two beacon rounds of a 300-node cluster. */
+/** Measures the traffic of a healthy, idle cluster. */
 export function quietTraffic(init: SteadyInit & { readonly nodes: number }): Traffic {
   const { nodes } = init;
+  const countedMs = Math.max(ROUND_MS_MIN, ROUND_MS_PER_NODE * nodes);
   const cluster = steadyCluster(init);
   const { network } = cluster;
-  cluster.run(SETTLE_MS);
+  cluster.run(SETTLE_MS + SETTLE_MS_PER_NODE * nodes);
   const channels: Partial<Record<Channel, number>> = {};
   const { onSend } = network;
   network.onSend = (from, to, channel, bytes) => {
@@ -40,12 +41,12 @@ export function quietTraffic(init: SteadyInit & { readonly nodes: number }): Tra
     channels[channel] = (channels[channel] ?? 0) + 1;
   };
   const before = network.hosts.map(({ messagesSent, bytesSent }) => ({ messagesSent, bytesSent }));
-  if (!cluster.run(COUNTED_MS)) throw new Error(cluster.violation?.message);
+  if (!cluster.run(countedMs)) throw new Error(cluster.violation?.message);
   const rates = (kind: 'messagesSent' | 'bytesSent'): number[] =>
-    network.hosts.map((host, i) => ((host[kind] - before[i]![kind]) * 1000) / COUNTED_MS);
+    network.hosts.map((host, i) => ((host[kind] - before[i]![kind]) * 1000) / countedMs);
   const [messages, bytes] = [rates('messagesSent'), rates('bytesSent')];
   const direct = Object.entries(channels).map(
-    ([channel, count]) => [channel, round((count * 1000) / COUNTED_MS)] as const,
+    ([channel, count]) => [channel, round((count * 1000) / countedMs)] as const,
   );
   const gossip = sum(messages) - sum(direct.map(([, rate]) => rate));
   return {

@@ -298,6 +298,11 @@ export const workMessage = union({
     undelivered: added(5, list(deliveryProblem, PROBLEMS_SENT_MAX)),
     /** Absent unless the leader has decided on the node's request to sleep. */
     sleep: added(5, sleepAnswer),
+    /**
+     * Set while the cell is idle and all its nodes respond. An empty `contacts` then means that
+     * they are unchanged.
+     */
+    idle: added(5, flag),
   }),
   /**
    * One chunk of an encoded RunSpec. The chunks are sent before the session's first `assign` for

@@ -44,6 +44,11 @@ export class NodeContext {
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};
   /** Returns a node's name for log lines, or the end of its peer ID if the name is unknown. The runtime sets this. */
   nameOf: (node: NodeId | '') => string = (node) => node.slice(-8);
+  /** Whether the cell is idle, as known to any node and to its leader. The runtime sets this. */
+  idle: { readonly isIdle: boolean; readonly leadsIdleCell: boolean } = {
+    isIdle: false,
+    leadsIdleCell: false,
+  };
   #stopped = false;
   readonly #timers = new Set<Timer>();
   readonly #onStop = new Set<() => void>();
@@ -62,6 +67,17 @@ export class NodeContext {
 
   get stopped(): boolean {
     return this.#stopped;
+  }
+
+  /** The interval between keepalives in an idle cell. */
+  get idleKeepaliveMs(): number {
+    const { keepaliveMs, beaconMs } = this.timing;
+    return 2 * keepaliveMs <= beaconMs ? 2 * keepaliveMs : keepaliveMs;
+  }
+
+  /** Returns the interval of a periodic check: `busyMs`, or longer while the cell is idle. */
+  checkIntervalMs(busyMs: number): number {
+    return this.idle.isIdle ? Math.max(busyMs, this.timing.electionMs / 2) : busyMs;
   }
 
   now(): number {

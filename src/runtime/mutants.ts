@@ -129,6 +129,11 @@ export const runtimeMutants = [
     breaks: 'The remaining nodes of a cell wait forever for a quorum instead of taking over.',
   },
   {
+    name: 'stale-beacons-confirmed',
+    rule: 'leases: idle cells',
+    breaks: 'A dead node is listed as alive again once the cell is idle.',
+  },
+  {
     name: 'held-up-goes-on',
     rule: 'merges: takeover',
     breaks: 'A member that was paused mistakes the pause for a silent leader, and takes over.',

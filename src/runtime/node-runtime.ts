@@ -39,6 +39,7 @@ import { ClusterImages } from './images/cluster-images.ts';
 import { Inbox } from './inbox.ts';
 import type { NodeRuntimeInit } from './init.ts';
 import { exitWhenIdle, type IdleExitParts } from './cluster/idle-exit.ts';
+import { IdleWatch } from './cluster/idle-watch.ts';
 import { Leaver, type Departure } from './cluster/leaver.ts';
 import { Logs } from './logs/logs.ts';
 import type { Replica } from './member/replica.ts';
@@ -97,6 +98,7 @@ export class NodeRuntime {
   readonly notifications: Notifications;
   readonly httpWorkers: HttpWorkers;
   readonly #elastic: Elastic;
+  readonly #idle: IdleWatch = new IdleWatch(this);
   readonly #pins: PinClient;
   readonly #progress = new ProgressBoard();
   readonly #watchServer: WatchServer;
@@ -200,6 +202,7 @@ export class NodeRuntime {
       session: () => this.worker.sessionId,
     });
     this.#suspend = this.#newSuspendWatch();
+    this.context.idle = this.#idle;
     this.#inbox = new Inbox(this.context, {
       blobs: this.blobs,
       caches: this.caches,
@@ -239,8 +242,11 @@ export class NodeRuntime {
       }),
       beaconReceived: (beacon) => {
         this.history.note(beacon.node, this.context.now(), beacon);
+        // A node from outside this cell needs beacons to find it.
+        if (beacon.cell?.id !== finder.cell) this.#idle.wake();
         finder.beaconReceived(beacon);
       },
+      confirmed: (beacon) => this.history.note(beacon.node, this.context.now(), beacon),
     });
   }
 
@@ -297,8 +303,8 @@ export class NodeRuntime {
       },
       hinted: (hint) => finder.hinted(hint),
       answered: (answer) => {
-        this.leaderReport.update(answer, this.context.now());
-        finder.contacts(answer.contacts);
+        finder.contacts(this.leaderReport.update(answer, this.context.now()).contacts);
+        this.#idle.answered(answer.idle === true);
         this.onWatchRevision?.(answer.watchRevision ?? '');
         if (answer.sleep !== undefined && !finder.stopping)
           this.#elastic.idle.answered(answer.sleep);
@@ -388,7 +394,7 @@ export class NodeRuntime {
     this.#room.start();
     this.discovery.start();
     this.context.every(
-      () => Math.min(250, this.context.timing.electionMs / 2),
+      () => this.context.checkIntervalMs(Math.min(250, this.context.timing.electionMs / 2)),
       () => this.#tick(),
     );
   }
@@ -593,6 +599,7 @@ export class NodeRuntime {
   }
 
   #peerDown(peer: NodeId): void {
+    this.#idle.wake();
     this.context.paced.peerDown(peer);
     this.host.peerDown(peer);
     this.blobs.peerDown(peer);
@@ -606,6 +613,7 @@ export class NodeRuntime {
   #applied(index: LogIndex, events: readonly CellEvent[]): void {
     const { replica } = this;
     if (replica === undefined) return;
+    this.#idle.wake();
     const news = events.length > 0 ? events : memberEvents(replica, index);
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);
     for (const event of events) {
@@ -639,6 +647,7 @@ export class NodeRuntime {
     this.#finder.tick();
     this.discovery.forgetOld();
     this.host.tick();
+    this.#idle.tick();
     this.notifications.tick();
     this.#elastic.tick();
     this.mergeSource.tick();
@@ -647,6 +656,7 @@ export class NodeRuntime {
   }
 
   #suspended(sleptMs: number): void {
+    this.#idle.wake();
     this.replica?.slept(sleptMs);
     this.host.resign();
     if (this.#elastic.idle.isResting) this.#finder.wokeUp();

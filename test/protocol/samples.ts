@@ -504,6 +504,7 @@ export const workMessages: WorkMessage[] = [
     live: 0,
     finished: 0,
     sleep: { idle: 'request', refusal: '' },
+    idle: true,
   },
   {
     type: 'backlog',

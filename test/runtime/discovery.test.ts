@@ -31,6 +31,7 @@ class Fixture {
       room: undefined,
       troubles: [],
     }),
+    confirmed: () => undefined,
     beaconReceived: () => undefined,
   });
 

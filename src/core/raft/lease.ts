@@ -10,6 +10,25 @@ import { quorumReached, quorumVote } from './quorum.ts';
 import type { Core, LeaderState } from './state.ts';
 
 /**
+ * The heartbeat interval of an idle leader, as a share of the election timeout. One heartbeat can
+ * still be lost without an election.
+ */
+const IDLE_HEARTBEAT_SHARE = 0.4;
+
+/**
+ * Returns the heartbeat interval of an idle leader. It is the normal one as soon as a connected
+ * member has missed a heartbeat, so `checkQuorum` is never later than in a busy cell.
+ */
+export function idleHeartbeatMs(core: Core, leading: LeaderState): number {
+  const { electionMs, heartbeatMs } = core.timing;
+  const missedAt = core.now - electionMs / 2;
+  if (quorumContactAt(core, leading) < missedAt) return heartbeatMs;
+  for (const { member, lastAckedSentAt } of leading.progress.values())
+    if (lastAckedSentAt < missedAt && !core.links.has(member)) return heartbeatMs;
+  return Math.max(heartbeatMs, IDLE_HEARTBEAT_SHARE * electionMs);
+}
+
+/**
  * Returns when the leader last had contact with a quorum, counting itself. A follower's contact
  * time is the send time of the newest Append that it acknowledged.
  */

@@ -27,7 +27,7 @@ import {
   maybeCommit,
   maybeFinishJoint,
 } from './leader.ts';
-import { checkQuorum, mayPlan } from './lease.ts';
+import { checkQuorum, idleHeartbeatMs, mayPlan } from './lease.ts';
 import { ENTRY_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from './limits.ts';
 import { onProposeConfig } from './membership.ts';
 import { onReadIndex, settleReads } from './read-index.ts';
@@ -237,7 +237,7 @@ export class Raft {
     const core = this.#core;
     switch (input.type) {
       case 'tick':
-        return this.#tick();
+        return this.#tick(input.idle === true);
       case 'message':
         if (input.from !== core.self && !core.refuses(input.from))
           this.#receive(input.from, input.message);
@@ -281,7 +281,7 @@ export class Raft {
     }
   }
 
-  #tick(): boolean {
+  #tick(idle: boolean): boolean {
     const core = this.#core;
     electionDue(core);
     checkQuorum(core);
@@ -290,7 +290,7 @@ export class Raft {
     expireTransfer(core, state);
     dropRemovedMembers(core, state);
     if (core.now < state.heartbeatAt) return false;
-    state.heartbeatAt = core.now + core.timing.heartbeatMs;
+    state.heartbeatAt = core.now + (idle ? idleHeartbeatMs(core, state) : core.timing.heartbeatMs);
     return true;
   }
 

@@ -136,7 +136,8 @@ export interface RaftTiming {
 export type LinkState = 'up' | 'down' | 'gone';
 
 export type RaftInput =
-  | { readonly type: 'tick'; readonly now: number }
+  /** With `idle`, a leader whose followers respond sends fewer heartbeats. */
+  | { readonly type: 'tick'; readonly now: number; readonly idle?: boolean }
   | {
       readonly type: 'message';
       readonly now: number;

@@ -12,12 +12,15 @@ export class LeaderReport {
   #at = -Infinity;
 
   /**
-   * Stores the leader's latest reply.
+   * Stores the leader's latest reply, and returns it with the contacts that an idle leader omits.
    * @param now The monotonic time in milliseconds.
    */
-  update(answer: Answer, now: number): void {
-    this.#answer = answer;
+  update(answer: Answer, now: number): Answer {
+    const earlier = this.#of(answer.cell)?.contacts ?? [];
+    const isShort = answer.idle === true && answer.contacts.length === 0;
+    this.#answer = isShort ? { ...answer, contacts: earlier } : answer;
     this.#at = now;
+    return this.#answer;
   }
 
   /** Returns the time since the leader's last reply; Infinity if there has been none. */

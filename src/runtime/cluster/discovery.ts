@@ -4,6 +4,7 @@
  */
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { outranks } from '../../core/cell/merge/rank.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { isSkeinError } from '../../errors.ts';
 import { decodeBeacon, encodeBeacon } from '../../protocol/bulk-codec.ts';
 import { BEACON_CONDITIONS_MAX } from '../../protocol/limits.ts';
@@ -28,6 +29,7 @@ const BEACONS_PER_SECOND_MAX = 25;
  * cell.
  */
 const BEACONS_IN_BURST_MAX = 250;
+const ADDRESSES_MAX = 16;
 /** The shorter beacon interval used while the node is searching for a cell. */
 const SEEKING_BEACON_MS = 500;
 /**
@@ -36,13 +38,18 @@ const SEEKING_BEACON_MS = 500;
  */
 const GREETING_KEPT_MS = 100;
 
+/** An idle node publishes only one of this many beacons, unless it has news. */
+const IDLE_BEACONS_PER_PUBLISHED = 15;
+/** The change of load that an idle node publishes at once. */
+const LOAD_CHANGE_MIN = 0.1;
+
 /** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
 const VOTERS_LISTED_MAX = 1000;
 
 export interface KnownNode {
   readonly beacon: Beacon;
-  /** When the beacon was received, in monotonic ms. */
-  readonly seenAt: number;
+  /** When the beacon was received or confirmed by the leader, in monotonic ms. */
+  seenAt: number;
 }
 
 export interface DiscoveryHooks {
@@ -58,6 +65,8 @@ export interface DiscoveryHooks {
     readonly troubles: readonly ReportedCondition[];
   };
   beaconReceived(beacon: Beacon): void;
+  /** Called for an earlier beacon that still holds. */
+  confirmed(beacon: Beacon): void;
 }
 
 export class Discovery {
@@ -78,6 +87,8 @@ export class Discovery {
   #soon: Timer | undefined;
   #greeting: { readonly bytes: Uint8Array; readonly at: number; readonly key: string } | undefined;
   #tooLarge = false;
+  #published: Beacon | undefined;
+  #skipped = 0;
 
   constructor(context: NodeContext, hooks: DiscoveryHooks) {
     this.#context = context;
@@ -88,8 +99,40 @@ export class Discovery {
     this.publish();
     this.#context.every(
       () => this.#intervalMs(),
-      () => this.publish(),
+      () => {
+        this.#skipped += 1;
+        const maySkip = this.#context.idle.isIdle && this.#skipped < IDLE_BEACONS_PER_PUBLISHED;
+        if (!maySkip || this.#hasNews()) this.publish();
+      },
     );
+  }
+
+  #hasNews(): boolean {
+    const last = this.#published;
+    const now = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
+    return (
+      last === undefined ||
+      Math.abs(now.load - last.load) >= LOAD_CHANGE_MIN ||
+      now.slotsUsed !== last.slotsUsed ||
+      now.capabilities !== last.capabilities ||
+      now.merges !== undefined ||
+      last.merges !== undefined ||
+      now.addresses.join() !== last.addresses.join()
+    );
+  }
+
+  /**
+   * Keeps the beacons of this node's cell fresh, because its leader has reported that all its nodes
+   * are idle and responding. A stale beacon stays stale: its node is no longer one of them.
+   */
+  confirm(): void {
+    const cell = this.#hooks.self().cell?.id;
+    for (const known of this.#nodes.values()) {
+      if (cell === undefined || known.beacon.cell?.id !== cell) continue;
+      if (!this.isFresh(known) && !mutant(this.#context.init, 'stale-beacons-confirmed')) continue;
+      known.seenAt = this.#context.now();
+      this.#hooks.confirmed(known.beacon);
+    }
   }
 
   #intervalMs(): number {
@@ -118,6 +161,8 @@ export class Discovery {
     this.#soon?.cancel();
     this.#soon = undefined;
     const beacon = this.#encode();
+    this.#published = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
+    this.#skipped = 0;
     if (beacon !== undefined) this.#context.ports.transport.publish(beacon);
   }
 
@@ -163,7 +208,7 @@ export class Discovery {
    */
   #encode(): Uint8Array | undefined {
     this.#sequence += 1;
-    for (const addressesMax of [16, 2]) {
+    for (const addressesMax of [ADDRESSES_MAX, 2]) {
       try {
         return encodeBeacon(
           this.#beacon(addressesMax, addressesMax === 2 ? 0 : BEACON_CONDITIONS_MAX),

@@ -41,6 +41,7 @@ export class SuspendWatch {
   readonly #context: NodeContext;
   readonly #hooks: SuspendHooks;
   readonly #lag: LoopLag;
+  #intervalMs = INTERVAL_MS;
   #lastNow = 0;
   #lastWall = 0;
   #lastSlept = 0;
@@ -57,7 +58,7 @@ export class SuspendWatch {
     this.#lastWall = clock.wall();
     this.#lastSlept = clock.slept();
     this.#context.every(
-      () => INTERVAL_MS,
+      () => (this.#intervalMs = this.#context.checkIntervalMs(INTERVAL_MS)),
       () => this.check(),
     );
   }
@@ -71,7 +72,7 @@ export class SuspendWatch {
     const now = clock.now();
     const wall = clock.wall();
     const slept = clock.slept();
-    const lateMs = now - this.#lastNow - INTERVAL_MS;
+    const lateMs = now - this.#lastNow - this.#intervalMs;
     const leaptMs = wall - this.#lastWall - (now - this.#lastNow);
     const sleptMs = mutant(this.#context.init, 'step-is-sleep') ? leaptMs : slept - this.#lastSlept;
     const setByMs = leaptMs - sleptMs;

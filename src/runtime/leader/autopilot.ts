@@ -48,7 +48,7 @@ export class Autopilot {
     this.#level = new CellLevel(context, replica);
     this.#startedAt = context.now();
     this.#timer = context.every(
-      () => Math.min(INTERVAL_MS, context.timing.electionMs / 2),
+      () => context.checkIntervalMs(Math.min(INTERVAL_MS, context.timing.electionMs / 2)),
       () => this.#tick(),
     );
   }

@@ -42,6 +42,9 @@ import { WaitKeeper } from '../waits/wait-keeper.ts';
 import { WorkerDesk } from '../http-workers/desk.ts';
 import { Scaler } from '../elastic/scaler.ts';
 
+/** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
+const IDLE_REPLIES_PER_CONTACTS = 10;
+
 function notEvaluated(): never {
   throw new Error('this node cannot evaluate conditions');
 }
@@ -196,7 +199,11 @@ export class Leader {
     this.#deadlines.rebuild(replica.state, context.now());
     this.#copies.rebuild();
     this.#tickTimer = context.every(
-      () => Math.min(100, context.timing.heartbeatMs),
+      () => {
+        const busyMs = Math.min(100, context.timing.heartbeatMs);
+        const intervalMs = context.checkIntervalMs(busyMs);
+        return this.scheduler.isDueWithin(intervalMs) ? busyMs : intervalMs;
+      },
       () => this.#tick(),
     );
     this.planning.planSoon();
@@ -418,6 +425,8 @@ export class Leader {
     const revision = watchRevision(this.#state);
     const sleep = known ? this.#scaler.sleep.takeAnswer(from) : undefined;
     const undelivered = storesLog ? [] : deliveryProblems(this.#state, PROBLEMS_SENT_MAX);
+    const idle = known && this.#context.idle.leadsIdleCell;
+    const omitsContacts = idle && message.sequence % IDLE_REPLIES_PER_CONTACTS !== 0;
     this.#context.sendWork(from, {
       type: 'keepaliveReply',
       cell: this.#replica.cell,
@@ -425,7 +434,7 @@ export class Leader {
       sequence: message.sequence,
       known,
       stop,
-      contacts: this.#hooks.contacts(),
+      contacts: omitsContacts ? [] : this.#hooks.contacts(),
       ...this.#survey.clocks(),
       tools: this.#survey.tools(),
       voters: voters.length,
@@ -436,6 +445,7 @@ export class Leader {
       ...(revision !== '' && { watchRevision: revision }),
       ...(undelivered.length > 0 && { undelivered }),
       ...(sleep && { sleep }),
+      ...(idle && { idle }),
     });
   }
 

@@ -587,7 +587,8 @@ export class Replica {
     this.#timerAt = due;
     this.#timer = this.#context.after(Math.max(0, due - this.#context.now()), () => {
       this.#timerAt = Infinity;
-      this.#step({ type: 'tick', now: this.#context.now() });
+      const idle = this.#context.idle.leadsIdleCell;
+      this.#step({ type: 'tick', now: this.#context.now(), idle });
     });
   }
 

@@ -59,6 +59,10 @@ export class Scheduler {
     this.#offset = init.wall() - this.#unsureSince;
   }
 
+  isDueWithin(ms: number): boolean {
+    return this.#earliest !== Infinity && this.#earliest <= this.#init.wall() + ms;
+  }
+
   tick(): void {
     const state = this.#init.state();
     if (state.tables.triggers.rows.size === 0) return;

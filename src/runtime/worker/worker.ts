@@ -134,9 +134,14 @@ export class Worker {
       changed: () => this.#keepalive(),
       doubtEngine: () => this.#tools.expire(),
     });
+    let hasSkipped = false;
     context.every(
       () => context.timing.keepaliveMs,
-      () => this.#keepalive(),
+      () => {
+        const isRarer = context.idle.isIdle && context.idleKeepaliveMs > context.timing.keepaliveMs;
+        hasSkipped = isRarer && !hasSkipped;
+        if (!hasSkipped) this.#keepalive();
+      },
     );
   }
 

@@ -377,3 +377,20 @@ test('whatever peers send, a member lives and what it has committed stays', () =
     { numRuns: 1500 },
   );
 });
+
+test('an idle leader sends fewer heartbeats until one goes unanswered', () => {
+  const cell = new Cell({ voters: 'ABC' });
+  cell.elect('A');
+  const idleTick = (): number => {
+    cell.now = cell.raft('A').nextTickAt;
+    cell.step('A', { type: 'tick', idle: true });
+    cell.settle();
+    return Math.round(cell.raft('A').nextTickAt - cell.now);
+  };
+  assert.deepEqual([idleTick(), idleTick()], [400, 400]);
+  cell.isolate('A');
+  const since = cell.now;
+  assert.deepEqual([idleTick(), idleTick()], [400, TIMING.heartbeatMs]);
+  while (cell.raft('A').role === 'leader') idleTick();
+  assert.ok(cell.now - since <= TIMING.electionMs + TIMING.heartbeatMs);
+});
