@@ -19,6 +19,7 @@ const SEEDS = ['1'];
 const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
 /** These scenarios are in the full tier. Most take more than two seconds of CPU time. */
 const SLOW: ReadonlySet<string> = new Set([
+  'idle-cluster',
   'added-while-down',
   'demoted-node',
   'gpus-apart',
