@@ -39,6 +39,9 @@ const entries = {
   'submission-thread': 'src/io/submissions/submission-thread.ts',
 };
 
+/** The commands that also get a file of their own; see `src/cli/command-bundle.ts`. */
+const bundledCommands = ['status', 'run'];
+
 /**
  * Copies esbuild's JavaScript into `dist/`, because Skein needs it to bundle modules at submission.
  * esbuild cannot itself be bundled, and as a dependency it would make npm warn about its install
@@ -55,6 +58,24 @@ const ownEsbuild = {
     bundle.onResolve({ filter: /^esbuild$/ }, () => ({
       path: './esbuild/lib/main.js',
       external: true,
+    }));
+  },
+};
+
+/**
+ * Loads Node.js's own modules with `require`. An `import` evaluates all their getters, which load
+ * parts that a command never uses, such as Web Crypto.
+ *
+ * @type {import('esbuild').Plugin}
+ */
+const requiredBuiltins = {
+  name: 'required-builtins',
+  setup(build) {
+    build.onResolve({ filter: /^node:/ }, (args) =>
+      args.kind === 'import-statement' ? { path: args.path, namespace: 'builtin' } : undefined,
+    );
+    build.onLoad({ filter: /^node:/, namespace: 'builtin' }, (args) => ({
+      contents: `module.exports = require('${args.path}');`,
     }));
   },
 };
@@ -82,14 +103,11 @@ function installTools() {
 
 async function bundle() {
   const { build } = await import('esbuild');
-  const { metafile } = await build({
+  /** @type {import('esbuild').BuildOptions} */
+  const options = {
     absWorkingDir: root,
-    entryPoints: entries,
     outdir: 'dist',
     bundle: true,
-    splitting: true,
-    plugins: [ownEsbuild],
-    metafile: true,
     platform: 'node',
     target: 'node22',
     format: 'esm',
@@ -104,7 +122,20 @@ async function bundle() {
     banner: {
       js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
     },
+  };
+  const { metafile } = await build({
+    ...options,
+    entryPoints: entries,
+    splitting: true,
+    plugins: [ownEsbuild],
+    metafile: true,
   });
+  for (const name of bundledCommands)
+    await build({
+      ...options,
+      entryPoints: { [`command-${name}`]: 'src/cli/process.ts' },
+      plugins: [ownEsbuild, requiredBuiltins, onlyCommand(name)],
+    });
   const { buildPage } = await import('./page.mjs');
   const inputs = [
     ...Object.keys(metafile.inputs),
@@ -118,6 +149,25 @@ async function bundle() {
     path.join(dist, 'index.js'),
     "import './supported.js';\nexport * from './library.js';\n",
   );
+}
+
+/**
+ * Leaves the node and all other commands out of a command's own file.
+ *
+ * @param {string} name
+ * @returns {import('esbuild').Plugin}
+ */
+function onlyCommand(name) {
+  return {
+    name: 'only-command',
+    setup(build) {
+      build.onResolve({ filter: /^\.\/commands\/|^\.\.\/io\/(?:start|gc-tuning)\.ts$/ }, (args) =>
+        args.kind === 'dynamic-import' && args.path !== `./commands/${name}.ts`
+          ? { external: true }
+          : undefined,
+      );
+    },
+  };
 }
 
 function copyPythonRunner() {

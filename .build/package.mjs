@@ -92,6 +92,7 @@ async function writeBlob() {
     platform: 'node',
     target: 'node22',
     format: 'cjs',
+    define: { SKEIN_BUILT: 'true' },
     logLevel: 'warning',
   });
   const files = packedFiles();

@@ -4,13 +4,21 @@
  * it checks the version before it imports anything else.
  */
 import { fileURLToPath } from 'node:url';
+import type * as Cli from './cli/process.ts';
 import { nodeProblem } from './node-version.ts';
 
+const script = fileURLToPath(import.meta.url);
+const argv = process.argv.slice(2);
 const problem = nodeProblem();
 if (problem === '') {
-  const { runProcess } = await import('./cli/process.ts');
-  await runProcess(process.argv.slice(2));
+  (await import('./cli/compile-cache.ts')).useCompileCache(script);
+  const bundle = (await import('./cli/command-bundle.ts')).commandBundle(argv);
+  const { runProcess } =
+    bundle === undefined
+      ? await import('./cli/process.ts')
+      : ((await import(bundle)) as typeof Cli);
+  await runProcess(argv);
 } else {
   const { reexecute } = await import('./cli/reexecute.ts');
-  reexecute({ script: fileURLToPath(import.meta.url), argv: process.argv.slice(2), problem });
+  reexecute({ script, argv, problem });
 }

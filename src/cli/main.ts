@@ -3,51 +3,21 @@ import { CommanderError, type Command } from 'commander';
 import { SkeinError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
-import { addAudit } from './commands/access/audit.ts';
-import { addTrigger } from './commands/automation/trigger.ts';
-import { addToken } from './commands/access/token.ts';
-import { addSecret } from './commands/automation/secret.ts';
-import { addNotify } from './commands/automation/notify.ts';
-import { addWorker } from './commands/automation/worker.ts';
-import { addBench } from './commands/bench/bench.ts';
-import { addBlob } from './commands/blob.ts';
-import { addCache } from './commands/cache.ts';
+import { commandGroups } from './command-groups.ts';
+import type { UpContext } from './commands/up.ts';
 import { printError } from './errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from './exit-codes.ts';
 import { COMPLETE_COMMAND, completionReply } from './help/completions.ts';
 import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
 import { helpText } from './help/help-text.ts';
+import { nodeOptionsSection } from './help/node-options.ts';
 import { refuseRoleWords } from './help/role-words.ts';
-import { refuseUnknownCommand } from './help/unknown-command.ts';
+import { hasUnknownWord, refuseUnknownCommand } from './help/unknown-command.ts';
 import type { CliIo } from './io.ts';
 import { configuredLocations } from '../options/config-file.ts';
 import { normaliseEnvironment, expandPath } from '../options/normalise.ts';
-import { addExec, withExecSeparator } from './commands/exec/exec.ts';
 import { EXEC_FAILED } from './commands/exec/flags.ts';
-import { addKey } from './commands/key.ts';
-import { addLog } from './commands/log.ts';
-import { addLogs } from './commands/logs.ts';
-import { addModule } from './commands/module.ts';
-import { addCluster } from './commands/cluster.ts';
-import { addNode } from './commands/node.ts';
-import { addOpen } from './commands/open.ts';
-import { addPipeline } from './commands/pipeline.ts';
-import { addQueue } from './commands/queue.ts';
-import { addRun } from './commands/run.ts';
-import { addRuns, addShortCuts } from './commands/runs.ts';
-import { addConfig } from './commands/setup/config.ts';
-import { addBackup } from './commands/service/backup.ts';
-import { addService } from './commands/service/service.ts';
-import { addStop } from './commands/service/stop.ts';
-import { addDoctor } from './commands/setup/doctor.ts';
-import { addInvite } from './commands/setup/invite.ts';
-import { addJoin } from './commands/setup/join.ts';
-import { addStatus } from './commands/status.ts';
-import { addUp, nodeOptionsSection, type UpContext } from './commands/up.ts';
-import { addCompletion } from './commands/setup/completion.ts';
-import { addInit } from './commands/setup/init.ts';
-import { addVersion } from './commands/version.ts';
 
 export interface MainInit {
   /** The arguments after the program name. */
@@ -80,12 +50,15 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     const env = { ...normaliseEnvironment(given.env) };
     io = { ...given, env };
     const context: UpContext = { io, startNode, exitCode: exitCodes.ok };
-    const program = buildProgram(context);
+    const program = await programFor(context, argv);
     if (argv[0] === COMPLETE_COMMAND) {
       io.stdout.write(completionReply(program, argv.slice(1)));
       return exitCodes.ok;
     }
-    const words = withExecSeparator(program, argv);
+    const words =
+      argv[0] === 'exec'
+        ? (await import('./commands/exec/exec.ts')).withExecSeparator(program, argv)
+        : argv;
     refuseKeys(words);
     refuseRoleWords(words);
     refuseUnknownCommand(program, words, io.cwd);
@@ -112,37 +85,18 @@ export function withDefaultCommand(argv: readonly string[]): readonly string[] {
   return first === undefined || (first.startsWith('-') && !isAlone) ? ['up', ...argv] : argv;
 }
 
-/** The commands under their headings, in the order in which the help lists them. */
-const commandGroups: Readonly<
-  Record<string, readonly ((program: DocumentedCommand, context: UpContext) => void)[]>
-> = {
-  'Core commands': [addUp, addInit, addRun, addExec, addLogs, addStatus, addOpen],
-  'Pipeline and run commands': [
-    addPipeline,
-    addRuns,
-    addModule,
-    addQueue,
-    addTrigger,
-    addShortCuts,
-  ],
-  'Cluster commands': [
-    addInvite,
-    addJoin,
-    addNode,
-    addWorker,
-    addKey,
-    addCluster,
-    addLog,
-    addBench,
-  ],
-  'Configuration commands': [addConfig, addDoctor, addNotify],
-  'Access commands': [addToken, addSecret, addAudit],
-  'Service commands': [addService, addStop],
-  'Storage commands': [addBlob, addCache, addBackup],
-  'Other commands': [addCompletion, addVersion],
-};
+/** Declares only the command that the arguments name, unless a suggestion may need the others. */
+async function programFor(context: UpContext, argv: readonly string[]): Promise<DocumentedCommand> {
+  const program = await buildProgram(context, withDefaultCommand(argv)[0]);
+  return hasUnknownWord(program, argv, context.io.cwd) ? buildProgram(context) : program;
+}
 
-export function buildProgram(context: UpContext): DocumentedCommand {
+/**
+ * Declares the commands.
+ * @param only The name of the only command that is needed. If no command has this name, all are
+ * declared.
+ */
+export async function buildProgram(context: UpContext, only = ''): Promise<DocumentedCommand> {
   const { io } = context;
   const program = new DocumentedCommand('skein')
     .document({
@@ -172,9 +126,12 @@ export function buildProgram(context: UpContext): DocumentedCommand {
       formatHelp: (command, { helpWidth = io.stdout.columns }) =>
         helpText(helpPageOf(command as DocumentedCommand), helpWidth),
     });
+  const all = Object.values(commandGroups).flat();
+  const named = all.find(({ names }) => names.includes(only));
   for (const [heading, group] of Object.entries(commandGroups)) {
     program.commandsGroup(heading);
-    for (const add of group) add(program, context);
+    const needed = group.filter((entry) => named === undefined || entry === named);
+    for (const add of await Promise.all(needed.map(({ load }) => load()))) add(program, context);
   }
   for (const command of program.tree()) readPaths(command, io);
   return program;

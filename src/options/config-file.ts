@@ -6,7 +6,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
+import type { Document, LineCounter } from 'yaml';
 import { SkeinError } from '../errors.ts';
 import { decodeText } from '../pipeline/text/decode-text.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
@@ -14,6 +14,7 @@ import type { ConfigEntry, ConfigFile } from './config-values.ts';
 import { definitions, type OptionDefinition } from './definitions.ts';
 import { CONFIG_BYTES_MAX } from './limits.ts';
 import { expandPath } from './normalise.ts';
+import { yaml } from './yaml-library.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -56,7 +57,9 @@ export function loadConfig(env: Environment, flag?: string): ConfigFile {
  */
 export function configuredLocations(env: Environment): Record<string, string> {
   const path = configPath(env);
-  const { entries } = parseConfig(readConfigText(path) ?? '', path, env, locationKeys);
+  const text = readConfigText(path);
+  if (text === undefined) return {};
+  const { entries } = parseConfig(text, path, env, locationKeys);
   return Object.fromEntries(
     configKeys.flatMap(({ flag, env: variable }) => {
       const value = entries.get(flag)?.values[0];
@@ -95,8 +98,9 @@ export function readConfigText(path: string): string | undefined {
 export function configDocument(
   text: string,
   path: string,
-  lineCounter = new LineCounter(),
+  lineCounter: LineCounter = new (yaml().LineCounter)(),
 ): Document {
+  const { isMap, isScalar, parseDocument } = yaml();
   const document = parseDocument(text, { schema: 'failsafe', prettyErrors: false, lineCounter });
   const [error] = document.errors;
   if (error !== undefined)
@@ -121,7 +125,8 @@ export function parseConfig(
   env: Environment,
   only?: readonly string[],
 ): ConfigFile {
-  const lines = new LineCounter();
+  const { isMap, isNode, isScalar, isSeq } = yaml();
+  const lines = new (yaml().LineCounter)();
   const { contents } = configDocument(text, path, lines);
   const entries = new Map<string, ConfigEntry>();
   for (const { key, value } of isMap(contents) ? contents.items : []) {

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build, type Plugin } from 'esbuild';
+import type { Plugin } from 'esbuild';
 import { programPath } from '../programs.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { bundleFailed } from './files/bundle.ts';
@@ -33,6 +33,7 @@ export async function importPipelineScript(file: string): Promise<DefinedPipelin
 
 async function bundleScript(file: string): Promise<string> {
   const url = JSON.stringify(pathToFileURL(file).href);
+  const { build } = await import('esbuild');
   try {
     const result = await build({
       entryPoints: [file],

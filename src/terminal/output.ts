@@ -6,7 +6,7 @@
 import type { Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
-import { createLogUpdate } from 'log-update';
+import { logUpdate } from './layout-libraries.ts';
 import {
   escapeControls,
   render,
@@ -93,7 +93,7 @@ export class TerminalOutput {
   }
 
   liveBlock(): LiveBlock {
-    const update = createLogUpdate(this.#stream as NodeJS.WriteStream);
+    const update = logUpdate().createLogUpdate(this.#stream as NodeJS.WriteStream);
     return {
       paint: (text) => update(render(text)),
       persist: (text) => update.persist(render(text)),

@@ -161,9 +161,16 @@ function sawEither(captures: readonly Capture[], pattern: RegExp): Promise<void>
 
 /** Returns the program followed by all its commands, for tests of their definitions. */
 export function commandTree(): DocumentedCommand[] {
-  const startNode = () => Promise.reject(new Error('this test starts no node'));
-  return buildProgram({ io: processIo(false), startNode, exitCode: 0 }).tree();
+  return wholeProgram.tree();
 }
+
+/** Declares all commands, or only the one that is named. */
+export function programOf(only?: string): Promise<DocumentedCommand> {
+  const startNode = () => Promise.reject(new Error('this test starts no node'));
+  return buildProgram({ io: processIo(false), startNode, exitCode: 0 }, only);
+}
+
+const wholeProgram = await programOf();
 
 /** The text of a pipeline with four modules. */
 export const fourModulesYaml = `name: four-modules

@@ -40,7 +40,7 @@ function packageWith(
   const home = nodeModules === 'above' ? join(folder, 'node_modules', 'skein') : folder;
   mkdirSync(join(home, 'dist', 'cli'), { recursive: true });
   writeFileSync(join(home, 'package.json'), '{"type":"module"}');
-  for (const file of ['node', 'node-version', 'cli/reexecute']) {
+  for (const file of ['node', 'node-version', 'cli/reexecute', 'cli/command-bundle']) {
     const { code } = transformSync(readFileSync(join(root, 'src', `${file}.ts`), 'utf8'), {
       loader: 'ts',
       format: 'esm',
@@ -52,6 +52,10 @@ function packageWith(
     );
   }
   writeFileSync(join(home, 'dist', 'cli', 'process.js'), mainProgram);
+  writeFileSync(
+    join(home, 'dist', 'cli', 'compile-cache.js'),
+    'export function useCompileCache() {}',
+  );
   if (nodeModules !== 'none') {
     mkdirSync(join(folder, 'node_modules'), { recursive: true });
     symlinkSync(join(root, 'node_modules', 'node'), join(folder, 'node_modules', 'node'));

@@ -4,12 +4,9 @@
  * the next node after the last event received.
  */
 import { randomUUID } from 'node:crypto';
-import {
-  request as httpRequest,
-  type ClientRequest,
-  type IncomingMessage,
-  type RequestOptions,
-} from 'node:http';
+import type * as Http from 'node:http';
+import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
+import { createRequire } from 'node:module';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
@@ -21,6 +18,12 @@ import type { Endpoint } from './endpoints.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
+
+// An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
+const { request: httpRequest } = createRequire(import.meta.url)('node:http') as typeof Http;
+
+/** The empty server name saves Node.js from deriving one, which compiles a large IPv6 pattern. */
+const PLAIN_HTTP = { agent: false, servername: '' };
 
 export interface ClientInit {
   /** Returns the nodes to try. It is called again for each round of attempts. */
@@ -440,7 +443,7 @@ export class Client {
       method,
       headers,
       ...(secure === undefined
-        ? { agent: false }
+        ? PLAIN_HTTP
         : { createConnection: () => secure, protocol: 'http:', defaultPort: 443 }),
       ...(call.signal === undefined ? {} : { signal: call.signal }),
     };

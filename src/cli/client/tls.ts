@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { isIP } from 'node:net';
-import { connect, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { SkeinError } from '../../errors.ts';
 import type { CliIo } from '../io.ts';
 
@@ -56,6 +56,7 @@ export async function connectTls(
       'a fingerprint is pinned, but this address uses plain HTTP',
       'Use https:// in the address, or remove --tls-fingerprint and SKEIN_TLS_FINGERPRINT.',
     );
+  const { connect } = await import('node:tls');
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const socket = connect({
     host,

@@ -17,7 +17,7 @@ import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
-import type { DocumentedCommand, HelpSection } from '../help/documented-command.ts';
+import type { DocumentedCommand } from '../help/documented-command.ts';
 import { startBlock, startData } from '../output/banner.ts';
 import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
 import { action, collect, type CommandContext } from '../command.ts';
@@ -55,21 +55,6 @@ export function addUp(program: DocumentedCommand, context: UpContext): void {
   command.action(
     action(context, (flags: Readonly<Record<string, unknown>>) => up(context, flagValues(flags))),
   );
-}
-
-/** Lists the flags of `up` for the top-level help, because they also work without a command. */
-export function nodeOptionsSection(): HelpSection {
-  const groups = Map.groupBy(
-    definitions.filter(({ flag }) => flag !== ''),
-    ({ group }) => group,
-  );
-  return {
-    heading: 'Options for starting a node (see `skein up --help`)',
-    rows: Array.from(groups, ([group, members]) => [
-      group,
-      members.map(({ flag }) => `--${flag}`).join(', '),
-    ]),
-  };
 }
 
 function optionOf({ flag, value, repeatable, group, meaning, fallback }: OptionDefinition): Option {

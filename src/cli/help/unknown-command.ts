@@ -9,28 +9,58 @@ import { suggest } from '../../pipeline/text/suggest.ts';
 import type { DocumentedCommand } from './documented-command.ts';
 import { fullName } from './help-page.ts';
 
+/** A word that should name a subcommand or a file of `command`, but does not. */
+interface UnknownWord {
+  readonly command: DocumentedCommand;
+  readonly word: string;
+  readonly expected: 'subcommand' | 'file';
+}
+
 export function refuseUnknownCommand(
   program: DocumentedCommand,
   argv: readonly string[],
   cwd: string,
 ): void {
+  const unknown = findUnknownWord(program, argv, cwd);
+  if (unknown === undefined) return;
+  const { command, word, expected } = unknown;
+  if (expected === 'file') return refuseMistakenFile(command, word);
+  throw unknownCommand(command, word, nearestCommand(command, word, cwd));
+}
+
+/** Returns whether `refuseUnknownCommand` would search the other commands for a suggestion. */
+export function hasUnknownWord(
+  program: DocumentedCommand,
+  argv: readonly string[],
+  cwd: string,
+): boolean {
+  return findUnknownWord(program, argv, cwd) !== undefined;
+}
+
+function findUnknownWord(
+  program: DocumentedCommand,
+  argv: readonly string[],
+  cwd: string,
+): UnknownWord | undefined {
   let command = program;
   for (const word of argv) {
     const isGroup = command.commands.length > 0;
     if (word === '--help' || word === '-h' || (isGroup && word === 'help')) continue;
     // The word after any other option may be its value.
-    if (word.startsWith('-')) return;
+    if (word.startsWith('-')) break;
     const next = command.subcommand(word);
     if (next !== undefined) command = next;
     else if (isGroup && command.registeredArguments.length === 0)
-      throw unknownCommand(command, word, nearestCommand(command, word, cwd));
-    else return refuseMistakenFile(command, word, cwd);
+      return { command, word, expected: 'subcommand' };
+    else if (command.registeredArguments[0]?.name() === 'file' && !existsSync(resolve(cwd, word)))
+      return { command, word, expected: 'file' };
+    else break;
   }
+  return undefined;
 }
 
 /** Catches `skein run list`, where `list` is not a file but a subcommand of a similar command. */
-function refuseMistakenFile(command: DocumentedCommand, word: string, cwd: string): void {
-  if (command.registeredArguments[0]?.name() !== 'file' || existsSync(resolve(cwd, word))) return;
+function refuseMistakenFile(command: DocumentedCommand, word: string): void {
   const meant = similarSibling(command)?.subcommand(word);
   if (meant === undefined) return;
   throw new SkeinError(

@@ -1,6 +1,6 @@
 /** The output formats of `-o`: tables for people, and JSON, YAML or names for programs. */
 import { Option } from 'commander';
-import { Document, visit } from 'yaml';
+import { yaml } from '../../options/yaml-library.ts';
 import { hasControls } from '../../terminal/sanitize.ts';
 import { line, type CliIo } from '../io.ts';
 import { table, type Column } from './table.ts';
@@ -61,6 +61,7 @@ export function printData(io: CliIo, format: 'json' | 'jsonl' | 'yaml', data: un
  * only in that style.
  */
 function yamlOf(data: unknown): string {
+  const { Document, visit } = yaml();
   const document = new Document(data);
   visit(document, {
     Scalar(_key, scalar) {

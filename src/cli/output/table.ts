@@ -2,7 +2,7 @@
  * Formats tables as kubectl does: upper-case headings, three spaces between columns, and no
  * borders.
  */
-import stringWidth from 'string-width';
+import { widthOf } from '../../terminal/layout-libraries.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 
 export interface Column<T> {
@@ -25,12 +25,12 @@ export function table<T>(rows: readonly T[], columns: readonly Column<T>[], wide
     ),
   ];
   const widths = shown.map((_column, i) =>
-    lines.reduce((most, cells) => Math.max(most, stringWidth(cells[i] ?? '')), 0),
+    lines.reduce((most, cells) => Math.max(most, widthOf(cells[i] ?? '')), 0),
   );
   return lines
     .map((cells) =>
       cells
-        .map((cell, i) => cell + ' '.repeat((widths[i] ?? 0) - stringWidth(cell)))
+        .map((cell, i) => cell + ' '.repeat((widths[i] ?? 0) - widthOf(cell)))
         .join(GAP)
         .trimEnd(),
     )

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { build, type BuildFailure, type Message, type Plugin } from 'esbuild';
+import type { BuildFailure, Message, Plugin } from 'esbuild';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { SkeinError } from '../../errors.ts';
 import { decodeText } from '../text/decode-text.ts';
@@ -85,6 +85,7 @@ interface Built {
 }
 
 async function buildOnce(file: string, minify: boolean, banner = ''): Promise<Built> {
+  const { build } = await import('esbuild');
   try {
     const result = await build({
       entryPoints: [file],

@@ -1,0 +1,39 @@
+/** Creates directories for code that this user will run, and that no other user may replace. */
+import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+const STICKY = 0o1000;
+const GROUP_WRITE = 0o020;
+const OTHERS_WRITE = 0o002;
+
+/**
+ * Creates the directory if it is missing, and returns its path without symbolic links.
+ * @throws Error if it cannot be created, or if other users could replace its files
+ */
+export function privateDirectory(directory: string): string {
+  // Check before creating anything, so that `sudo -E` leaves no files of root in a user's home.
+  let existing = directory;
+  while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing);
+  checkWriters(realpathSync(existing));
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const root = realpathSync(directory);
+  checkWriters(root);
+  if (process.geteuid !== undefined && (statSync(root).mode & 0o077) !== 0)
+    throw new Error(`${root} is accessible to other users; delete it`);
+  return root;
+}
+
+/** Throws if another user could replace `path` or a directory above it. Windows is not checked. */
+function checkWriters(path: string): void {
+  if (process.geteuid === undefined) return;
+  // In a user namespace, root's directories appear under another uid.
+  const trusted = [process.geteuid(), 0, statSync('/').uid];
+  for (let current = path; current !== dirname(current); current = dirname(current)) {
+    const { uid, gid, mode } = statSync(current);
+    if (!trusted.includes(uid)) throw new Error(`${current} belongs to another user (uid ${uid})`);
+    // Many systems give each user a group of their own, and make directories writable by it.
+    const writers = gid === process.getegid?.() ? OTHERS_WRITE : OTHERS_WRITE | GROUP_WRITE;
+    if ((mode & writers) !== 0 && (mode & STICKY) === 0)
+      throw new Error(`other users can write to ${current}`);
+  }
+}

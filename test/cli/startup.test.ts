@@ -1,0 +1,51 @@
+/** A command is declared without the others, and compiled code is cached only where that is safe. */
+import assert from 'node:assert/strict';
+import { chmodSync, existsSync, mkdirSync, readdirSync, utimesSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import test from 'node:test';
+import { compileCacheDirectory } from '../../src/cli/compile-cache.ts';
+import type { DocumentedCommand } from '../../src/cli/help/documented-command.ts';
+import { commandTree, programOf, TestBed } from './harness.ts';
+
+const script = import.meta.filename;
+
+test('every name and alias declares its command without the others', async () => {
+  const namesIn = ({ commands }: DocumentedCommand): string[] =>
+    commands.flatMap((command) => [command.name(), ...command.aliases()]);
+  for (const name of namesIn(commandTree()[0]!)) {
+    const declared = namesIn(await programOf(name));
+    assert.ok(declared.includes(name) && declared.length <= 2, `${name}: ${declared.join()}`);
+  }
+});
+
+test('a new installation evicts the oldest compile caches', (t) => {
+  const { home } = new TestBed(t);
+  const root = join(home, '.cache', 'skein', 'compiled');
+  for (const [at, name] of ['d', 'c', 'b', 'a'].entries()) {
+    mkdirSync(join(root, name), { recursive: true, mode: 0o700 });
+    utimesSync(join(root, name), at, at);
+  }
+  const directory = compileCacheDirectory(script, { HOME: home })!;
+  mkdirSync(directory);
+  assert.equal(compileCacheDirectory(script, { HOME: home }), directory);
+  assert.deepEqual(readdirSync(root).toSorted(), ['a', 'b', basename(directory)]);
+});
+
+test('there is no compile cache without a home directory, or if it is turned off', (t) => {
+  const { home } = new TestBed(t);
+  const missing = join(home, 'missing');
+  const off = { HOME: home, NODE_DISABLE_COMPILE_CACHE: '1' };
+  for (const env of [{ HOME: missing }, { HOME: '' }, off])
+    assert.equal(compileCacheDirectory(script, env), undefined);
+  assert.ok(!existsSync(missing) && !existsSync(join(home, '.cache')));
+});
+
+const skip = process.platform === 'win32' && 'Windows has no file modes';
+
+test('there is no compile cache where other users can write', { skip }, (t) => {
+  const shared = join(new TestBed(t).home, 'shared');
+  mkdirSync(shared);
+  chmodSync(shared, 0o777);
+  assert.equal(compileCacheDirectory(script, { XDG_CACHE_HOME: shared }), undefined);
+  assert.deepEqual(readdirSync(shared), []);
+});
