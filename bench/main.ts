@@ -30,6 +30,7 @@ import { describeShell, measureShell } from './shell.bench.ts';
 import { describeSim, measureSim } from './sim.bench.ts';
 import { describeSimulator, measureSimulator, SIMULATOR_SIZES } from './simulator.bench.ts';
 import { describeSource, measureSource } from './source.bench.ts';
+import { describeStartup, measureStartup } from './startup.bench.ts';
 import { describeThroughput, measureThroughput } from './throughput.bench.ts';
 
 interface Bench {
@@ -58,6 +59,7 @@ const alone: readonly Bench[] = [
     describeThroughput,
   ),
   bench('latency', (full) => measureLatency(full ? 500 : 60), describeLatency),
+  bench('startup', (full) => measureStartup(full ? 15 : 7), describeStartup),
   bench('plan', (full) => measurePlan([10_000, 100_000], full ? 15 : 5), describePlan),
   bench('loop', (full) => measureLoop(full ? [1000, 10_000, 100_000] : [1000]), describeLoop),
   bench('makespan', (full) => measureMakespan(full), describeMakespan),
