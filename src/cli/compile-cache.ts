@@ -10,6 +10,8 @@ import { privateDirectory } from './private-directory.ts';
 
 /** The number of installations whose code is kept. The oldest directory is deleted first. */
 const INSTALLATIONS_MAX = 3;
+/** Nothing else is deleted, because the cache's path may be a link to a directory of other files. */
+const INSTALLATION_NAME = /^v\d+\.\d+\.\d+(?:-\w+)?-\d+$/;
 
 /**
  * Enables the cache if a safe directory is available, and otherwise does nothing.
@@ -43,6 +45,7 @@ export function compileCacheDirectory(script: string, env: NodeJS.ProcessEnv): s
 /** Makes space for one more directory. */
 function deleteOldest(root: string): void {
   const newestFirst = readdirSync(root)
+    .filter((name) => INSTALLATION_NAME.test(name))
     .map((name) => ({ path: join(root, name), at: statSync(join(root, name)).mtimeMs }))
     .toSorted((a, b) => b.at - a.at);
   for (const { path } of newestFirst.slice(INSTALLATIONS_MAX - 1))

@@ -18,17 +18,22 @@ test('every name and alias declares its command without the others', async () =>
   }
 });
 
-test('a new installation evicts the oldest compile caches', (t) => {
+test('a new installation evicts the oldest compile caches, and nothing else', (t) => {
   const { home } = new TestBed(t);
   const root = join(home, '.cache', 'skein', 'compiled');
-  for (const [at, name] of ['d', 'c', 'b', 'a'].entries()) {
+  for (const [at, name] of ['notes', 'v1.0.0-4', 'v1.0.0-3', 'v1.0.0-2', 'v1.0.0-1'].entries()) {
     mkdirSync(join(root, name), { recursive: true, mode: 0o700 });
     utimesSync(join(root, name), at, at);
   }
   const directory = compileCacheDirectory(script, { HOME: home })!;
   mkdirSync(directory);
   assert.equal(compileCacheDirectory(script, { HOME: home }), directory);
-  assert.deepEqual(readdirSync(root).toSorted(), ['a', 'b', basename(directory)]);
+  assert.deepEqual(readdirSync(root).toSorted(), [
+    'notes',
+    'v1.0.0-1',
+    'v1.0.0-2',
+    basename(directory),
+  ]);
 });
 
 test('there is no compile cache without a home directory, or if it is turned off', (t) => {
