@@ -14,7 +14,7 @@ const FIRST_RUN_MS = 2000;
 export const idleCluster: Scenario = {
   name: 'idle-cluster',
   description: 'an idle cluster loses its leader silently, is partitioned, and becomes idle again',
-  proof: { mutants: ['stale-beacons-confirmed'], invariants: ['S47'] },
+  proof: { mutants: ['stale-beacons-confirmed'], invariants: ['S47', 'L1'] },
   scenery: { nodes: 9, takeover: 'two' },
   play(scene) {
     const all = scene.cluster.nodes;

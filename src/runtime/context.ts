@@ -71,13 +71,14 @@ export class NodeContext {
 
   /** The interval between keepalives in an idle cell. */
   get idleKeepaliveMs(): number {
-    const { keepaliveMs, beaconMs } = this.timing;
-    return 2 * keepaliveMs <= beaconMs ? 2 * keepaliveMs : keepaliveMs;
+    const { keepaliveMs, beaconMs, selfFenceMs } = this.timing;
+    return 2 * keepaliveMs <= Math.min(beaconMs, selfFenceMs / 2) ? 2 * keepaliveMs : keepaliveMs;
   }
 
   /** Returns the interval of a periodic check: `busyMs`, or longer while the cell is idle. */
   checkIntervalMs(busyMs: number): number {
-    return this.idle.isIdle ? Math.max(busyMs, this.timing.electionMs / 2) : busyMs;
+    const { electionMs, keepaliveMs } = this.timing;
+    return this.idle.isIdle ? Math.max(busyMs, Math.min(electionMs / 2, keepaliveMs)) : busyMs;
   }
 
   now(): number {
