@@ -143,7 +143,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'rivals-ignored', invariants: ['S42', 'S20'], drill: 'cable', seed: '1' },
   { mutant: 'yield-ignored', invariants: ['S42'], drill: 'halves', seed: '1' },
   { mutant: 'nobody-goes-on', invariants: ['L3'], drill: 'eitherOfTwo', seed: '1' },
-  { mutant: 'stale-beacons-confirmed', invariants: ['S47'], drill: 'idleCluster', seed: '1' },
+  { mutant: 'stale-beacons-confirmed', invariants: ['S47', 'L1'], drill: 'idleCluster', seed: '1' },
   { mutant: 'held-up-goes-on', invariants: ['L5'], drill: 'heldUpStandby', seed: '1' },
   { mutant: 'stranger-takes-all', invariants: ['S45'], drill: 'replacedLongAgo', seed: '1' },
   { mutant: 'uncertain-ids-kept', invariants: ['S37', 'S21'], drill: 'oneNumberTwice', seed: '1' },
