@@ -26,6 +26,7 @@ import { describePlan, measurePlan } from './plan.bench.ts';
 import { describeProfile, measureProfile } from './profile.bench.ts';
 import { describePython, measurePython } from './python.bench.ts';
 import { describeScale, measureScale } from './scale.bench.ts';
+import { describeShellRun, measureShellRun } from './shell-run.bench.ts';
 import { describeShell, measureShell } from './shell.bench.ts';
 import { describeSim, measureSim } from './sim.bench.ts';
 import { describeSimulator, measureSimulator, SIMULATOR_SIZES } from './simulator.bench.ts';
@@ -65,6 +66,7 @@ const alone: readonly Bench[] = [
   bench('makespan', (full) => measureMakespan(full), describeMakespan),
   bench('scale', (full) => measureScale(full), describeScale),
   bench('shell', (full) => measureShell(full ? 300 : 200, full ? 5 : 2), describeShell),
+  bench('shell-run', (full) => measureShellRun(1000, full ? 7 : 2), describeShellRun),
   bench('profile', (full) => measureProfile(full), describeProfile),
   bench('pair', (full) => measurePair(full), describePair),
   bench('blobs', (full) => measureBlobs(full), describeBlobs),

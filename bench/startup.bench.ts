@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { script } from '../test/e2e/support/test-node.ts';
 import { spread } from './figures.ts';
 
-const NETWORK = ['--no-mdns', '--http-port', '0', '--p2p-port', '0', '--p2p-host', '127.0.0.1'];
+export const NETWORK = ['--no-mdns', '--http-port', '0', '--p2p-port', '0', '--p2p-host', '127.0.0.1'];
 const READY_MS_MAX = 15_000;
 const POLL_MS = 10;
 const RESTARTS = 3;
@@ -76,7 +76,7 @@ export async function measureStartup(rounds: number, program = script): Promise<
 }
 
 /** Waits until the node has logged its address and its readiness probe succeeds. */
-async function untilReady(node: ChildProcess): Promise<void> {
+export async function untilReady(node: ChildProcess): Promise<void> {
   let url = '';
   createInterface(node.stdout!).on('line', (text) => {
     const { event, httpUrl = '' } = JSON.parse(text) as { event?: string; httpUrl?: string };
@@ -92,7 +92,7 @@ async function untilReady(node: ChildProcess): Promise<void> {
   }
 }
 
-async function stop(node: ChildProcess | undefined): Promise<void> {
+export async function stop(node: ChildProcess | undefined): Promise<void> {
   if (node?.kill('SIGTERM') === true) await once(node, 'exit');
 }
 
