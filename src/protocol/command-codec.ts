@@ -54,7 +54,9 @@ const codec = codecOf(shape);
 const types = Object.keys(shape.variants) as Command['type'][];
 
 export function encodeCommand(command: Command): Uint8Array {
-  return encodeWire(codec.fields(command));
+  // The encoder returns a view into the pool of `Buffer`. A log entry lives until the next snapshot,
+  // and would keep its whole pool alive.
+  return new Uint8Array(encodeWire(codec.fields(command)));
 }
 
 /** @throws SkeinError FRAME_INVALID */

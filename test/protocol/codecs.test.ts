@@ -186,3 +186,10 @@ test('what another node is told of a failure is cut, not refused there', () => {
   assert.ok(told.type === 'forwardReply' && told.reply?.type === 'error');
   assert.equal(told.reply.message, message.slice(0, 4096));
 });
+
+test('an encoded command keeps no other memory alive while it is in the log', () => {
+  for (const command of commands) {
+    const { buffer, byteLength } = encodeCommand(command);
+    assert.equal(buffer.byteLength, byteLength, command.type);
+  }
+});

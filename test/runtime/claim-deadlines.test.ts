@@ -58,3 +58,17 @@ test('a new leader gives each claim its whole time, however old the log says tha
     { run, module: 0, fence },
   ]);
 });
+
+test('the deadlines of ended claims are dropped long before they are due', () => {
+  const cell = new TestCell();
+  const session = cell.open('a');
+  const modules = [module('a', [], { timeoutMs: 1_000 })];
+  const [ended, run] = [cell.submit(modules), cell.submit(modules)];
+  const [endedFence, fence] = [cell.claim(ended, 0, session), cell.claim(run, 0, session)];
+  cell.apply({ type: 'cancel', run: ended, reason: '' });
+  const deadlines = new ClaimDeadlines();
+  deadlines.claimed(cell.state, run, 0, fence, 0);
+  for (let i = 0; i < 10_000; i++) deadlines.claimed(cell.state, ended, 0, endedFence, 0);
+  assert.ok(deadlines.size < 2000, `${deadlines.size} deadlines`);
+  assert.deepEqual(deadlines.due(cell.state, Number.MAX_SAFE_INTEGER), [{ run, module: 0, fence }]);
+});

@@ -3,6 +3,7 @@
  * reducer must never call these functions.
  */
 import { Cron } from 'croner';
+import { SCHEDULES_PER_TRIGGER_MAX } from '../../records/automation/trigger-limits.ts';
 import type { Schedule } from '../../records/automation/trigger.ts';
 import { wallText } from '../lib/wall-text.ts';
 
@@ -10,16 +11,23 @@ import { wallText } from '../lib/wall-text.ts';
 const SOME_TIME = 1_704_067_200_000;
 const NICKNAME = /^@(?:yearly|annually|monthly|weekly|daily|midnight|hourly)$/;
 
-const parsed = new WeakMap<Schedule, Cron>();
+/** A parsed schedule takes 80 KB and parsing takes 0.1 ms, so the cache fits just one trigger. */
+const PARSED_MAX = SCHEDULES_PER_TRIGGER_MAX;
+const parsed = new Map<string, Cron>();
+
+function parse({ cron, timezone }: Schedule): Cron {
+  const key = JSON.stringify([cron, timezone]);
+  const known =
+    parsed.get(key) ?? new Cron(cron.trim(), { timezone, mode: '5-part', sloppyRanges: true });
+  parsed.delete(key);
+  parsed.set(key, known);
+  if (parsed.size > PARSED_MAX) parsed.delete(parsed.keys().next().value!);
+  return known;
+}
 
 function nextOf(schedule: Schedule, after: number): number | undefined {
-  let cron = parsed.get(schedule);
-  if (cron === undefined) {
-    const options = { timezone: schedule.timezone, mode: '5-part', sloppyRanges: true } as const;
-    parsed.set(schedule, (cron = new Cron(schedule.cron.trim(), options)));
-  }
   const iso = wallText(Math.max(0, after)).replace(' ', 'T').replace(' UTC', 'Z');
-  return cron.nextRun(iso)?.getTime();
+  return parse(schedule).nextRun(iso)?.getTime();
 }
 
 /** Returns why a time zone cannot be used, or undefined if it can. */

@@ -13,6 +13,8 @@ import type { RunningClaim } from '../../core/cell/spec/types.ts';
 
 /** Added to the module's timeout and grace period, to allow for delivering the result. */
 const MARGIN_MS = 10_000;
+/** The deadlines of ended claims are dropped when the heap has doubled, plus this many. */
+const PRUNE_SLACK = 1024;
 
 interface Deadline extends RunningClaim {
   /** The deadline, in monotonic milliseconds. */
@@ -21,6 +23,11 @@ interface Deadline extends RunningClaim {
 
 export class ClaimDeadlines {
   #heap = new Heap<Deadline>((a, b) => a.at < b.at);
+  #pruneAtSize = PRUNE_SLACK;
+
+  get size(): number {
+    return this.#heap.size;
+  }
 
   /** Rebuilds the deadlines for a new leader, which gives each claim its full timeout again. */
   rebuild(state: CellState, now: number): void {
@@ -38,6 +45,10 @@ export class ClaimDeadlines {
     // Only the leader enforces the timeout of an HTTP worker.
     const endMs = spec.timeoutMs + (isForWorkers(record) ? 0 : graceMsOf(spec) + MARGIN_MS);
     if (spec.timeoutMs > 0) this.#heap.push({ run, module, fence, at: now + endMs });
+    if (this.#heap.size < this.#pruneAtSize) return;
+    // Most claims end hours before their deadline.
+    this.#heap.filter((deadline) => isLive(state, deadline));
+    this.#pruneAtSize = 2 * this.#heap.size + PRUNE_SLACK;
   }
 
   /**
@@ -58,12 +69,16 @@ export class ClaimDeadlines {
       next = this.#heap.peek()
     ) {
       this.#heap.pop();
-      const record = state.runs.get(next.run)?.modules[next.module];
-      if (record === undefined || !liveFences(record).includes(next.fence)) continue;
+      if (!isLive(state, next)) continue;
       if (spared(next.fence)) later.push({ ...next, at: now + MARGIN_MS });
       else late.push({ run: next.run, module: next.module, fence: next.fence });
     }
     for (const deadline of later) this.#heap.push(deadline);
     return late;
   }
+}
+
+function isLive(state: CellState, { run, module, fence }: RunningClaim): boolean {
+  const record = state.runs.get(run)?.modules[module];
+  return record !== undefined && liveFences(record).includes(fence);
 }

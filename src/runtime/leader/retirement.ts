@@ -5,7 +5,7 @@
 import { retirable } from '../../core/cell/rules/retention.ts';
 import type { Replica } from '../member/replica.ts';
 
-const RETIRE_EVERY_MS = 10_000;
+const RETIRE_EVERY_MS = 1000;
 const RETIRED_PER_ENTRY = 1000;
 
 export class Retirement {
@@ -24,8 +24,12 @@ export class Retirement {
     if (now < this.#retireAt) return;
     this.#retireAt = now + RETIRE_EVERY_MS;
     const { state, ages } = this.#replica;
-    const runs = retirable(state, (finishedAt) => ages.of(finishedAt)).slice(0, RETIRED_PER_ENTRY);
-    if (runs.length > 0)
-      this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), runs });
+    const due = retirable(state, (finishedAt) => ages.of(finishedAt));
+    if (due.length === 0) return;
+    const runs = due.slice(0, RETIRED_PER_ENTRY);
+    this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), runs }, (answer) => {
+      // The rest follows at the next tick, or runs could finish faster than they are removed.
+      if (answer !== undefined && due.length > runs.length) this.#retireAt = 0;
+    });
   }
 }

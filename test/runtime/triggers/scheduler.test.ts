@@ -1,6 +1,8 @@
 /** Scheduled times fire once, by the wall clock, and every time that does not fire has a reason. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { cronProblem, nextTimes, timezoneProblem } from '../../../src/core/schedule/cron.ts';
 import { module, spec } from '../../core/cell/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../core/cell/halves.ts';
@@ -16,6 +18,19 @@ test('invalid cron expressions and zones are refused with a reason', () => {
   assert.equal(timezoneProblem('Europe/Berlin'), undefined);
   for (const zone of ['', 'Europe/Atlantis'])
     assert.match(timezoneProblem(zone)!, /unknown time zone/);
+});
+
+test('a stored schedule does not keep its 80 KB of parsed tables in memory [full]', () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const liveBytes = (): number => (collect(), process.memoryUsage().heapUsed);
+  const schedules = Array.from({ length: 600 }, (_, index) => ({
+    cron: `${index % 60} ${Math.floor(index / 60)} * * *`,
+    timezone: 'UTC',
+  }));
+  const before = liveBytes();
+  for (const schedule of schedules) nextTimes([schedule], 0, 1);
+  assert.ok((liveBytes() - before) / schedules.length < 20_000);
 });
 
 test('a skipped 02:30 fires at 03:00, a repeated one once, and */30 in both hours', () => {
