@@ -19,6 +19,7 @@ import { describeLan, measureLan } from './lan.bench.ts';
 import { describeLatency, measureLatency } from './latency.bench.ts';
 import { describeLoop, measureLoop } from './loop.bench.ts';
 import { describeMakespan, measureMakespan } from './makespan.bench.ts';
+import { describeMemory, measureMemory } from './memory.bench.ts';
 import { describePage, measurePage } from './page.bench.ts';
 import { PeerMissing } from './peers/bullmq-api.ts';
 import { compareLatency, compareThroughput, describeComparison } from './peers/compare.ts';
@@ -65,6 +66,11 @@ const alone: readonly Bench[] = [
   bench('loop', (full) => measureLoop(full ? [1000, 10_000, 100_000] : [1000]), describeLoop),
   bench('makespan', (full) => measureMakespan(full), describeMakespan),
   bench('scale', (full) => measureScale(full), describeScale),
+  bench(
+    'memory',
+    (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(3000, 1000)),
+    describeMemory,
+  ),
   bench('shell', (full) => measureShell(full ? 300 : 200, full ? 5 : 2), describeShell),
   bench('shell-run', (full) => measureShellRun(1000, full ? 7 : 2), describeShellRun),
   bench('profile', (full) => measureProfile(full), describeProfile),

@@ -9,6 +9,7 @@ import { describeLoop, measureLoop, type LoopFigures } from '../bench/loop.bench
 import { planAll } from '../bench/makespan.bench.ts';
 import { describeFiles, syntheticWorkloads, planFiles } from '../bench/makespan-files.ts';
 import { workloads } from '../bench/makespan-workloads.ts';
+import { describeMemory, measureMemory } from '../bench/memory.bench.ts';
 import { describePage, measurePage, type PageFigures } from '../bench/page.bench.ts';
 import { describePlan, measurePlan } from '../bench/plan.bench.ts';
 import { describeSimulator, measureSimulator } from '../bench/simulator.bench.ts';
@@ -71,6 +72,14 @@ test('bench idle: observes three nodes from outside [full]', async (t) => {
   assert.ok(figures.nodes.some(({ cpuPercent }) => cpuPercent > 0));
   assert.ok(figures.nodes.some(({ traffic }) => traffic?.packetsPerSecond !== 0));
   assert.match(describeIdle(figures), /^ {2}leader +CPU [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
+});
+
+test('bench memory: completes every kind of run, and samples the nodes [full]', async (t) => {
+  const samples = await measureMemory(10, 5);
+  if (samples.length === 0) return t.skip('needs /proc');
+  for (const { heapMb, rssMb } of samples.flatMap(({ leader, follower }) => [leader, follower]))
+    assert.ok(heapMb > 0 && rssMb > heapMb);
+  assert.match(describeMemory(samples), /^ +5 +\d+ .*\n +10 +\d+ /m);
 });
 
 test('bench simulator: forms a cluster in a browser and measures frames [full]', async (t) => {

@@ -45,6 +45,8 @@ export interface ClusterOptions {
    * @default this checkout's build
    */
   readonly program?: string;
+  /** Further environment variables of every node. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface LaunchOptions {
@@ -142,7 +144,7 @@ export class Cluster {
       program: options.program ?? this.#options.program,
       prefix,
       args: [...own, ...args, ...(options.args ?? [])],
-      env: { ...this.env, ...this.#programs, ...options.env },
+      env: { ...this.env, ...this.#programs, ...this.#options.env, ...options.env },
     });
     this.#nodes.set(name, node);
     return node;
