@@ -1,5 +1,6 @@
 /** Creates directories for code that this user will run, and that no other user may replace. */
-import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { dirname } from 'node:path';
 
 const STICKY = 0o1000;
@@ -31,9 +32,39 @@ function checkWriters(path: string): void {
   for (let current = path; current !== dirname(current); current = dirname(current)) {
     const { uid, gid, mode } = statSync(current);
     if (!trusted.includes(uid)) throw new Error(`${current} belongs to another user (uid ${uid})`);
-    // Many systems give each user a group of their own, and make directories writable by it.
-    const writers = gid === process.getegid?.() ? OTHERS_WRITE : OTHERS_WRITE | GROUP_WRITE;
-    if ((mode & writers) !== 0 && (mode & STICKY) === 0)
+    if ((mode & STICKY) !== 0) continue;
+    if ((mode & OTHERS_WRITE) !== 0 || ((mode & GROUP_WRITE) !== 0 && !isOwnGroup(gid)))
       throw new Error(`other users can write to ${current}`);
   }
+}
+
+/** Many systems give each user a group of their own, and make directories writable by it. */
+function isOwnGroup(gid: number): boolean {
+  try {
+    const user = userInfo();
+    return gid === user.gid && isPrivateGroup(user, readFileSync('/etc/group', 'utf8'));
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Returns whether the user's primary group has the user's name and no other member. A primary group
+ * such as `staff` on macOS or `users` on Linux is shared, although it lists no members.
+ * @param groups The content of `/etc/group`.
+ */
+export function isPrivateGroup(
+  { username, gid }: { readonly username: string; readonly gid: number },
+  groups: string,
+): boolean {
+  const entries = groups
+    .split('\n')
+    .map((line) => line.split(':'))
+    .filter(([, , id]) => id === String(gid));
+  return (
+    entries.length > 0 &&
+    entries.every(
+      ([name, , , members = '']) => name === username && [username, ''].includes(members),
+    )
+  );
 }

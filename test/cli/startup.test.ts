@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import test from 'node:test';
 import { compileCacheDirectory } from '../../src/cli/compile-cache.ts';
 import type { DocumentedCommand } from '../../src/cli/help/documented-command.ts';
+import { isPrivateGroup } from '../../src/cli/private-directory.ts';
 import { commandTree, programOf, TestBed } from './harness.ts';
 
 const script = import.meta.filename;
@@ -53,4 +54,17 @@ test('there is no compile cache where other users can write', { skip }, (t) => {
   chmodSync(shared, 0o777);
   assert.equal(compileCacheDirectory(script, { XDG_CACHE_HOME: shared }), undefined);
   assert.deepEqual(readdirSync(shared), []);
+});
+
+test('a primary group is trusted only if it belongs to the user alone', () => {
+  for (const [groups, isPrivate] of [
+    ['root:x:0:\nada:x:20:\n', true],
+    ['ada:x:20:ada', true],
+    ['# macOS\nstaff:*:20:root\n', false],
+    ['users:x:20:', false],
+    ['ada:x:20:ada,bob', false],
+    ['ada:x:20:\nteam:x:20:bob', false],
+    ['ada:x:21:', false],
+  ] as const)
+    assert.equal(isPrivateGroup({ username: 'ada', gid: 20 }, groups), isPrivate, groups);
 });

@@ -12,7 +12,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { syncBuiltinESMExports } from 'node:module';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { unpack } from '../../src/cli/executable/unpack.ts';
@@ -68,3 +69,16 @@ test(
     assert.deepEqual(readdirSync(parent), []);
   },
 );
+
+test('a directory that a shared primary group can write to is refused', { skip }, (t) => {
+  const parent = scratch(t);
+  chmodSync(parent, 0o770);
+  const user = { username: 'not-the-name-of-the-group', gid: statSync(parent).gid };
+  const userInfo = t.mock.method(os, 'userInfo', () => user);
+  syncBuiltinESMExports();
+  t.after(() => {
+    userInfo.mock.restore();
+    syncBuiltinESMExports();
+  });
+  assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
+});
