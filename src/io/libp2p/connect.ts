@@ -2,7 +2,7 @@
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { bareAddress } from './addresses.ts';
-import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS } from './limits.ts';
+import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS, PROMPT_NONCE_MS } from './limits.ts';
 import type { TransportLog } from './transport-log.ts';
 import { dialFailure, type DialFailure } from './dial-failure.ts';
 
@@ -17,7 +17,7 @@ export interface DialOptions {
 export class Connector {
   readonly #node: Pick<Libp2p, 'dial'>;
   readonly #notes: TransportLog;
-  /** The addresses whose last handshake timed out. */
+  /** The addresses whose last handshake began promptly and then timed out. */
   readonly #stuck = new Set<string>();
   /** When each recently connected peer ID and dialled address was last connected, oldest first. */
   readonly #connectedAt = new Map<string, number>();
@@ -46,7 +46,8 @@ export class Connector {
    * @param peer The expected peer, or '' to accept any.
    */
   async dial(address: string, peer: string, options: DialOptions = {}): Promise<DialResult> {
-    let encrypting = false;
+    const startedAt = performance.now();
+    let nonceMs = Infinity;
     const abort = new AbortController();
     const timer = setTimeout(() => abort.abort(), options.timeoutMs ?? DIAL_TIMEOUT_MS);
     try {
@@ -56,14 +57,15 @@ export class Connector {
           signal: abort.signal,
           force: options.force ?? false,
           onProgress: (event) => {
-            if (event.type === 'upgrader:encrypt-outbound-connection') encrypting = true;
+            if (event.type === 'upgrader:encrypt-outbound-connection')
+              nonceMs = performance.now() - startedAt;
           },
         },
       );
       this.#stuck.delete(address);
       return { connection };
     } catch (error) {
-      const failure = dialFailure(error, encrypting);
+      const failure = dialFailure(error, nonceMs < Infinity);
       this.#notes.limited(
         'debug',
         'dial-failed',
@@ -71,7 +73,13 @@ export class Connector {
         `dialling ${address} failed: ${(error as Error).message}`,
         { address, peer, failure },
       );
-      this.#explain(address, peer, failure);
+      // An overloaded peer is slow from the start, or resets the handshake when its timeout expires.
+      const isPrompt =
+        failure === 'key'
+          ? performance.now() - startedAt < DIAL_TIMEOUT_MS / 2
+          : nonceMs < PROMPT_NONCE_MS;
+      if (isPrompt) this.#explain(address, peer, failure);
+      else this.#stuck.delete(address);
       return { failure };
     } finally {
       clearTimeout(timer);

@@ -170,6 +170,8 @@ export const MDNS_INTERFACE_POLL_MS = 2000;
 export const MDNS_RESPONSE_DELAY_MS = 20;
 /** The minimum interval between a node's mDNS responses (RFC 6762, section 6). */
 export const MDNS_RESPONSE_INTERVAL_MS = 1000;
+/** The number of packets that are kept while the node's code loads. */
+export const MDNS_EARLY_PACKETS_MAX = 256;
 export const MDNS_TTL_S = 120;
 /** The maximum size of the addresses in a response, which must fit in one packet on any network. */
 export const MDNS_TEXT_BYTES_MAX = 1000;
@@ -219,3 +221,5 @@ export const KEY_PROVEN_MS = 60_000;
 export const KEY_REQUEST_TIMEOUT_MS = 7000;
 /** The largest message of a key rotation, which lists the IDs of all nodes. */
 export const KEY_MESSAGE_BYTES_MAX = 1024 * 1024;
+/** A peer that takes longer to accept a connection and send its nonce may be overloaded. */
+export const PROMPT_NONCE_MS = 100;

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { Connector } from '../../../src/io/libp2p/connect.ts';
-import { KEY_PROVEN_MS, WARN_INTERVAL_MS } from '../../../src/io/libp2p/limits.ts';
+import {
+  DIAL_TIMEOUT_MS,
+  KEY_PROVEN_MS,
+  PROMPT_NONCE_MS,
+  WARN_INTERVAL_MS,
+} from '../../../src/io/libp2p/limits.ts';
 import { TransportLog } from '../../../src/io/libp2p/transport-log.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Note } from '../../../src/ports/observer.ts';
@@ -32,6 +37,29 @@ test('a peer that was connected recently is not reported as having another key',
     for (const peer of [PEER, ''])
       assert.deepEqual(await connector.dial(ADDRESS, peer), { failure: 'key' });
     assert.equal(warn.mock.callCount(), warnings);
+  }
+});
+
+test('a peer that is only slow is not reported as having another key', async (t) => {
+  let now = 0;
+  t.mock.method(performance, 'now', () => now);
+  for (const [message, nonceMs, failedMs, warnings] of [
+    ['read ECONNRESET', 5, 10, 3],
+    ['read ECONNRESET', 5, DIAL_TIMEOUT_MS, 0],
+    ['This operation was aborted', 5, DIAL_TIMEOUT_MS, 2],
+    ['This operation was aborted', PROMPT_NONCE_MS, DIAL_TIMEOUT_MS, 0],
+  ] as const) {
+    const dial: Libp2p['dial'] = async (_address, options) => {
+      now += nonceMs;
+      options?.onProgress?.(new CustomEvent('upgrader:encrypt-outbound-connection') as never);
+      now += failedMs - nonceMs;
+      throw new Error(message);
+    };
+    const warn = t.mock.fn();
+    const notes = { limited: () => undefined, warn } as unknown as TransportLog;
+    const connector = new Connector({ dial }, notes);
+    for (let attempt = 0; attempt < 3; attempt += 1) await connector.dial(ADDRESS, PEER);
+    assert.equal(warn.mock.callCount(), warnings, `${message}: ${nonceMs} and ${failedMs} ms`);
   }
 });
 
