@@ -63,19 +63,15 @@ const ownEsbuild = {
 };
 
 /**
- * Loads Node.js's own modules with `require`. An `import` evaluates all their getters, which load
- * parts that a command never uses, such as Web Crypto.
+ * Replaces `import` of a user's file in a command's own file, which is a script and cannot import.
  *
  * @type {import('esbuild').Plugin}
  */
-const requiredBuiltins = {
-  name: 'required-builtins',
+const importThroughLoader = {
+  name: 'import-through-loader',
   setup(build) {
-    build.onResolve({ filter: /^node:/ }, (args) =>
-      args.kind === 'import-statement' ? { path: args.path, namespace: 'builtin' } : undefined,
-    );
-    build.onLoad({ filter: /^node:/, namespace: 'builtin' }, (args) => ({
-      contents: `module.exports = require('${args.path}');`,
+    build.onLoad({ filter: /[\\/]src[\\/]pipeline[\\/]import-module\.ts$/ }, () => ({
+      contents: 'export const importModule = skeinImport;',
     }));
   },
 };
@@ -134,7 +130,13 @@ async function bundle() {
     await build({
       ...options,
       entryPoints: { [`command-${name}`]: 'src/cli/process.ts' },
-      plugins: [ownEsbuild, requiredBuiltins, onlyCommand(name)],
+      plugins: [ownEsbuild, importThroughLoader, onlyCommand(name)],
+      // The file is one function, which `loadBundle` in src/cli/command-bundle.ts calls.
+      format: 'cjs',
+      supported: { 'dynamic-import': false },
+      define: { ...options.define, 'import.meta.url': 'skeinUrl' },
+      banner: { js: "(function (module, require, skeinUrl, skeinImport) { 'use strict';" },
+      footer: { js: '})' },
     });
   const { buildPage } = await import('./page.mjs');
   const inputs = [
@@ -161,7 +163,7 @@ function onlyCommand(name) {
   return {
     name: 'only-command',
     setup(build) {
-      build.onResolve({ filter: /^\.\/commands\/|^\.\.\/io\/(?:start|gc-tuning)\.ts$/ }, (args) =>
+      build.onResolve({ filter: /^\.\/commands\/|^\.\/launch-node\.ts$/ }, (args) =>
         args.kind === 'dynamic-import' && args.path !== `./commands/${name}.ts`
           ? { external: true }
           : undefined,

@@ -4,7 +4,6 @@
  * it checks the version before it imports anything else.
  */
 import { fileURLToPath } from 'node:url';
-import type * as Cli from './cli/process.ts';
 import { nodeProblem } from './node-version.ts';
 
 const script = fileURLToPath(import.meta.url);
@@ -12,11 +11,10 @@ const argv = process.argv.slice(2);
 const problem = nodeProblem();
 if (problem === '') {
   (await import('./cli/compile-cache.ts')).useCompileCache(script);
-  const bundle = (await import('./cli/command-bundle.ts')).commandBundle(argv);
+  const { commandBundle, loadBundle } = await import('./cli/command-bundle.ts');
+  const bundle = commandBundle(argv);
   const { runProcess } =
-    bundle === undefined
-      ? await import('./cli/process.ts')
-      : ((await import(bundle)) as typeof Cli);
+    bundle === undefined ? await import('./cli/process.ts') : loadBundle(bundle);
   await runProcess(argv);
 } else {
   const { reexecute } = await import('./cli/reexecute.ts');

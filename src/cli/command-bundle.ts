@@ -3,6 +3,10 @@
  * the many small files that they share with the rest of the program takes a third of their time.
  */
 import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { runCachedScript } from './cached-script.ts';
+import type * as Cli from './process.ts';
 
 /** The build defines this constant. */
 declare const SKEIN_BUILT: boolean | undefined;
@@ -16,4 +20,21 @@ export function commandBundle([name, next = '']: readonly string[]): string | un
     ? next !== '-h' && next !== '--help'
     : existsSync(next);
   return name === 'run' && isSelfContained ? './command-run.js' : undefined;
+}
+
+/** The value of a command's own file. `.build/main.mjs` writes its parameter list. */
+type Bundle = (
+  module: object,
+  require: NodeJS.Require,
+  url: string,
+  importModule: (url: string) => Promise<unknown>,
+) => void;
+
+/** @param name The result of `commandBundle`. */
+export function loadBundle(name: string): typeof Cli {
+  const url = new URL(name, import.meta.url);
+  const module = { exports: {} };
+  const bundle = runCachedScript(fileURLToPath(url)) as Bundle;
+  bundle(module, createRequire(url), url.href, (other) => import(other));
+  return module.exports as typeof Cli;
 }

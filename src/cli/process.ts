@@ -1,5 +1,4 @@
 /** Connects the command line to this process's streams, signals and exit code. */
-import module from 'node:module';
 import { processIo } from './io.ts';
 import { main } from './main.ts';
 import { WRAPPED_VARIABLE } from './reexecute.ts';
@@ -23,13 +22,7 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
   process.stderr.on('error', onError);
   const startNode = async () => {
     startsNode = true;
-    const start = await import('../io/start.ts');
-    const { tuneGcForBuffers } = await import('../io/gc-tuning.ts');
-    // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
-    module.flushCompileCache?.();
-    // Changing a V8 flag invalidates the cached code of everything that is loaded afterwards.
-    tuneGcForBuffers();
-    return start.startNode;
+    return (await import('./launch-node.ts')).launchNode;
   };
   process.exitCode = await main({ argv, io: processIo(isWrapped), startNode });
   // Exit explicitly, because keep-alive sockets or watchers could keep the process running.

@@ -1,7 +1,7 @@
 /**
  * Assembles a real node: data directory, keys, transport, disk, executor, runtime and HTTP. All
- * validation happens before the first network socket opens, and everything opened is closed again
- * if a later step fails.
+ * validation happens before the node accepts connections, and everything opened is closed again if
+ * a later step fails.
  */
 import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
@@ -54,6 +54,7 @@ import { KeyringSealer } from './key/sealer.ts';
 import { secretReader, startWebhooks, type Webhooks } from './webhooks/start-webhooks.ts';
 import { loadHttpToken } from './key/http-token.ts';
 import { clonedError, loadNodeKey, type NodeKey } from './key/node-key.ts';
+import type { EarlySearch } from './libp2p/discovery/early-search.ts';
 import { createLibp2pTransport, type Libp2pTransport } from './libp2p/transport.ts';
 import { realNotifier } from './notify/notifier.ts';
 import { compileTextWith } from './submissions/compile-text.ts';
@@ -97,6 +98,8 @@ export interface StartExtras {
    * and it detects only the tools that the run requires.
    */
   readonly isPrivate?: boolean;
+  /** The search for other nodes, if it began before this file was loaded. */
+  readonly earlySearch?: EarlySearch;
   /** Handles `skein stop`. Without it, the node refuses such requests. */
   readonly onStopRequest?: (mode: StopMode) => void;
 }
@@ -359,7 +362,7 @@ async function settle(
 async function openPorts(
   {
     options,
-    extras: { observer, modules: registered = {} },
+    extras: { observer, modules: registered = {}, earlySearch },
     key,
     dataDir,
     identity: { privateKey, nodeId },
@@ -384,6 +387,7 @@ async function openPorts(
     },
     bootstrap: options.bootstrap,
     mdns: options.mdns,
+    earlySearch,
     announce: options.announce,
     onClone,
     observer,

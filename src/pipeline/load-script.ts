@@ -12,6 +12,7 @@ import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { bundleFailed } from './files/bundle.ts';
 import { decodeText } from './text/decode-text.ts';
 import { NOWHERE, Problems } from './text/problems.ts';
+import { importModule } from './import-module.ts';
 
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {
@@ -100,7 +101,7 @@ async function importMapped(target: string, file: string): Promise<unknown> {
   const before = process.sourceMapsEnabled;
   process.setSourceMapsEnabled(true);
   try {
-    return await import(pathToFileURL(target).href);
+    return await importModule(pathToFileURL(target).href);
   } catch (error) {
     return refuse(
       file,

@@ -62,6 +62,11 @@ export interface Transport {
   queued(to: NodeId, channel: Channel): number;
   /** Returns all connected peers. */
   peers(): NodeId[];
+  /**
+   * Returns how long the search for peers had been running at `start`. It is 0 once there is any
+   * sign of another node, because connecting to that node takes time.
+   */
+  headStartMs?(): number;
   isConnected(peer: NodeId): boolean;
   /**
    * Returns the protocol `LEVEL` from a connected peer's handshake, or 0 if the peer is not

@@ -389,6 +389,7 @@ export class NodeRuntime {
       incompatiblePeer: (peer, why) => this.#finder.incompatiblePeer(peer, why),
       gossip: (from, bytes) => this.discovery.receive(from, bytes),
     });
+    this.#finder.start();
     this.host.start();
     this.#suspend.start();
     this.#room.start();

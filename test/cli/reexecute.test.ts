@@ -40,7 +40,13 @@ function packageWith(
   const home = nodeModules === 'above' ? join(folder, 'node_modules', 'skein') : folder;
   mkdirSync(join(home, 'dist', 'cli'), { recursive: true });
   writeFileSync(join(home, 'package.json'), '{"type":"module"}');
-  for (const file of ['node', 'node-version', 'cli/reexecute', 'cli/command-bundle']) {
+  for (const file of [
+    'node',
+    'node-version',
+    'cli/reexecute',
+    'cli/command-bundle',
+    'cli/cached-script',
+  ]) {
     const { code } = transformSync(readFileSync(join(root, 'src', `${file}.ts`), 'utf8'), {
       loader: 'ts',
       format: 'esm',

@@ -217,3 +217,35 @@ test('who waits for nodes that it cannot talk with goes on when they are gone', 
   cluster.crashNode(first, 'power');
   assert.ok(cluster.runUntil(() => cluster.leader() === second, 10 * 60_000, 1000));
 });
+
+test('a head start shortens the search, and two nodes that miss each other still end in one cell', () => {
+  const { seekMs } = timingProfiles.default;
+  for (const [headStartMs, expectedMs] of [
+    [0, seekMs],
+    [620, seekMs - 620],
+    [60_000, seekMs / 3],
+  ] as const) {
+    const cluster = new Cluster({
+      seed: 'head-start',
+      nodes: 2,
+      network: WIRED,
+      timing: timingProfiles.default,
+      diskMeanMs: 1,
+      slots: 1,
+    });
+    const [first, second] = cluster.nodes as readonly [SimNode, SimNode];
+    cluster.network.cut(first.id, second.id);
+    cluster.network.cut(second.id, first.id);
+    for (const node of cluster.nodes) {
+      cluster.bootNode(node);
+      Object.assign(node.runtime!.context.ports.transport, { headStartMs: () => headStartMs });
+    }
+    const founders = (): number => cluster.nodes.filter((node) => node.runtime?.cell !== '').length;
+    cluster.run(expectedMs - 20);
+    assert.equal(founders(), 0);
+    cluster.run(headStartMs === 0 ? 400 : 100);
+    assert.equal(founders(), 2);
+    cluster.network.healAll();
+    assert.ok(cluster.runUntil(() => isFormed(cluster, cluster.nodes), 60_000));
+  }
+});

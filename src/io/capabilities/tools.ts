@@ -32,6 +32,8 @@ export const standardTools = [
 export const TOOLS_MAX = 256;
 /** A tool that does not respond within this time counts as unavailable. */
 const PROBE_MS = 5_000;
+/** How long the output of a tool is still read after its timeout. */
+const READ_GRACE_MS = 100;
 const ANSWER_BYTES_MAX = 64 * 1024;
 const VERSION_LENGTH_MAX = 64;
 
@@ -163,7 +165,6 @@ export function runProbe(
       windowsVerbatimArguments: start.windowsVerbatimArguments,
       cwd: tmpdir(),
       env: { ...baseEnvironment(process.env), LC_ALL: 'C' },
-      timeout: timeoutMs,
       killSignal: 'SIGKILL',
       maxBuffer: ANSWER_BYTES_MAX,
       windowsHide: true,
@@ -172,6 +173,15 @@ export function runProbe(
       const child = execFile(start.file, start.args, options, (error, stdout, stderr) =>
         resolve(error === null ? `${stdout}\n${stderr}`.trim() : undefined),
       );
+      // Start-up may block the event loop past the timeout, so first read what has arrived by then.
+      let timer = setTimeout(() => {
+        timer = setTimeout(() => {
+          child.stdout?.destroy();
+          child.stderr?.destroy();
+          child.kill('SIGKILL');
+        }, READ_GRACE_MS);
+      }, timeoutMs);
+      child.once('close', () => clearTimeout(timer));
       child.stdin?.end();
       // Report a failure as soon as the tool exits. A child process of a killed tool could keep the
       // output pipes open.

@@ -1,7 +1,8 @@
 /** Sends one mDNS query for a cluster name and collects the responses. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { listInterfaces } from '../libp2p/discovery/interfaces.ts';
-import { decodeMdnsPacket, encodeMdnsQuery, serviceTag } from '../libp2p/discovery/mdns-packets.ts';
+import { decodeMdnsPacket } from '../libp2p/discovery/mdns-packets.ts';
+import { encodeMdnsQuery, serviceTag } from '../libp2p/discovery/mdns-query.ts';
 import { Multicast } from '../libp2p/discovery/multicast.ts';
 import { KNOWN_PEERS_MAX, MDNS_RESPONSE_INTERVAL_MS } from '../libp2p/limits.ts';
 

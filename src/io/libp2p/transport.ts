@@ -41,6 +41,7 @@ import { serveClock } from './clock-protocol.ts';
 import { Connector, type DialResult } from './connect.ts';
 import { Dialer } from './dialer.ts';
 import { Discovery } from './discovery/discovery.ts';
+import type { EarlySearch } from './discovery/early-search.ts';
 import { Gossip } from './gossip.ts';
 import {
   ADDRESS_CACHE_MS,
@@ -88,6 +89,8 @@ export interface Libp2pTransportInit {
   /** Multiaddrs, `host:port` or DNS names. */
   readonly bootstrap: readonly string[];
   readonly mdns: boolean;
+  /** The search that began before this transport's code was loaded. */
+  readonly earlySearch?: EarlySearch | undefined;
   /**
    * Multiaddrs to advertise instead of the detected ones.
    * @default []
@@ -216,6 +219,7 @@ class TransportOnLibp2p implements Libp2pTransport {
   readonly #admit: (inbound: (channel: Channel, ...stream: InboundStream) => void) => void;
   #running: Running | undefined;
   #seeking = false;
+  #headStartMs = 0;
   /** The addresses of peers that were passed to `learn` before `start`. */
   readonly #early = new Map<NodeId, readonly string[]>();
   #stopped: Promise<void> | undefined;
@@ -279,9 +283,13 @@ class TransportOnLibp2p implements Libp2pTransport {
   start(events: TransportEvents): void {
     if (this.#running !== undefined || this.#stopped !== undefined) return;
     const { table, dialer, bootstrap, discovery } = (this.#running = this.#parts(events));
-    this.#node.addEventListener('connection:open', (event: CustomEvent<Connection>) =>
-      table.connected(event.detail),
-    );
+    // A bootstrap address and an open connection are both signs of another node.
+    if (this.#init.bootstrap.length === 0 && this.#node.getConnections().length === 0)
+      this.#headStartMs = this.#init.earlySearch?.elapsedMs() ?? 0;
+    this.#node.addEventListener('connection:open', (event: CustomEvent<Connection>) => {
+      this.#headStartMs = 0;
+      table.connected(event.detail);
+    });
     this.#node.addEventListener('connection:close', (event: CustomEvent<Connection>) =>
       table.disconnected(event.detail),
     );
@@ -342,6 +350,10 @@ class TransportOnLibp2p implements Libp2pTransport {
 
   peers(): NodeId[] {
     return this.#running?.table.up() ?? [];
+  }
+
+  headStartMs(): number {
+    return this.#headStartMs;
   }
 
   isConnected(peer: NodeId): boolean {
@@ -524,10 +536,12 @@ class TransportOnLibp2p implements Libp2pTransport {
           clock,
           notes,
           addresses: (card, family) => this.#addressesBehind(card, family),
-          found: (peer, addresses) =>
-            peer === this.self
-              ? this.#clones.reported(addresses)
-              : dialer.learn(peer, addresses, 'seen'),
+          found: (peer, addresses) => {
+            if (peer === this.self) return this.#clones.reported(addresses);
+            this.#headStartMs = 0;
+            dialer.learn(peer, addresses, 'seen');
+          },
+          earlySearch: this.#init.earlySearch,
           components: this.#node.services.parts,
         })
       : undefined;

@@ -8,6 +8,7 @@ import { nodeOfMember } from '../../core/lib/ids.ts';
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { outranks } from '../../core/cell/merge/rank.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import type { Timer } from '../../ports/clock.ts';
 import { BEACON_FORMER_CELLS_MAX } from '../../protocol/limits.ts';
 import type { Beacon, CellSighting, Contact, LeaderHint } from '../../protocol/messages.ts';
 import type { CellPhase } from '../api.ts';
@@ -24,6 +25,11 @@ import type { Worker } from '../worker/worker.ts';
  * if its own cell has no leader and no runs.
  */
 const ABANDON_AFTER_MS = 5000;
+/**
+ * The share of the search for a cell that may pass before the node starts. The rest is for responses
+ * to a second query, and for peers that dial this node.
+ */
+const HEAD_START_SHARE_MAX = 2 / 3;
 const HINT_ADDRESSES_MAX = 16;
 /**
  * How long this node refrains from creating a cell after it meets a peer with an incompatible
@@ -45,6 +51,7 @@ export class CellFinder {
   #cell: CellId | '' = '';
   #hint: LeaderHint = { cell: '', node: '', addresses: [] };
   #seekingSince: number;
+  #seekTimer: Timer | undefined;
   #leaderSeenAt: number;
   #otherSeenSince: number | undefined;
   /**
@@ -102,6 +109,11 @@ export class CellFinder {
   /** The time since the last contact with a leader, or since this cell was found. */
   get leaderSilentMs(): number {
     return this.#context.now() - this.#leaderSeenAt;
+  }
+
+  /** Starts the clock of the search. Call this when the transport starts. */
+  start(): void {
+    this.#seekingSince = this.#context.now();
   }
 
   /** Announces that the node is stopping. It no longer joins or creates cells. */
@@ -509,7 +521,15 @@ export class CellFinder {
     // this node worked for a cell before it restarted and has not found it yet.
     const patience = discovery.seesCell() || this.#known.isMissed() ? stalledMs : seekMs;
     const wait = discovery.lowestSeeker() ? patience : patience + seekStepMs;
-    if (now - this.#seekingSince >= wait) host.found();
+    const searchedMs = wait === seekMs ? (this.#context.ports.transport.headStartMs?.() ?? 0) : 0;
+    const headStartMs = Math.min(searchedMs, seekMs * HEAD_START_SHARE_MAX);
+    const leftMs = Math.ceil(wait - headStartMs - (now - this.#seekingSince));
+    if (leftMs <= 0) host.found();
+    else if (headStartMs > 0) {
+      // A head start makes the search end between two ticks.
+      this.#seekTimer?.cancel();
+      this.#seekTimer = this.#context.after(leftMs, () => this.tick());
+    }
   }
 
   /**

@@ -11,7 +11,7 @@ import {
   namesOfNvidiaSmi,
 } from '../../../src/io/capabilities/gpus/names.ts';
 import { PathToolFinder } from '../../../src/io/capabilities/tool-finder.ts';
-import { probeToolVersion, parseVersion } from '../../../src/io/capabilities/tools.ts';
+import { probeToolVersion, parseVersion, runProbe } from '../../../src/io/capabilities/tools.ts';
 
 const answers: readonly [string, string][] = [
   ['v24.21.0', '24.21.0'],
@@ -170,5 +170,16 @@ test(
     assert.deepEqual(await find(true), { encode: '1.3.1' });
     now += 60_000;
     assert.deepEqual(await find(true), { encode: '1.3.1', docker: '27.0.3' });
+  },
+);
+
+test(
+  'a probe that ended while the event loop was blocked has not timed out [full]',
+  { skip: process.platform === 'win32' && 'needs sh' },
+  async () => {
+    const answer = runProbe('sh', ['-c', 'echo 1.2'], 10);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+    assert.equal(await answer, '1.2');
+    assert.equal(await runProbe('sh', ['-c', 'exec sleep 60'], 10), undefined);
   },
 );

@@ -11,9 +11,8 @@ import { MDNS_TEXT_BYTES_MAX } from '../../../src/io/libp2p/limits.ts';
 import {
   encodeMdnsResponse,
   decodeMdnsPacket,
-  encodeMdnsQuery,
-  serviceTag,
 } from '../../../src/io/libp2p/discovery/mdns-packets.ts';
+import { encodeMdnsQuery, serviceTag } from '../../../src/io/libp2p/discovery/mdns-query.ts';
 
 const tag = serviceTag('skein');
 const self = nodeId('12D3KooWRdo3GLWPd6YBdr9CRAfr9vjF9wvqgiKDMnfx9b6H9k9q');

@@ -42,7 +42,7 @@ test(
       `const { execSync } = await import('node:child_process');
       const { createSocket } = await import('node:dgram');
       const { mdns } = await import('@libp2p/mdns');
-      const { encodeMdnsQuery, serviceTag } = await import('${new URL('../../../src/io/libp2p/discovery/mdns-packets.ts', import.meta.url).href}');
+      const { encodeMdnsQuery, serviceTag } = await import('${new URL('../../../src/io/libp2p/discovery/mdns-query.ts', import.meta.url).href}');
       execSync('ip route add default dev wan');
       const node = await makeTransport({ listen: { port: 0, fixed: true }, mdns: true });
       const socket = createSocket({ type: 'udp4', reuseAddr: true });
@@ -71,5 +71,32 @@ test(
       await Promise.all([library.stop(), stopAll([node])]);`,
     ) as { responses: number; seconds: number };
     assert.ok(responses <= 1 + seconds, `${responses} responses in ${seconds} s`);
+  },
+);
+
+test(
+  'an early query gives a head start, unless another node responds to it [full]',
+  { skip: noOwnNetwork },
+  () => {
+    const headStarts = inOwnNetwork(
+      ['10.9.0.1/24'],
+      `const { EarlySearch } = await import('${new URL('../../../src/io/libp2p/discovery/early-search.ts', import.meta.url).href}');
+      const nodes = [];
+      const headStarts = [];
+      for (const loadingMs of [100, 1500]) {
+        const earlySearch = new EarlySearch();
+        await earlySearch.query('test');
+        await new Promise((resolve) => setTimeout(resolve, loadingMs));
+        const node = await makeTransport({ listen: { port: 0, fixed: true }, mdns: true, earlySearch });
+        node.start(silence);
+        headStarts.push(node.headStartMs());
+        nodes.push(node);
+      }
+      await until(() => nodes.every((node) => node.peers().length === 1), 'they connect');
+      console.log(JSON.stringify([...headStarts, nodes[0].headStartMs()]));
+      await stopAll(nodes);`,
+    ) as number[];
+    assert.ok(headStarts[0]! >= 99);
+    assert.deepEqual(headStarts.slice(1), [0, 0]);
   },
 );

@@ -15,12 +15,9 @@ import {
   MDNS_RESPONSE_DELAY_MS,
   MDNS_RESPONSE_INTERVAL_MS,
 } from '../limits.ts';
-import {
-  encodeMdnsResponse,
-  decodeMdnsPacket,
-  encodeMdnsQuery,
-  serviceTag,
-} from './mdns-packets.ts';
+import type { EarlySearch } from './early-search.ts';
+import { encodeMdnsResponse, decodeMdnsPacket } from './mdns-packets.ts';
+import { encodeMdnsQuery, serviceTag } from './mdns-query.ts';
 import { Multicast, type Family } from './multicast.ts';
 import { QuerySchedule } from './query-schedule.ts';
 import type { TransportLog } from '../transport-log.ts';
@@ -33,6 +30,8 @@ export interface DiscoveryInit {
   /** Returns this node's multiaddrs for peers on an interface, with the peer ID, best first. */
   readonly addresses: (card: NetworkInterface, family: Family) => readonly string[];
   readonly found: (peer: NodeId, addresses: readonly string[]) => void;
+  /** The search whose sockets and responses this one takes over. */
+  readonly earlySearch: EarlySearch | undefined;
   /** The libp2p components that `@libp2p/mdns` needs. */
   readonly components: Omit<MulticastDNSComponents, 'logger'>;
 }
@@ -54,7 +53,9 @@ export class Discovery {
   constructor(init: DiscoveryInit) {
     this.#init = init;
     this.#tag = serviceTag(init.clusterName);
-    this.#multicast = new Multicast({ received: (bytes, zone) => this.#received(bytes, zone) });
+    this.#multicast =
+      init.earlySearch?.multicast ??
+      new Multicast({ received: (bytes, zone) => this.#received(bytes, zone) });
     this.#preferred = mdns({
       serviceTag: this.#tag,
       interval: MDNS_LIBRARY_INTERVAL_MS,
@@ -74,6 +75,7 @@ export class Discovery {
     // error.
     Promise.resolve(this.#preferred.start()).catch(() => undefined);
     this.#poll();
+    this.#init.earlySearch?.forwardTo((bytes, zone) => this.#received(bytes, zone));
   }
 
   setSeeking(on: boolean): void {

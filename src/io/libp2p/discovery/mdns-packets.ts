@@ -10,23 +10,9 @@ import { nodeId } from '../../../core/lib/ids.ts';
 import { isLinkLocalIp6, peerOf, withZone } from '../addresses.ts';
 import { MDNS_TEXT_BYTES_MAX, MDNS_TTL_S } from '../limits.ts';
 
-const LABEL_LENGTH_MAX = 63;
 /** The maximum length of one string in a TXT record. */
 const TEXT_LENGTH_MAX = 255;
 const ADDRESS = 'dnsaddr=';
-
-/** Returns the DNS service name for a cluster name. */
-export function serviceTag(clusterName: string): string {
-  const label = clusterName
-    .toLowerCase()
-    .replaceAll(/[^a-z0-9-]+/g, '-')
-    .slice(0, LABEL_LENGTH_MAX - '_skein-'.length);
-  return `_skein-${label}._udp.local`;
-}
-
-export function encodeMdnsQuery(tag: string): Uint8Array {
-  return encode({ type: 'query', questions: [{ name: tag, type: 'PTR' }] });
-}
 
 /**
  * Encodes a response.
