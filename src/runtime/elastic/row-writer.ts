@@ -1,15 +1,21 @@
-/** Writes the rows of the tables for elastic capacity, which only the leader changes. */
+/**
+ * Writes the rows of the tables for elastic capacity, which only the leader changes. Each write has
+ * an ID, so that a second copy cannot undo a later write and return a vote to a sleeping node.
+ */
 import { ROW_VALUE_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
+import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 
 type Name = 'sleepers' | 'backlogs';
 
 export class RowWriter {
+  readonly #context: NodeContext;
   readonly #replica: Replica;
   #pending = 0;
 
-  constructor(replica: Replica) {
+  constructor(context: NodeContext, replica: Replica) {
+    this.#context = context;
     this.#replica = replica;
   }
 
@@ -34,8 +40,9 @@ export class RowWriter {
     if (value.length > ROW_VALUE_LENGTH_MAX) return;
     // A merge can leave several rows. The others are removed last, so that the key is never absent.
     const [first, ...others] = replica.state.tables[table].rows.get(key) ?? [];
+    const [row, write] = [first?.id ?? '', this.#context.newWriteId()];
     this.#pending++;
-    replica.propose({ type: 'put', now, table, key, row: first?.id ?? '', value }, (answer) => {
+    replica.propose({ type: 'put', now, table, key, row, value, write }, (answer) => {
       this.#pending--;
       if (answer?.reply.type === 'ok') committed?.();
     });
@@ -44,7 +51,7 @@ export class RowWriter {
 
   delete(table: Name, key: string, row = ''): void {
     this.#pending++;
-    const now = this.#replica.stamp();
-    this.#replica.propose({ type: 'delete', now, table, key, row }, () => this.#pending--);
+    const [now, write] = [this.#replica.stamp(), this.#context.newWriteId()];
+    this.#replica.propose({ type: 'delete', now, table, key, row, write }, () => this.#pending--);
   }
 }

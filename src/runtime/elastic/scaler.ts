@@ -41,7 +41,7 @@ export class Scaler {
     this.#init = init;
     // A new leader first needs a keepalive from every node.
     this.#dueAt = init.context.now() + init.context.timing.keepaliveMs;
-    this.#rows = new RowWriter(init.replica);
+    this.#rows = new RowWriter(init.context, init.replica);
     this.sleep = new SleepKeeper(init, this.#rows);
   }
 
