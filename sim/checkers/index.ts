@@ -117,7 +117,7 @@ export class Checkers {
     const reads = new ReadChecker(report, this.logs);
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
-    this.triggers = new TriggerChecker(report, () => conditions.now());
+    this.triggers = new TriggerChecker(report, this.logs, () => conditions.now());
     this.merges = new MergeChecker(report);
     this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);

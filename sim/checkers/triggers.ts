@@ -21,11 +21,15 @@ import { triggerIdOf } from '../../src/core/cell/state/trigger-runs.ts';
 import { decodeValue } from '../../src/core/cell/tables/values.ts';
 import { progressOf } from '../../src/core/cell/triggers/progress.ts';
 import { triggerRow, triggerValueOf } from '../../src/core/cell/triggers/rows.ts';
+import type { LogIndex } from '../../src/core/lib/ids.ts';
+import type { Entry } from '../../src/core/raft/types.ts';
+import { commandType, decodeCommand } from '../../src/protocol/command-codec.ts';
 import { TRIGGER_HISTORY_MAX } from '../../src/records/automation/trigger-limits.ts';
 import type { Occasion } from '../../src/records/automation/trigger.ts';
 import { WALL_EPOCH_MS } from '../kernel/machine-clock.ts';
 import { periodOf } from '../ports/schedule.ts';
-import type { Applied, Checker, Report } from './checker.ts';
+import type { Applied, Checker, NodeView, ReplicaView, Report } from './checker.ts';
+import type { LogListener, Logs, LogTrack } from './logs.ts';
 
 /** Two clocks that are each this wrong can make the reducer distrust and reset a trigger's progress. */
 const CLOCK_ERROR_MAX_MS = 11 * 3_600_000;
@@ -33,7 +37,7 @@ const CLOCK_ERROR_MAX_MS = 11 * 3_600_000;
 type Fire = Extract<Command, { type: 'fire' }>;
 type Write = Extract<Command, { type: 'trigger' }>;
 
-export class TriggerChecker implements Checker {
+export class TriggerChecker implements Checker, LogListener {
   readonly #report: Report;
   readonly #now: () => number;
   /** The run of each version and scheduled time. */
@@ -43,6 +47,8 @@ export class TriggerChecker implements Checker {
   readonly #fired: { id: string; kind: string; occasion: string; time: number }[] = [];
   /** The earliest wall time at which each schedule was written. */
   readonly #writtenAt = new Map<string, number>();
+  /** The trigger writes in each node's log of each cell, whether committed or not. */
+  readonly #logged = new Map<string, Map<LogIndex, Write>>();
   /** The period of each trigger, or undefined once an edit or a resume may have passed over times. */
   readonly #periods = new Map<string, number | undefined>();
   readonly #effects = new Set<string>();
@@ -51,18 +57,29 @@ export class TriggerChecker implements Checker {
   #isVouched = false;
 
   /** @param now Returns the virtual time. */
-  constructor(report: Report, now: () => number) {
+  constructor(report: Report, logs: Logs, now: () => number) {
     this.#report = report;
     this.#now = now;
+    logs.listen(this);
   }
 
-  applied({ node, command, reply, events, first }: Applied): void {
+  appended(node: NodeView, { cell }: ReplicaView, _track: LogTrack, entry: Entry): void {
+    const { index, kind, data } = entry;
+    const key = `${node.id} ${cell}`;
+    const writes = this.#logged.get(key) ?? new Map<LogIndex, Write>();
+    this.#logged.set(key, writes);
+    if (kind === 'command' && commandType(data) === 'trigger')
+      writes.set(index, decodeCommand(data) as Write);
+    else writes.delete(index);
+  }
+
+  applied({ node, command, reply, events, first, inherited }: Applied): void {
     const state = node.replica?.state;
-    if (!first || state === undefined || command === undefined) return;
+    if (!first || state === undefined) return;
+    if (inherited !== undefined && command?.type !== 'adopt') this.#tookOver(node, state);
+    if (command === undefined) return;
     this.#isVouched ||= command.type === 'vouch';
-    if (command.type === 'trigger' || command.type === 'fire')
-      this.#isClockWrong ||=
-        Math.abs(command.wall - WALL_EPOCH_MS - this.#now()) > CLOCK_ERROR_MAX_MS;
+    if (command.type === 'trigger' || command.type === 'fire') this.#noteClock(command.wall);
     if (command.type === 'trigger' && reply?.type === 'ok') this.#written(state, command);
     if (command.type === 'fire' && reply?.type === 'run' && !reply.duplicate)
       this.#started(state, command, state.runs.get(reply.run)!);
@@ -75,13 +92,33 @@ export class TriggerChecker implements Checker {
     }
   }
 
-  #written(state: CellState, { action, name, row, value, wall }: Write): void {
+  /** Notes the schedules that a takeover has committed, because no replica applies their entries. */
+  #tookOver(node: NodeView, { lineage, writes }: CellState): void {
+    const { id, last } = lineage.former.at(-1)!;
+    for (const [index, command] of this.#logged.get(`${node.id} ${id}`) ?? []) {
+      const isAccepted = index <= last && writes.get(command.write ?? '')?.type === 'ok';
+      if (isAccepted && command.action === 'put') this.#noteSchedule(command);
+    }
+  }
+
+  #noteClock(wall: number): void {
+    this.#isClockWrong ||= Math.abs(wall - WALL_EPOCH_MS - this.#now()) > CLOCK_ERROR_MAX_MS;
+  }
+
+  #noteSchedule({ value, wall }: Write): void {
+    const text = JSON.stringify(decodeValue('triggers', value)!.on.schedule);
+    if (wall >= (this.#writtenAt.get(text) ?? Infinity)) return;
+    this.#writtenAt.set(text, wall);
+    this.#noteClock(wall);
+  }
+
+  #written(state: CellState, command: Write): void {
+    const { action, name, row, value } = command;
     if (action === 'remove') this.#removed.add(row);
     if (action === 'resume') this.#periods.set(row, undefined);
     if (action !== 'put') return;
+    this.#noteSchedule(command);
     const { schedule } = decodeValue('triggers', value)!.on;
-    const text = JSON.stringify(schedule);
-    this.#writtenAt.set(text, Math.min(wall, this.#writtenAt.get(text) ?? wall));
     const id = row || state.tables.triggers.rows.get(name)?.[0]?.id;
     if (id !== undefined && schedule.length > 0 && name === 'steady')
       this.#periods.set(id, this.#periods.has(id) ? undefined : periodOf(schedule));
@@ -107,9 +144,7 @@ export class TriggerChecker implements Checker {
       this.#report('S62', `${what} overlaps run ${others[0]!.runId}`);
     if (kind !== 'schedule') return;
     const schedule = JSON.stringify(on.schedule);
-    // A schedule that is written to several cells may have an earlier write that was never committed.
-    const writtenAt = name === 'twins' ? 0 : (this.#writtenAt.get(schedule) ?? 0);
-    if (time <= writtenAt && !this.#isClockWrong)
+    if (time <= (this.#writtenAt.get(schedule) ?? 0) && !this.#isClockWrong)
       this.#report('S62', `${what} is from before its schedule was written`);
     const runId = remembered(this.#runs, `${id} ${version} ${time}`, run.runId);
     if (runId !== run.runId) this.#report('S60', `${what} is both run ${runId} and ${run.runId}`);

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { WALL_EPOCH_MS } from '../../sim/kernel/kernel.ts';
+import { every } from '../../sim/ports/schedule.ts';
 import type { StageSetup } from '../../sim/runner/stage.ts';
 import { merge, pairOf, partition, TWO_NODES } from '../../sim/scenarios/apart.ts';
 import { Scene } from '../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { scheduledRun } from '../../sim/workload/triggering.ts';
+import { scheduledRun, TriggerClient } from '../../sim/workload/triggering.ts';
 import type { TriggerApi } from '../../src/runtime/api.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
@@ -87,6 +88,23 @@ test('a leader whose clock jumps an hour ahead is outvoted before it fires [full
   scene.cluster.setWallClock(scene.leader, 60 * MINUTE);
   runTo(MINUTE + 2000);
   assert.deepEqual(await minutes(scene.leader), ['1 fired']);
+});
+
+test('a schedule that only a takeover commits counts from its first write [full]', () => {
+  const { scene } = stage({ nodes: 3 });
+  const [leader, ...others] = scene.three();
+  for (const node of others) scene.crash(node);
+  const writtenAt = WALL_EPOCH_MS + scene.cluster.kernel.now;
+  new TriggerClient().put(leader, 't', { schedule: [every(10_000)] }, scheduledRun(100));
+  scene.run(12_000);
+  // The client sends its write again to the new cell, which already has it.
+  const resentAt = WALL_EPOCH_MS + scene.cluster.kernel.now;
+  leader.incarnation!.process.run(() => leader.runtime!.host.takeOver(false));
+  const runs = () => [...(leader.replica?.state.runs.values() ?? [])];
+  scene.until('the first run', () => runs().length > 0, 10_000, 10);
+  const { time } = runs()[0]!.spec.trigger!;
+  assert.ok(writtenAt < time && time < resentAt, `${writtenAt} ${time} ${resentAt}`);
+  assert.equal(scene.cluster.violation, undefined);
 });
 
 test('one delivery through two nodes is one run, and a repeated removal succeeds', async () => {
