@@ -1,5 +1,6 @@
-/** Runs a benchmark cluster on this host, with one process per node and fsync enabled. */
+/** Runs a benchmark cluster on loopback, with one process per node and fsync enabled. */
 import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -23,6 +24,23 @@ interface Started {
   readonly nodeId: string;
 }
 
+/** A process that loads the node's program, and then waits for its `ProgramInit`. */
+interface Program {
+  readonly child: ChildProcess;
+  /** Resolves once the program is loaded, or the process has exited. */
+  readonly loaded: Promise<unknown>;
+}
+
+function loadProgram(root: string): Program {
+  const child = fork(program, {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    // Share a compile cache between nodes. Compiling the sources takes most of a node's startup
+    // time, and the failover benchmark restarts a node in every round.
+    env: { ...process.env, NODE_COMPILE_CACHE: join(root, 'compiled') },
+  });
+  return { child, loaded: Promise.race([once(child, 'message'), once(child, 'exit')]) };
+}
+
 export class BenchNode {
   readonly init: ProgramInit;
   readonly started: Promise<Started>;
@@ -33,14 +51,10 @@ export class BenchNode {
   >();
   #id = 0;
 
-  constructor(init: ProgramInit) {
+  constructor(init: ProgramInit, { child } = loadProgram(dirname(init.dataDir))) {
     this.init = init;
-    this.#child = fork(program, [JSON.stringify(init)], {
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // Share a compile cache between nodes. Compiling the sources takes most of a node's startup
-      // time, and the failover benchmark restarts a node in every round.
-      env: { ...process.env, NODE_COMPILE_CACHE: join(dirname(init.dataDir), 'compiled') },
-    });
+    this.#child = child;
+    child.send(init);
     this.started = new Promise((resolve, reject) =>
       this.#waiting.set(0, { resolve: resolve as (value: unknown) => void, reject }),
     );
@@ -61,7 +75,7 @@ export class BenchNode {
     const id = ++this.#id;
     return new Promise<T>((resolve, reject) => {
       this.#waiting.set(id, { resolve: resolve as (value: unknown) => void, reject });
-      this.#child.send({ ...command, id });
+      this.started.then(() => this.#child.send({ ...command, id }), reject);
     });
   }
 
@@ -78,6 +92,7 @@ export class BenchNode {
 export class BenchCluster {
   readonly root = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   nodes: BenchNode[] = [];
+  #spare: Program | undefined;
 
   /**
    * @param slots The slots of each node, or one number for a cluster of three.
@@ -104,15 +119,15 @@ export class BenchCluster {
     bootstrap: readonly string[],
     slots: number,
     labels: Readonly<Record<string, string>> = {},
+    loading?: Program,
   ): BenchNode {
-    return new BenchNode({
-      name,
-      labels,
-      dataDir: join(this.root, name),
-      bootstrap,
-      slots,
-      keyFile: join(this.root, 'cluster.key'),
-    });
+    const [dataDir, keyFile] = [join(this.root, name), join(this.root, 'cluster.key')];
+    return new BenchNode({ name, labels, dataDir, bootstrap, slots, keyFile }, loading);
+  }
+
+  /** Loads the program for the next `restart`, which saves most of that restart's time. */
+  async preload(): Promise<void> {
+    await (this.#spare ??= loadProgram(this.root)).loaded;
   }
 
   /** Waits until the cluster has all its voters and every node follows the same leader. */
@@ -160,7 +175,15 @@ export class BenchCluster {
   /** Restarts a killed node with its existing data directory. */
   async restart(node: BenchNode): Promise<void> {
     const other = this.nodes.find((candidate) => candidate !== node)!;
-    const again = this.#launch(node.init.name, [await addressOf(other)], node.init.slots);
+    const spare = this.#spare;
+    this.#spare = undefined;
+    const again = this.#launch(
+      node.init.name,
+      [await addressOf(other)],
+      node.init.slots,
+      {},
+      spare,
+    );
     this.nodes = this.nodes.map((candidate) => (candidate === node ? again : candidate));
     await again.started;
   }
@@ -176,12 +199,12 @@ export class BenchCluster {
   }
 
   async stop(): Promise<void> {
+    this.#spare?.child.kill('SIGKILL');
     await Promise.all(this.nodes.map((node) => node.kill('SIGKILL')));
     rmSync(this.root, { recursive: true, force: true });
   }
 }
 
 async function addressOf(node: BenchNode): Promise<string> {
-  const { addresses } = await node.started;
-  return addresses.find((address) => address.includes('/127.0.0.1/')) ?? addresses[0]!;
+  return (await node.started).addresses[0]!;
 }

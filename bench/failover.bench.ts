@@ -1,6 +1,7 @@
 /**
  * Measures the gap between the last claim before the leader is lost and the first claim after it,
- * as a surviving node sees them. Most of a round is spent restarting the killed node.
+ * as a surviving node sees them. Most of a round is spent restarting the killed node, so the
+ * process for the next restart is loaded meanwhile. Nothing loads during a measurement.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus, SubmitAnswer } from '../src/runtime/api.ts';
@@ -81,7 +82,7 @@ export async function loseLeader(cluster: BenchCluster, signal: Signal): Promise
   }
   await lost;
   await observer.request({ op: 'cancelAll' });
-  if (signal === 'SIGKILL') await cluster.restart(leader);
+  if (signal === 'SIGKILL') await Promise.all([cluster.restart(leader), cluster.preload()]);
   else await leader.kill('SIGCONT');
   await cluster.ready();
   return gap;

@@ -3,6 +3,7 @@
  * Its measurements are those of a library client in the node's process.
  */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { flushCompileCache } from 'node:module';
 import { Readable } from 'node:stream';
@@ -102,7 +103,10 @@ const log: LogLine[] = [];
 
 // Use the same garbage collector settings as `skein up`.
 tuneGcForBuffers();
-const init = JSON.parse(process.argv[2]!) as ProgramInit;
+process.on('disconnect', () => process.exit(0));
+// This message answers no request. It only reports that the program is loaded.
+process.send?.({ id: -1 });
+const [init] = (await once(process, 'message')) as [ProgramInit];
 const node = await createNode({
   name: init.name,
   dataDir: init.dataDir,
@@ -112,6 +116,7 @@ const node = await createNode({
   labels: init.labels ?? {},
   clusterName: 'bench',
   mdns: false,
+  p2pHost: ['127.0.0.1'],
   p2pPort: { port: 0, fixed: false },
   httpPort: { port: 0, fixed: false },
   timing: timingProfiles.default,
@@ -302,7 +307,6 @@ process.on('message', (command: ProgramCommand) => {
     (error: unknown) => process.send?.({ id: command.id, error: String(error) }),
   );
 });
-process.on('disconnect', () => process.exit(0));
 process.send?.({
   id: 0,
   value: { addresses: node.addresses, httpUrl: node.httpUrl, nodeId: node.nodeId },
