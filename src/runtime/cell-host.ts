@@ -22,6 +22,7 @@ import { logReceived, logRole } from './member/election-log.ts';
 import { Leader, type LeaderHooks } from './leader/leader.ts';
 import { Links } from './member/links.ts';
 import { RaftBatcher } from './member/raft-batcher.ts';
+import { ReplayHandover } from './member/replay-handover.ts';
 import { Replica } from './member/replica.ts';
 import { makeSuccessor } from './member/takeover.ts';
 import { restoreImage } from './member/snapshot-image.ts';
@@ -64,6 +65,7 @@ export class CellHost {
   readonly #disk: CellDisk;
   readonly #watch: DiskWatch;
   readonly #links: Links;
+  readonly #handover: ReplayHandover;
   #replica: Replica | undefined;
   #leader: Leader | undefined;
   #autopilot: Autopilot | undefined;
@@ -81,6 +83,7 @@ export class CellHost {
     this.#disk = new CellDisk(context);
     this.#watch = new DiskWatch(context);
     this.#links = new Links(context, () => this.#replica);
+    this.#handover = new ReplayHandover(context);
   }
 
   get cell(): CellId | '' {
@@ -516,6 +519,7 @@ export class CellHost {
     if (envelope.cell !== replica.cell) return;
     logReceived(this.#context, from, envelope.message);
     replica.receive(envelope.from, envelope.message);
+    this.#handover.check(replica);
   }
 
   bulk(from: NodeId, message: BulkMessage): void {

@@ -246,6 +246,8 @@ export class Worker {
    */
   peerUp(peer: NodeId): void {
     if (peer !== this.#leader) return;
+    // A request for a session may have been lost too, so do not wait for its reply.
+    if (this.#session.state === 'opening') this.#session = { state: 'none' };
     this.#keepalive();
     this.results.resend();
   }
