@@ -32,6 +32,11 @@ export interface JobFactory {
   create(id: number, head: JobHead, headText: string): Job;
   /** Handles a message that the driver's runner passed to `RunnerTools.send`. */
   receive?(message: object, body: string): void;
+  /**
+   * Whether the factory keeps processes for later jobs, so that the supervisor must stay. The factory
+   * calls `JobTools.onPoolEmpty` when that ends.
+   */
+  hasPooled?(): boolean;
   /** Called when the supervisor exits. The factory must not start any process afterwards. */
   stop?(): void;
 }
@@ -103,6 +108,8 @@ export interface JobTools extends HookTools {
    * the node sends it again. See `JobRequest.onAbsent`.
    */
   readonly onAbsent: (id: number) => void;
+  /** See `JobFactory.hasPooled`. */
+  readonly onPoolEmpty?: () => void;
 }
 
 /** Finishes a job's log and then calls `onEnd`. The call is synchronous if the log has no file. */

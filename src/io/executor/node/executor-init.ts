@@ -40,4 +40,9 @@ export interface ExecutorInit {
    * @default 5000
    */
   readonly graceMs?: number;
+  /**
+   * The least time for which the supervisor stays after the last execution.
+   * @default 30000
+   */
+  readonly supervisorIdleMs?: number;
 }

@@ -42,10 +42,10 @@ import { driverTypeOf, type NodeAction } from '../../../records/actions.ts';
 
 export interface ProcessExecutor extends Executor {
   /**
-   * Kills the processes left by an earlier start of this node, then starts the supervisor ahead of
-   * the first module. Never rejects. The node must not open a session before this finishes. A new
-   * session lets the node's earlier modules run again, and an old exclusive execution must not
-   * overlap with a new one. See docs/internals/leases.md.
+   * Kills the processes left by an earlier start of this node, and begins to delete its directories.
+   * Never rejects. The node must not open a session before this finishes. A new session lets the
+   * node's earlier modules run again, and an old exclusive execution must not overlap with a new one.
+   * See docs/internals/leases.md.
    */
   warmUp(): Promise<void>;
   /** The supervisor's process ID, or undefined while there is none. */
@@ -94,8 +94,11 @@ class NodeExecutor implements ProcessExecutor {
   }
 
   async warmUp(): Promise<void> {
-    await this.#supervised.killOrphans();
-    if (!this.#stopped) this.#supervised.ensure();
+    await this.#supervised.sweep();
+  }
+
+  prepare(execution: Execution): void {
+    if (isSupervised({ execution })) this.#supervised.prepare();
   }
 
   start(
@@ -274,7 +277,7 @@ class NodeExecutor implements ProcessExecutor {
 }
 
 /** Whether the execution's driver runs it in the supervisor. */
-function isSupervised({ execution }: ActiveExecution): boolean {
+function isSupervised({ execution }: Pick<ActiveExecution, 'execution'>): boolean {
   const { type } = execution.spec.action;
   return type !== 'worker' && drivers[type].createJobFactory !== undefined;
 }

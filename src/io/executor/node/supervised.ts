@@ -10,6 +10,7 @@ import type { Outcome } from '../../../core/cell/spec/types.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../../errors.ts';
 import type { Progress } from '../../../ports/executor.ts';
+import { programPath } from '../../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
 import type { ExecutorInit } from './executor-init.ts';
 import { recordAll, recordCaches, type BlobFileStore } from './files.ts';
@@ -17,7 +18,7 @@ import { directorySize } from '../workdir/directory-size.ts';
 import { keptName } from '../workdir/kept-directories.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { storeCheckpoint } from './store-checkpoint.ts';
-import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE } from '../shared/limits.ts';
+import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE, SUPERVISOR_IDLE_MS } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
 import { RecentSources } from '../shared/recent-sources.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
@@ -35,6 +36,7 @@ import type {
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
+import { KeptWatch } from './kept-watch.ts';
 import { outcomeOfLine } from './outcome.ts';
 import { ServiceLogs } from './service-logs.ts';
 import { SupervisorLink } from './supervisor-link.ts';
@@ -59,25 +61,33 @@ export class SupervisedExecutions {
   readonly #init: ExecutorInit;
   readonly #events: SupervisedEvents;
   readonly #link: SupervisorLink;
+  readonly #kept: KeptWatch;
   /** The executions sent to the supervisor, by message ID. */
   readonly #told = new Map<number, ActiveExecution>();
   /** The executions that arrived while a dead supervisor's processes were being killed. */
   readonly #parked = new Set<ActiveExecution>();
   #sources = new RecentSources<true>();
   #deadline = Number.POSITIVE_INFINITY;
+  /** The deadline that the supervisor has. It is not updated while there is no execution. */
+  #deadlineSent = Number.POSITIVE_INFINITY;
 
   constructor(init: ExecutorInit, events: SupervisedEvents) {
     this.#init = init;
     this.#events = events;
     this.#link = new SupervisorLink({
+      program: programPath('supervisor'),
       workDir: init.workDir,
       pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
       launchersMax: Math.min(init.maxLaunchers ?? Infinity, LAUNCHERS_MAX),
       graceMs: init.graceMs ?? GRACE_MS,
+      idleMs: init.supervisorIdleMs ?? SUPERVISOR_IDLE_MS,
       now: () => init.clock.now(),
       onLine: (line) => this.#onLine(line),
       onLost: (why, couldWork) => this.#onSupervisorLost(why, couldWork),
       notify: (note) => init.observer.notify(note),
+    });
+    this.#kept = new KeptWatch(init.workDir, () => {
+      if (this.prepare()) this.#link.send('prune', 0);
     });
   }
 
@@ -86,18 +96,26 @@ export class SupervisedExecutions {
     return this.#link.pid;
   }
 
-  /** Kills the processes left by an earlier start of this node. */
-  async killOrphans(): Promise<void> {
-    await this.#link.killOrphans();
+  /** Kills the processes left by an earlier start of this node, and has its directories deleted. */
+  async sweep(): Promise<void> {
+    const hasDirectories = await this.#link.killOrphans();
+    if (hasDirectories && this.#ensure()) this.#link.retireWhenIdle();
+    this.#kept.schedule(0);
+  }
+
+  /** Starts the supervisor or keeps it from retiring. Returns false if it cannot be started now. */
+  prepare(): boolean {
+    this.#link.postponeRetirement();
+    return this.#ensure();
   }
 
   /** Starts the supervisor if there is none. Returns false if it cannot be started now. */
-  ensure(): boolean {
+  #ensure(): boolean {
     if (this.#link.pid !== undefined) return true;
     if (!this.#link.ensure()) return false;
     this.#sources = new RecentSources();
     this.#events.supervisorStarted();
-    if (this.#deadline !== Number.POSITIVE_INFINITY) this.#sendDeadline();
+    this.#deadlineSent = Number.POSITIVE_INFINITY;
     return true;
   }
 
@@ -220,11 +238,12 @@ export class SupervisedExecutions {
     for (const { sendingFiles: telling, execution } of this.#told.values())
       if (passed && telling !== undefined && isExclusive(execution.spec))
         telling.stop = mergeCancels(telling.stop, { mode: 'now', code: 'MODULE_FENCED' });
-    if (this.#link.pid !== undefined) this.#sendDeadline();
+    if (this.#link.pid !== undefined && this.#told.size > 0) this.#sendDeadline();
   }
 
   /** Kills all supervised executions and stops the supervisor. */
   stopAll(done: () => void): void {
+    this.#kept.stop();
     this.#link.stop(() => {
       for (const active of [...this.#told.values(), ...this.#parked])
         this.#fail(active, 'NODE_STOPPING', stopMessage('NODE_STOPPING'));
@@ -240,6 +259,7 @@ export class SupervisedExecutions {
     const { id } = active;
     this.#told.set(id, active);
     this.#link.hold(true);
+    if (this.#deadlineSent !== this.#deadline) this.#sendDeadline();
     const next = (): void => {
       // Stop sending if the execution has failed in the meantime because the supervisor died.
       if (this.#told.get(id) !== active) return;
@@ -258,6 +278,7 @@ export class SupervisedExecutions {
   }
 
   #sendDeadline(): void {
+    this.#deadlineSent = this.#deadline;
     const head: DeadlineHead = {
       remainingMs: Math.min(this.#deadline - this.#init.clock.now(), Number.MAX_SAFE_INTEGER),
       sentAtMs: systemMonotonicMs(),
@@ -266,7 +287,7 @@ export class SupervisedExecutions {
   }
 
   requireSupervisor(): void {
-    if (!this.ensure()) throw new SkeinError('NODE_EXHAUSTED', this.#link.problem);
+    if (!this.#ensure()) throw new SkeinError('NODE_EXHAUSTED', this.#link.problem);
   }
 
   get blobStore(): BlobFileStore {
@@ -382,6 +403,7 @@ export class SupervisedExecutions {
 
   #finish(active: ActiveExecution, outcome: Outcome): void {
     this.#forget(active);
+    if (active.execution.keepFailed === true) this.#kept.schedule();
     active.request?.onEnd?.(outcome);
     this.#events.ended(active, outcome);
   }

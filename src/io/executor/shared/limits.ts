@@ -69,6 +69,11 @@ export const EXECUTIONS_MAX = 20_000;
 export const BUNDLES_MAX = 256;
 /** The maximum total size of a supervisor's bundles. The least recently used are evicted first. */
 export const BUNDLES_BYTES_MAX = 1024 * 1024 * 1024;
+/**
+ * The supervisor exits when it has had no execution for this long and its pools are empty. It is
+ * longer than LAUNCHER_IDLE_MS, so launchers need no separate check.
+ */
+export const SUPERVISOR_IDLE_MS = 30_000;
 /** The default of `maxPooled`, per core. */
 export const POOLED_PER_CORE = 4;
 /** A pooled process is replaced after this many executions, which bounds leaks in user code. */

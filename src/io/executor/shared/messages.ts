@@ -2,9 +2,9 @@
  * The header types of the messages between the node and its supervisor. lines.ts describes the
  * framing.
  *
- *     node → supervisor   init, files, start, driver, cancel, deadline, stop
+ *     node → supervisor   init, files, start, driver, cancel, deadline, prune, await-idle, retire, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, unread, absent, end
+ *                         service, unread, absent, end, idle
  */
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';

@@ -9,6 +9,7 @@
  *   trees of exclusive modules.
  * - It has its own session, so terminal signals do not reach it, and it ignores SIGINT, SIGTERM and
  *   SIGHUP.
+ * - It never exits because it is idle. It only reports that, and the node decides.
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +24,6 @@ import type { Job, JobEnd, JobFactory, JobTools } from '../drivers/job.ts';
 import { forEachDriver, sweepDrivers } from '../drivers/registry.ts';
 import {
   FILES_PER_LINE,
-  KEPT_DIRECTORIES_CHECK_MS,
   LINE_LENGTH_MAX,
   PROGRESS_READ_MS,
   TIMER_MS_MAX,
@@ -50,7 +50,10 @@ import { KeptDirectories } from '../workdir/kept-directories.ts';
 import { SourcePool } from '../workdir/source-pool.ts';
 import { StablePaths } from '../workdir/stable-paths.ts';
 import { SupervisorDirectory } from '../workdir/supervisor-directory.ts';
-import { supervisorDirectoryPath } from '../workdir/working-directory.ts';
+import {
+  isSupervisorDirectoryName,
+  supervisorDirectoryPath,
+} from '../workdir/working-directory.ts';
 
 class Supervisor {
   readonly #init: InitHead;
@@ -63,7 +66,12 @@ class Supervisor {
   readonly #files = new FileReceiver();
   #deadline = Number.POSITIVE_INFINITY;
   #deadlineTimer: NodeJS.Timeout | undefined;
+  #progressTimer: NodeJS.Timeout | undefined;
   #readingProgress = false;
+  /** The number of deletions in progress outside the supervisor's own directory. */
+  #deletions = 0;
+  /** The ID of the `await-idle` message that has not been answered yet. */
+  #idleRequest: number | undefined;
   #ending = false;
 
   constructor(init: InitHead, writer: LineWriter, signals: StopSignals) {
@@ -76,15 +84,15 @@ class Supervisor {
       (kind: string) =>
       (id: number, head: object = {}): void =>
         writer.send(kind, id, JSON.stringify(head));
-    const kept = new KeptDirectories(init.workDir);
-    setInterval(() => void kept.prune(), KEPT_DIRECTORIES_CHECK_MS).unref();
     const markOf = (id: number): string => `${init.scope}/${init.boot}-${id}`;
+    const sources = new SourcePool(folder, markOf);
+    sources.onEmpty = () => this.#reportIdle();
     this.#tools = {
-      kept,
+      kept: new KeptDirectories(init.workDir),
       init,
       folder,
       root,
-      sources: new SourcePool(folder, markOf),
+      sources,
       stablePaths: new StablePaths(folder, markOf),
       signals,
       pipes: new PipePool(folder),
@@ -102,8 +110,8 @@ class Supervisor {
       onCached: sender('cached'),
       onUnread: sender('unread'),
       onAbsent: sender('absent'),
+      onPoolEmpty: () => this.#reportIdle(),
     };
-    setInterval(() => void this.#readProgress(), PROGRESS_READ_MS).unref();
     this.#factories = forEachDriver((driver) => driver.createJobFactory?.(this.#tools));
   }
 
@@ -111,10 +119,10 @@ class Supervisor {
    * Deletes the directories of earlier supervisors. The node has already killed their processes.
    */
   removeOldDirectories(): void {
-    void this.#tools.stablePaths?.clear();
+    this.#stayFor(this.#tools.stablePaths?.clear());
     for (const name of readdirSync(this.#init.workDir)) {
-      if (/^s-[0-9a-f]+$/.test(name) && name !== `s-${this.#init.boot}`)
-        removeTree(join(this.#init.workDir, name)).catch(() => {});
+      if (isSupervisorDirectoryName(name) && name !== `s-${this.#init.boot}`)
+        this.#stayFor(removeTree(join(this.#init.workDir, name)));
     }
   }
 
@@ -140,8 +148,18 @@ class Supervisor {
       case 'deadline':
         this.#setDeadline(JSON.parse(line.head) as DeadlineHead);
         return;
+      case 'prune':
+        this.#stayFor(this.#tools.kept?.prune());
+        return;
+      case 'await-idle':
+        this.#idleRequest = line.id;
+        this.#reportIdle();
+        return;
+      case 'retire':
+        void this.end('own');
+        return;
       case 'stop':
-        void this.end(true);
+        void this.end('all');
         return;
       default:
         this.#note({
@@ -154,9 +172,10 @@ class Supervisor {
 
   /**
    * Kills all jobs and exits.
-   * @param tidy Whether to delete the supervisor's directory. If not, the next supervisor does.
+   * @param deletes The directories to delete; the next supervisor deletes the rest. `own` spares the
+   * stable paths, which a successor may already be using.
    */
-  async end(tidy: boolean): Promise<void> {
+  async end(deletes: 'none' | 'own' | 'all'): Promise<void> {
     if (this.#ending) return;
     this.#ending = true;
     for (const factory of Object.values(this.#factories)) factory?.stop?.();
@@ -165,8 +184,8 @@ class Supervisor {
     await this.#killer.kill({ groups, owns: (mark) => mark.startsWith(own), known: new Map() });
     await sweepDrivers(own, this.#init.workDir);
     try {
-      if (tidy) await this.#tools.stablePaths?.clear();
-      if (tidy) await removeTree(this.#tools.folder);
+      if (deletes === 'all') await this.#tools.stablePaths?.clear();
+      if (deletes !== 'none') await removeTree(this.#tools.folder);
     } finally {
       process.exit(0);
     }
@@ -175,7 +194,25 @@ class Supervisor {
   #onFatal(reason: string): void {
     if (this.#ending) return;
     process.stderr.write(`${reason}\n`);
-    void this.end(false);
+    void this.end('none');
+  }
+
+  /** Answers `await-idle` if nothing of value would be lost by exiting. */
+  #reportIdle(): void {
+    if (this.#idleRequest === undefined || this.#jobs.size > 0 || this.#deletions > 0) return;
+    if (this.#tools.sources?.isEmpty === false) return;
+    if (Object.values(this.#factories).some((factory) => factory?.hasPooled?.())) return;
+    this.#writer.send('idle', this.#idleRequest);
+    this.#idleRequest = undefined;
+  }
+
+  /** Keeps the supervisor from being idle until a deletion has succeeded or failed. */
+  #stayFor(deletion: Promise<void> | undefined): void {
+    this.#deletions++;
+    void Promise.allSettled([deletion]).then(() => {
+      this.#deletions--;
+      this.#reportIdle();
+    });
   }
 
   #start({ id, head: headText, body }: Line): void {
@@ -184,6 +221,7 @@ class Supervisor {
     assert(factory !== undefined, 'a driver that starts jobs must have a job factory');
     const job = factory.create(id, head, headText);
     this.#jobs.set(id, job);
+    this.#progressTimer ??= setInterval(() => void this.#readProgress(), PROGRESS_READ_MS).unref();
     // An exclusive module must not start after the fence deadline.
     if (job.exclusive && performance.now() >= this.#deadline) job.cancel('now', 'MODULE_FENCED');
     else job.start(body);
@@ -208,6 +246,7 @@ class Supervisor {
         JSON.stringify({ files: taken.slice(at, at + FILES_PER_LINE) } satisfies TakenHead),
       );
     this.#writer.send('end', id, head, values);
+    this.#reportIdle();
   }
 
   /**
@@ -215,7 +254,12 @@ class Supervisor {
    * descriptor.
    */
   async #readProgress(): Promise<void> {
-    if (this.#jobs.size > 0) this.#tools.root.diskPressure.sample();
+    if (this.#jobs.size === 0) {
+      clearInterval(this.#progressTimer);
+      this.#progressTimer = undefined;
+      return;
+    }
+    this.#tools.root.diskPressure.sample();
     if (this.#readingProgress) return;
     this.#readingProgress = true;
     const polled = [...this.#jobs.values()].filter((job) => job.readProgress !== undefined);
@@ -256,6 +300,8 @@ class Supervisor {
 }
 
 function main(): void {
+  // Node.js has read this variable. A container engine could pass it on to modules.
+  delete process.env['NODE_COMPILE_CACHE'];
   const channel = new Socket({ fd: 3 });
   const writer = new LineWriter(channel);
   let supervisor: Supervisor | undefined;
@@ -264,7 +310,7 @@ function main(): void {
   keepSpareDescriptors();
   const end = (): void => {
     if (supervisor === undefined) process.exit(0);
-    void supervisor.end(false);
+    void supervisor.end('none');
   };
   const onLine = (line: Line): void => {
     if (line.kind !== 'init') {
@@ -274,6 +320,8 @@ function main(): void {
     supervisor = new Supervisor(JSON.parse(line.head) as InitHead, writer, signals);
     supervisor.removeOldDirectories();
     writer.send('ready', 0);
+    // Without this message, the node assumes that no job has started.
+    writer.flush();
   };
   process.on('uncaughtException', (error) => {
     process.stderr.write(`${error.stack ?? String(error)}\n`);

@@ -76,12 +76,27 @@ export class KeptDirectories {
     return (this.#pruning = this.#pruning.then(() => this.#prune()).catch(() => undefined));
   }
 
+  /** Returns `due` if `prune` would delete something. Never rejects. */
+  async check(): Promise<'empty' | 'within-limits' | 'due'> {
+    try {
+      if (!existsSync(this.#path) || (await readdir(this.#path)).length === 0) return 'empty';
+      return (await this.#due().next()).done === true ? 'within-limits' : 'due';
+    } catch {
+      // A directory may have been deleted during the check, so the next one decides.
+      return 'within-limits';
+    }
+  }
+
   async #prune(): Promise<void> {
-    const remove = (name: string): Promise<void> =>
-      removeTree(join(this.#path, name)).catch(() => undefined);
+    for await (const name of this.#due())
+      await removeTree(join(this.#path, name)).catch(() => undefined);
+  }
+
+  /** Yields the names to delete. It checks the free disk space again after each one. */
+  async *#due(): AsyncGenerator<string> {
     const kept: { readonly name: string; readonly at: number }[] = [];
     for (const name of await readdir(this.#path)) {
-      if (name.startsWith(DISCARDED)) await remove(name);
+      if (name.startsWith(DISCARDED)) yield name;
       else kept.push({ name, at: (await lstat(join(this.#path, name))).mtimeMs });
     }
     for (const [position, { name, at }] of kept.toSorted((a, b) => a.at - b.at).entries()) {
@@ -90,7 +105,7 @@ export class KeptDirectories {
         Date.now() - at > KEPT_DIRECTORY_AGE_MS_MAX ||
         (await this.#isDiskLow(this.#path));
       if (!isDue) return;
-      await remove(name);
+      yield name;
     }
   }
 }

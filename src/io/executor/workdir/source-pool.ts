@@ -71,6 +71,8 @@ export class SourcePool {
   readonly #pooled = new Set<Pooled>();
   #timer: NodeJS.Timeout | undefined;
   #names = 0;
+  /** Called soon after the last directory has left the pool. */
+  onEmpty: (() => void) | undefined;
 
   /**
    * @param folder The supervisor's directory.
@@ -80,6 +82,10 @@ export class SourcePool {
     this.#folder = folder;
     this.#markOf = markOf;
     this.#limits = limits;
+  }
+
+  get isEmpty(): boolean {
+    return this.#pooled.size === 0;
   }
 
   /**
@@ -153,6 +159,7 @@ export class SourcePool {
     if (this.#pooled.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
+    this.onEmpty?.();
   }
 
   async #clean(pooled: Pooled): Promise<void> {

@@ -15,6 +15,10 @@ const NAME = /^c-[0-9a-f]{12}$/;
 /** For this many paths, the last execution is remembered. Its daemons are killed within seconds. */
 const REMEMBERED_MAX = 1000;
 
+export function isStablePathName(name: string): boolean {
+  return NAME.test(name);
+}
+
 export class StablePaths {
   readonly #folder: string;
   readonly #markOf: (id: number) => string;

@@ -29,6 +29,10 @@ export function supervisorDirectoryPath(workDir: string, boot: string): string {
   return join(workDir, `s-${boot}`);
 }
 
+export function isSupervisorDirectoryName(name: string): boolean {
+  return /^s-[0-9a-f]+$/.test(name);
+}
+
 /**
  * Returns the private directory of an execution.
  * @param folder The supervisor's directory.

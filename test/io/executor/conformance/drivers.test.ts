@@ -119,9 +119,15 @@ function commonCases(killable: boolean): Case[] {
         // The bound holds on an idle machine. This one may be busy, so it gets three tries.
         for (let tries = 0; ms >= 1_000 && tries < 3; tries++) {
           const node = await startNode(t, fixture, killable);
-          const launchers = killable ? launchersOf(node.supervisor) : [];
-          const all = [...node.plain, ...node.effectful, node.supervisor, ...launchers];
-          if (killable) all.push(...launchersOf(...launchers));
+          assert.equal(node.supervisor !== undefined, killable);
+          const launchers = launchersOf(node.supervisor);
+          const all = [
+            ...node.plain,
+            ...node.effectful,
+            ...launchers,
+            ...launchersOf(...launchers),
+          ];
+          if (node.supervisor !== undefined) all.push(node.supervisor);
           assert.ok(all.every(lives));
           node.child.kill('SIGKILL');
           const from = performance.now();
@@ -180,6 +186,7 @@ function killableCases(): Case[] {
       'after kill -9 of both node and supervisor, the next start kills what is left',
       async (t, fixture) => {
         const { child, supervisor, workDir, plain } = await startNode(t, fixture, false);
+        assert.ok(supervisor !== undefined);
         const launchers = launchersOf(supervisor);
         process.kill(supervisor, 'SIGSTOP');
         child.kill('SIGKILL');
@@ -274,7 +281,7 @@ async function lab(t: TestContext, fixture: Fixture, graceMs: number, warmUp = f
 
 interface NodeProcess {
   readonly child: ChildProcess;
-  readonly supervisor: number;
+  readonly supervisor: number | undefined;
   readonly workDir: string;
   readonly messages: readonly { readonly supervisor?: number; readonly code?: string }[];
   /** The process IDs of the ordinary execution and of the effectful one. */
@@ -301,7 +308,6 @@ async function startNode(
   child.on('message', (message: object) => messages.push(message));
   assert.ok(await until(() => messages.length > 0));
   const supervisor = messages[0]?.supervisor;
-  assert.ok(supervisor !== undefined);
   const [plain = [], effectful = []] = await Promise.all(
     files.map((file) => waitForPids(file, fixture.processes, fixture)),
   );

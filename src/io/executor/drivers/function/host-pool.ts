@@ -56,6 +56,10 @@ export class HostPool implements JobQueue {
     this.#base = Math.min(tools.init.pooledMax, availableParallelism());
   }
 
+  get isEmpty(): boolean {
+    return this.#hosts.size === 0;
+  }
+
   /**
    * Runs a job as soon as a process is free.
    * @param isSentAgain Whether the node has already resent the job's bundle. A bundle that is still
@@ -199,6 +203,7 @@ export class HostPool implements JobQueue {
   #gone(host: PooledHost): void {
     this.#hosts.delete(host);
     if (this.#waiting.size > 0) this.#serve();
+    if (this.isEmpty) this.#tools.onPoolEmpty?.();
   }
 
   #endIdle(): void {

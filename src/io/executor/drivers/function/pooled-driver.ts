@@ -102,6 +102,7 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
       }
       pool.sentAgain(hash);
     },
+    hasPooled: () => !pool.isEmpty,
     stop: () => pool.stop(),
   };
 }
