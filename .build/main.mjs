@@ -33,7 +33,6 @@ const entries = {
   host: 'src/io/executor/drivers/function/host.ts',
   'local-node': 'src/cli/local/node-process.ts',
   scanner: 'src/io/watch/scanner-main.ts',
-  supervisor: 'src/io/executor/supervisor/supervisor.ts',
   'copy-thread': 'src/io/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
   'submission-thread': 'src/io/submissions/submission-thread.ts',
@@ -126,6 +125,14 @@ async function bundle() {
     plugins: [ownEsbuild],
     metafile: true,
   });
+  // A module may wait for the supervisor to start, so it shares no chunks with the node.
+  const supervisor = await build({
+    ...options,
+    entryPoints: { supervisor: 'src/io/executor/supervisor/supervisor.ts' },
+    splitting: true,
+    plugins: [requiredBuiltins],
+    metafile: true,
+  });
   for (const name of bundledCommands)
     await build({
       ...options,
@@ -140,7 +147,7 @@ async function bundle() {
     });
   const { buildPage } = await import('./page.mjs');
   const inputs = [
-    ...Object.keys(metafile.inputs),
+    ...Object.keys({ ...metafile.inputs, ...supervisor.metafile.inputs }),
     ...(await buildPage(root, path.join(dist, 'web'))),
   ];
   writeFileSync(path.join(dist, 'NOTICES.txt'), noticesOf(root, inputs));

@@ -198,6 +198,11 @@ export interface Executor {
     kept?: (checkpoint: FilesRef) => void,
   ): void;
   /**
+   * Announces an execution whose inputs are being fetched, so that the executor can get ready
+   * meanwhile. `start` need not follow.
+   */
+  prepare?(execution: Execution): void;
+  /**
    * Stops an execution and all its processes. Unknown fences are ignored.
    * @param mode `grace` sends SIGTERM, then SIGKILL after the grace period. `now` sends SIGKILL
    * immediately, and is used when the deadline from `setFenceDeadline` has passed.

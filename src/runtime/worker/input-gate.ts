@@ -127,6 +127,7 @@ export class InputGate {
       timeout: undefined,
     };
     this.#gathering.set(execution.fence, gathering);
+    this.#context.ports.executor.prepare?.(execution);
     const { timeoutMs } = execution.spec;
     if (timeoutMs > 0)
       gathering.timeout = this.#context.after(timeoutMs, () =>
