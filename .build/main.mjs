@@ -108,9 +108,10 @@ async function bundle() {
     format: 'esm',
     define: { SKEIN_BUILT: 'true' },
     minifySyntax: true,
-    // V8 keeps all source text in memory, at two bytes per character if a file has any non-Latin-1
+    // V8 keeps all source text in memory, at two bytes per character if a file has any non-ASCII
     // comment. Identifiers are kept for stack traces.
     minifyWhitespace: true,
+    legalComments: 'external',
     lineLimit: 200,
     logLevel: 'warning',
     // Some packages in the bundle are CommonJS.
