@@ -236,6 +236,8 @@ async function assemble(
   runtime.start();
   tracer?.start();
   const missing = new MissingFiles(blobStore, runtime.blobs, observer);
+  runtime.context.poll(MISSING_FILES_EVERY_MS, () => void missing.check());
+  watchLoad(runtime, transport, dataDir.path);
   const parts: Parts = {
     runtime,
     ...ports,
@@ -246,10 +248,6 @@ async function assemble(
     watches,
     tracer,
     dataDir,
-    timers: [
-      watchLoad(runtime, transport, dataDir.path),
-      setInterval(() => void missing.check(), MISSING_FILES_EVERY_MS).unref(),
-    ],
   };
   if (options.exitWhenIdleMs !== undefined)
     runtime.exitWhenIdle(options.exitWhenIdleMs, (error) => {
@@ -281,17 +279,13 @@ async function assemble(
  * Periodically reports the host's load to the runtime, and updates whether the transport is looking
  * for a cluster.
  */
-function watchLoad(
-  runtime: NodeRuntime,
-  transport: Libp2pTransport,
-  folder: string,
-): NodeJS.Timeout {
+function watchLoad(runtime: NodeRuntime, transport: Libp2pTransport, folder: string): void {
   const observe = (): void => {
     measureHostUsage(folder, (room) => runtime.setLoad(loadAverage(), room));
     transport.setSeeking(runtime.cell === '');
   };
   transport.setSeeking(true);
-  return setInterval(observe, LOAD_EVERY_MS).unref();
+  runtime.context.poll(LOAD_EVERY_MS, observe);
 }
 
 /**
@@ -529,7 +523,6 @@ interface Parts {
   readonly watches: Watches;
   readonly tracer: Tracer | undefined;
   readonly dataDir: DataDir;
-  readonly timers: readonly NodeJS.Timeout[];
 }
 
 /**
@@ -565,7 +558,6 @@ function closeAll(parts: Parts): Promise<void> {
   let under = closing.get(parts);
   if (under === undefined) {
     under = (async () => {
-      for (const timer of parts.timers) clearInterval(timer);
       const tracesSent = parts.tracer?.stop();
       parts.watches.stop();
       parts.submissions.close();

@@ -19,6 +19,8 @@ import { NodeConditions } from './node-conditions.ts';
  * below the limit of exact integers.
  */
 const FIRST_IDS = 2 ** 44;
+/** The interval of `poll` in an idle cell. It is below the time step of the usage history. */
+const IDLE_POLL_MS = 4000;
 
 export class NodeContext {
   #writes = 0;
@@ -166,15 +168,35 @@ export class NodeContext {
 
   /**
    * Calls `callback` repeatedly until it is cancelled or the node stops. `intervalMs` is evaluated
-   * before each wait.
+   * before each wait. In an idle cell, a wait ends at the next multiple of the interval, so that
+   * one wake-up of the process serves several callbacks.
    */
   every(intervalMs: () => number, callback: () => void): Timer {
-    const routine = this.routine(intervalMs, () => {
+    const waitMs = (): number => {
+      const ms = intervalMs();
+      const leftMs = this.idle.isIdle ? ms - (this.now() % ms) : ms;
+      return leftMs >= 1 ? leftMs : ms;
+    };
+    const routine = this.routine(waitMs, () => {
       callback();
       return true;
     });
     routine.wake();
     return routine;
+  }
+
+  /** Like `every`, for examining the host. It skips some calls while the cell is idle. */
+  poll(intervalMs: number, callback: () => void): void {
+    let waitedMs = 0;
+    this.every(
+      () => intervalMs,
+      () => {
+        waitedMs += intervalMs;
+        if (this.idle.isIdle && waitedMs < IDLE_POLL_MS) return;
+        waitedMs = 0;
+        callback();
+      },
+    );
   }
 
   /**

@@ -32,7 +32,8 @@ export class RotationMember {
   coordinating = '';
   readonly #init: RotationMemberInit;
   readonly #keyring: Keyring;
-  readonly #timer: NodeJS.Timeout;
+  /** Runs while a rotation is pending. */
+  #timer: NodeJS.Timeout | undefined;
   #staleSource = '';
   #isPolling = false;
   #isStopped = false;
@@ -45,7 +46,6 @@ export class RotationMember {
       answer: (request) => this.#answer(requestSchema.parse(request)),
       peerUp: () => this.#tryTo('record that the node has joined', () => init.keyring.notePeer()),
     });
-    this.#timer = setInterval(() => void this.#poll(), POLL_EVERY_MS).unref();
   }
 
   /** After this, the keyring is not written, because the data directory may have a new owner. */
@@ -135,6 +135,9 @@ export class RotationMember {
   #admitKeys(): void {
     const { key, pending } = this.#keyring;
     this.#init.channel.setKeys(pskOf(key), pending && pskOf(pending.key));
+    clearInterval(this.#timer);
+    if (pending !== undefined)
+      this.#timer = setInterval(() => void this.#poll(), POLL_EVERY_MS).unref();
   }
 
   /**

@@ -48,7 +48,7 @@ export class DiskSpaceWatch {
         if (!this.#context.stopped && room !== undefined) this.#judge(room);
       });
     look();
-    this.#context.every(() => LOOK_EVERY_MS, look);
+    this.#context.poll(LOOK_EVERY_MS, look);
   }
 
   #judge(room: DiskSpace): void {

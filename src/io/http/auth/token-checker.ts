@@ -27,7 +27,9 @@ export class TokenChecker {
   readonly #source: TokenSource;
   /** The valid tokens in use, by digest. */
   readonly #uses = new Map<string, Use>();
-  readonly #timer = setInterval(() => void this.#sweep(), SWEEP_MS).unref();
+  /** Runs while any token is in use. */
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
   #isSweeping = false;
 
   constructor(source: TokenSource) {
@@ -55,8 +57,10 @@ export class TokenChecker {
     if (token === undefined && asksLeader && this.#source.hasQuorum)
       [token] = await this.#read('strong', sha256);
     if (token === undefined) this.#drop(sha256);
-    else if (!this.#uses.has(sha256))
+    else if (!this.#uses.has(sha256)) {
       this.#uses.set(sha256, { token, responses: new Set(), lastAt: performance.now() });
+      if (!this.#isClosed) this.#timer ??= setInterval(() => void this.#sweep(), SWEEP_MS).unref();
+    }
     return token;
   }
 
@@ -79,7 +83,7 @@ export class TokenChecker {
   }
 
   async #sweep(): Promise<void> {
-    if (this.#uses.size === 0 || this.#isSweeping) return;
+    if (this.#isSweeping) return;
     this.#isSweeping = true;
     try {
       const valid = new Set((await this.#source.tokens('local')).map(({ sha256 }) => sha256));
@@ -98,9 +102,13 @@ export class TokenChecker {
   #drop(sha256: string): void {
     for (const response of this.#uses.get(sha256)?.responses ?? []) response.destroy();
     this.#uses.delete(sha256);
+    if (this.#uses.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
   }
 
   close(): void {
+    this.#isClosed = true;
     clearInterval(this.#timer);
   }
 }
