@@ -15,19 +15,19 @@ const pinned = [
   },
   {
     nodes: 30,
-    messages: 7.74,
-    bytes: 944,
-    leaderMessages: 35.23,
-    leaderBytes: 3434,
-    channels: { work: 29, raft: 30, gossip: 173.1 },
+    messages: 7.78,
+    bytes: 950,
+    leaderMessages: 35.37,
+    leaderBytes: 3453,
+    channels: { work: 29, raft: 30, gossip: 174.4 },
   },
   {
     nodes: 100,
     messages: 11.17,
-    bytes: 1419,
-    leaderMessages: 74.43,
-    leaderBytes: 6952,
-    channels: { raft: 30, work: 99, gossip: 987.68 },
+    bytes: 1420,
+    leaderMessages: 74.22,
+    leaderBytes: 6923,
+    channels: { raft: 30, work: 99, gossip: 988.08 },
   },
 ];
 
@@ -42,6 +42,34 @@ test('heartbeats cost the same in any cluster of five voters and two standbys, a
   assert.equal(small.channels.raft, large.channels.raft);
   // At most 25 beacons arrive a second, and each is passed on to six.
   assert.ok(large.channels.gossip / large.nodes <= 25 * 6);
+});
+
+test('busy nodes gossip a third of their beacons, or all of them if a node is out of reach [full]', () => {
+  const stage = new Stage({ seed: 'beacons', mutants: new Set() }, { nodes: 12 });
+  stage.form();
+  stage.submit(modulesOf(1, { kind: 'ok', durationMs: 600_000 }));
+  const { nodes, network, init } = stage.cluster;
+  const { beaconMs } = init.timing;
+  /** Counts the gossiped beacons of six intervals, in which every node must hear from every other. */
+  const gossiped = () => {
+    stage.run(30_000);
+    const before = network.figures.beacons;
+    for (let round = 0; round < 6; round++) {
+      stage.run(beaconMs);
+      for (const { runtime } of nodes) {
+        const ages = [...runtime!.discovery.nodes()].map(
+          ({ seenAt }) => runtime!.context.now() - seenAt,
+        );
+        assert.equal(ages.length, nodes.length - 1);
+        assert.ok(Math.max(...ages) < 1.1 * beaconMs);
+      }
+    }
+    return network.figures.beacons - before;
+  };
+  assert.equal(gossiped(), 12 * 2);
+  const [a, b] = stage.others(stage.leader);
+  stage.cut(a!, b!);
+  assert.equal(gossiped(), 10 * 2 + 2 * 6);
 });
 
 test('a step in a chain of modules costs each follower one Append and its answer', () => {

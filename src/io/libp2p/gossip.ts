@@ -5,16 +5,19 @@ import {
   type GossipSubComponents,
   type Message,
 } from '@chainsafe/libp2p-gossipsub';
+import type { StreamHandler } from '@libp2p/interface';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
 import type { TransportLog } from './transport-log.ts';
 import { GOSSIP_FLOOD_PEERS_MAX, WIRE_VERSION } from './limits.ts';
+import { batchWindowUpdates } from './tuning.ts';
 
 /**
  * One gossipsub RPC, including its control data, may be as large as this many maximum-size beacons.
  */
 const RPC_BEACONS_MAX = 64;
+const NO_SIGNATURE = new Uint8Array();
 
 export function beaconTopic(clusterName: string): string {
   return `/skein/${clusterName}/beacon/${WIRE_VERSION}`;
@@ -28,6 +31,11 @@ export function gossipService(clusterName: string): (components: GossipSubCompon
     // small.
     floodPublish: false,
     globalSignaturePolicy: 'StrictSign',
+    // Without this, the signature of every duplicate is verified before it is dropped. An ID is
+    // remembered only for a valid message.
+    fastMsgIdFn: ({ signature = NO_SIGNATURE }) => Buffer.from(signature).toString('latin1'),
+    // A beacon is too small to be worth a message that asks each peer not to send it.
+    idontwantMinDataSize: Infinity,
     doPX: false,
     emitSelf: false,
     maxInboundDataLength: BEACON_BYTES_MAX * RPC_BEACONS_MAX,
@@ -36,6 +44,21 @@ export function gossipService(clusterName: string): (components: GossipSubCompon
     // trusted.
     scoreParams: { IPColocationFactorWeight: 0 },
   });
+}
+
+/** Stops a started gossipsub from answering every message with a window update. */
+export async function batchGossipWindowUpdates(
+  { protocols }: GossipSub,
+  registrar: GossipSubComponents['registrar'],
+): Promise<void> {
+  for (const protocol of protocols) {
+    const { handler, options } = registrar.getHandler(protocol);
+    const batched: StreamHandler = (stream, connection) => {
+      batchWindowUpdates(stream);
+      return handler(stream, connection);
+    };
+    await registrar.handle(protocol, batched, { ...options, force: true });
+  }
 }
 
 /** gossipsub accepts a third argument that its published types omit. */

@@ -7,7 +7,7 @@ import { noise } from '@libp2p/noise';
 import { ping, type Ping } from '@libp2p/ping';
 import { yamux } from '@libp2p/yamux';
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
-import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
+import type { GossipSub, GossipSubComponents } from '@chainsafe/libp2p-gossipsub';
 import { createLibp2p } from 'libp2p';
 import { SkeinError } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
@@ -23,7 +23,7 @@ import {
 } from './addresses.ts';
 import { listInterfaces } from './discovery/interfaces.ts';
 import { withCloneCheck, type CloneCheckInit } from './discovery/clone-check.ts';
-import { gossipService } from './gossip.ts';
+import { batchGossipWindowUpdates, gossipService } from './gossip.ts';
 import {
   CONNECTIONS_MAX,
   DIALS_PARALLEL_MAX,
@@ -53,6 +53,7 @@ export type SkeinLibp2p = Libp2p<{
 /** The internal libp2p components that Skein uses. */
 interface Parts {
   readonly upgrader: Upgrader;
+  readonly registrar: GossipSubComponents['registrar'];
   readonly addressManager: MulticastDNSComponents['addressManager'] & {
     getAddressesWithMetadata(): readonly {
       readonly multiaddr: Multiaddr;
@@ -112,6 +113,7 @@ export async function startLibp2p(init: NodeInit): Promise<{
     const node = await createNode(init, listening, network);
     try {
       await node.start();
+      await batchGossipWindowUpdates(node.services.gossip, node.services.parts.registrar);
       return { node, listening, network };
     } catch (error) {
       if (!/EADDRINUSE/.test(String(error))) throw cannotListen(hosts, port, error);
@@ -182,6 +184,7 @@ async function createNode(
       gossip: gossipService(init.clusterName),
       parts: (components: Parts): Parts => ({
         upgrader: components.upgrader,
+        registrar: components.registrar,
         addressManager: components.addressManager,
       }),
     },

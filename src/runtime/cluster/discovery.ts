@@ -40,8 +40,13 @@ const GREETING_KEPT_MS = 100;
 
 /** An idle node publishes only one of this many beacons, unless it has news. */
 const IDLE_BEACONS_PER_PUBLISHED = 15;
-/** The change of load that an idle node publishes at once. */
-const LOAD_CHANGE_MIN = 0.1;
+/**
+ * From this many peers on, gossip delivers so many duplicates that most beacons are sent directly
+ * instead.
+ */
+const DIRECT_PEERS_MIN = 8;
+/** One of this many beacons is gossiped in any case, which alone keeps it fresh for `silentMs`. */
+const BEACONS_PER_GOSSIPED = 3;
 
 /** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
 const VOTERS_LISTED_MAX = 1000;
@@ -88,7 +93,8 @@ export class Discovery {
   #greeting: { readonly bytes: Uint8Array; readonly at: number; readonly key: string } | undefined;
   #tooLarge = false;
   #published: Beacon | undefined;
-  #skipped = 0;
+  /** The number of intervals since the last gossiped beacon. */
+  #intervals = 0;
 
   constructor(context: NodeContext, hooks: DiscoveryHooks) {
     this.#context = context;
@@ -100,11 +106,29 @@ export class Discovery {
     this.#context.every(
       () => this.#intervalMs(),
       () => {
-        this.#skipped += 1;
-        const maySkip = this.#context.idle.isIdle && this.#skipped < IDLE_BEACONS_PER_PUBLISHED;
-        if (!maySkip || this.#hasNews()) this.publish();
+        this.#intervals += 1;
+        if (this.#context.idle.isIdle) {
+          if (this.#intervals >= IDLE_BEACONS_PER_PUBLISHED || this.#hasNews()) this.publish();
+        } else if (this.#intervals < BEACONS_PER_GOSSIPED && this.#maySendDirectly())
+          this.#sendDirectly();
+        else this.publish();
       },
     );
+  }
+
+  /** Whether this node is in a large cell, and is connected to every node that it hears from. */
+  #maySendDirectly(): boolean {
+    if (this.#nodes.size < DIRECT_PEERS_MIN || this.#hooks.self().seeking) return false;
+    for (const known of this.#nodes.values())
+      if (this.isFresh(known) && !this.#context.isThere(known.beacon.node)) return false;
+    return true;
+  }
+
+  #sendDirectly(): void {
+    const beacon = this.#encode();
+    if (beacon === undefined) return;
+    for (const node of this.#nodes.keys())
+      if (this.#context.isThere(node)) this.#context.sendWork(node, { type: 'beacon', beacon });
   }
 
   #hasNews(): boolean {
@@ -112,7 +136,6 @@ export class Discovery {
     const now = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
     return (
       last === undefined ||
-      Math.abs(now.load - last.load) >= LOAD_CHANGE_MIN ||
       now.slotsUsed !== last.slotsUsed ||
       now.capabilities !== last.capabilities ||
       now.merges !== undefined ||
@@ -161,8 +184,7 @@ export class Discovery {
     this.#soon?.cancel();
     this.#soon = undefined;
     const beacon = this.#encode();
-    this.#published = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
-    this.#skipped = 0;
+    this.#intervals = 0;
     if (beacon !== undefined) this.#context.ports.transport.publish(beacon);
   }
 
@@ -208,6 +230,7 @@ export class Discovery {
    */
   #encode(): Uint8Array | undefined {
     this.#sequence += 1;
+    this.#published = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
     for (const addressesMax of [ADDRESSES_MAX, 2]) {
       try {
         return encodeBeacon(

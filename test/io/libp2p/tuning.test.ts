@@ -3,6 +3,8 @@
  * effect.
  */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import test from 'node:test';
 import type { MultiaddrConnection, Stream } from '@libp2p/interface';
 import { LengthPrefixedDecoder, multiaddrConnectionPair } from '@libp2p/utils';
@@ -145,4 +147,30 @@ test("libp2p's log becomes debug notes, and nothing when off", () => {
   const silent = libp2pLogger(undefined).forComponent('z');
   assert.equal(silent.enabled, false);
   silent.newScope('w').error('nothing');
+});
+
+test('a receiver of beacons sends almost nothing back', async (t) => {
+  const [sender, receiver] = [await makeTransport(), await makeTransport()];
+  t.after(() => stopAll([sender, receiver]));
+  let answers = 0;
+  const proxy = createServer((client) => {
+    const server = connect(receiver.port, '127.0.0.1');
+    for (const socket of [client, server]) socket.on('error', () => undefined).setNoDelay();
+    client.pipe(server).pipe(client);
+    server.on('data', () => (answers += 1));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close());
+  const heard = new Set<number>();
+  sender.start(silence);
+  receiver.start({ ...silence, gossip: (_from, bytes) => void heard.add(bytes[0]!) });
+  sender.learn(receiver.self, [`/ip4/127.0.0.1/tcp/${(proxy.address() as AddressInfo).port}`]);
+  await until(() => (sender.publish(Uint8Array.of(0)), heard.has(0)), 'gossip arrives');
+  answers = 0;
+  const beacons = 40;
+  for (let n = 1; n <= beacons; n++) {
+    sender.publish(new Uint8Array(FRAME_BYTES).fill(n));
+    await until(() => heard.has(n), 'the beacon arrives');
+  }
+  assert.ok(answers < beacons / 2, `${answers} answers`);
 });
