@@ -75,6 +75,24 @@ const importThroughLoader = {
   },
 };
 
+/**
+ * Loads Node.js's own modules with `require`. An `import` evaluates all their getters, which load
+ * parts that the program never uses, such as Web Crypto.
+ *
+ * @type {import('esbuild').Plugin}
+ */
+const requiredBuiltins = {
+  name: 'required-builtins',
+  setup(build) {
+    build.onResolve({ filter: /^node:/ }, (args) =>
+      args.kind === 'import-statement' ? { path: args.path, namespace: 'builtin' } : undefined,
+    );
+    build.onLoad({ filter: /^node:/, namespace: 'builtin' }, (args) => ({
+      contents: `module.exports = require('${args.path}');`,
+    }));
+  },
+};
+
 installTools();
 rmSync(dist, { recursive: true, force: true });
 await bundle();
