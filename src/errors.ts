@@ -101,7 +101,7 @@ export const errorCodes = {
     'An effectful module was killed, because its node lost contact with the cluster for too long.',
   POISON: 'Three nodes failed while running this module, so it is not retried.',
   NODE_EXHAUSTED:
-    'The node ran out of resources (disk, memory, processes or open files), or its container engine stopped; the module was requeued.',
+    'The node ran out of resources (disk, memory, processes or open files), its container engine stopped, or it needs a restart after an update; the module was requeued.',
   SUPERVISOR_LOST:
     'The supervisor process of the node was killed. Its modules run again, as they do after a node failure.',
   NODE_STOPPING: 'The node is stopping, and its modules are requeued.',

@@ -17,9 +17,14 @@ import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
 import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
 import { importFile } from '../../../src/io/blobs/import-file.ts';
 import type { ExecutorInit } from '../../../src/io/executor/node/executor-init.ts';
+import { KeptWatch } from '../../../src/io/executor/node/kept-watch.ts';
 import { SupervisorLink } from '../../../src/io/executor/node/supervisor-link.ts';
 import { killQuietly } from '../../../src/io/executor/process/process-killer.ts';
-import { FILES_PER_LINE } from '../../../src/io/executor/shared/limits.ts';
+import {
+  FILES_PER_LINE,
+  KEPT_DIRECTORIES_CHECK_MS,
+} from '../../../src/io/executor/shared/limits.ts';
+import { KeptDirectories } from '../../../src/io/executor/workdir/kept-directories.ts';
 import { supportsReuse } from '../../../src/io/executor/workdir/source-pool.ts';
 import type { ExecutionCache } from '../../../src/ports/executor.ts';
 import type { Note } from '../../../src/ports/observer.ts';
@@ -243,3 +248,22 @@ test(
     assert.match(errors.join('\n'), /\(SIGABRT\)\n.*was updated while this node was running/);
   },
 );
+
+test('a kept directory that cannot be deleted starts the supervisor ever more rarely', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  t.mock.method(KeptDirectories.prototype, 'check', async () => 'due');
+  const onDue = t.mock.fn();
+  const watch = new KeptWatch('unused', onDue);
+  const callsIn = async (checks: number): Promise<number> => {
+    onDue.mock.resetCalls();
+    for (let check = 0; check < checks; check++) {
+      t.mock.timers.tick(KEPT_DIRECTORIES_CHECK_MS);
+      await Promise.resolve();
+    }
+    return onDue.mock.callCount();
+  };
+  watch.schedule();
+  assert.equal(await callsIn(100), 7);
+  watch.schedule();
+  assert.equal(await callsIn(1), 1);
+});

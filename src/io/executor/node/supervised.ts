@@ -106,7 +106,7 @@ export class SupervisedExecutions {
   /** Starts the supervisor or keeps it from retiring. Returns false if it cannot be started now. */
   prepare(): boolean {
     this.#link.postponeRetirement();
-    return this.#ensure();
+    return !this.#link.clearing && this.#ensure();
   }
 
   /** Starts the supervisor if there is none. Returns false if it cannot be started now. */
