@@ -32,3 +32,18 @@ test('at 3,000 runs a second, the retained runs exceed the limit by at most one 
   }
   assert.ok(finished.size >= FINISHED_RUNS_MAX);
 });
+
+test('runs are not proposed again while their removal waits for its commit', (t) => {
+  const run = { finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  const runs = Array.from({ length: FINISHED_RUNS_MAX + 1 }, (_, number) => ({ ...run, number }));
+  const finished = new Map(runs.map((each) => [each.number, each]));
+  const propose = t.mock.fn((_command: Command, _done: ProposalDone) => {});
+  const state = { finished, finishedModules: 0, finishedBytes: 0 };
+  const replica = { state, ages: { of: () => 0 }, stamp: () => 0, propose };
+  const retirement = new Retirement(replica as unknown as Replica);
+  for (const now of [0, 2000, 4000]) retirement.tick(now);
+  assert.equal(propose.mock.callCount(), 1);
+  propose.mock.calls[0]!.arguments[1](undefined);
+  retirement.tick(6000);
+  assert.equal(propose.mock.callCount(), 2);
+});

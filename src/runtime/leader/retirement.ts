@@ -27,9 +27,11 @@ export class Retirement {
     const due = retirable(state, (finishedAt) => ages.of(finishedAt));
     if (due.length === 0) return;
     const runs = due.slice(0, RETIRED_PER_ENTRY);
+    this.#retireAt = Infinity;
     this.#replica.propose({ type: 'retire', now: this.#replica.stamp(), runs }, (answer) => {
       // The rest follows at the next tick, or runs could finish faster than they are removed.
-      if (answer !== undefined && due.length > runs.length) this.#retireAt = 0;
+      const hasMore = answer !== undefined && due.length > runs.length;
+      this.#retireAt = hasMore ? 0 : now + RETIRE_EVERY_MS;
     });
   }
 }
