@@ -48,7 +48,7 @@ export class TriggerChecker implements Checker, LogListener {
   /** The earliest wall time at which each schedule was written. */
   readonly #writtenAt = new Map<string, number>();
   /** The trigger writes in each node's log of each cell, whether committed or not. */
-  readonly #logged = new Map<string, Map<LogIndex, Write>>();
+  readonly #logged = new Map<string, { track: LogTrack; writes: Map<LogIndex, Write> }>();
   /** The period of each trigger, or undefined once an edit or a resume may have passed over times. */
   readonly #periods = new Map<string, number | undefined>();
   readonly #effects = new Set<string>();
@@ -63,11 +63,12 @@ export class TriggerChecker implements Checker, LogListener {
     logs.listen(this);
   }
 
-  appended(node: NodeView, { cell }: ReplicaView, _track: LogTrack, entry: Entry): void {
+  appended(node: NodeView, { cell }: ReplicaView, track: LogTrack, entry: Entry): void {
     const { index, kind, data } = entry;
     const key = `${node.id} ${cell}`;
-    const writes = this.#logged.get(key) ?? new Map<LogIndex, Write>();
-    this.#logged.set(key, writes);
+    // A snapshot starts a new track, and discards any uncommitted entries.
+    if (this.#logged.get(key)?.track !== track) this.#logged.set(key, { track, writes: new Map() });
+    const { writes } = this.#logged.get(key)!;
     if (kind === 'command' && commandType(data) === 'trigger')
       writes.set(index, decodeCommand(data) as Write);
     else writes.delete(index);
@@ -95,7 +96,7 @@ export class TriggerChecker implements Checker, LogListener {
   /** Notes the schedules that a takeover has committed, because no replica applies their entries. */
   #tookOver(node: NodeView, { lineage, writes }: CellState): void {
     const { id, last } = lineage.former.at(-1)!;
-    for (const [index, command] of this.#logged.get(`${node.id} ${id}`) ?? []) {
+    for (const [index, command] of this.#logged.get(`${node.id} ${id}`)?.writes ?? []) {
       const isAccepted = index <= last && writes.get(command.write ?? '')?.type === 'ok';
       if (isAccepted && command.action === 'put') this.#noteSchedule(command);
     }
