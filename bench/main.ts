@@ -68,7 +68,7 @@ const alone: readonly Bench[] = [
   bench('scale', (full) => measureScale(full), describeScale),
   bench(
     'memory',
-    (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(3000, 1000)),
+    (full) => (full ? measureMemory(100_000, 10_000) : measureMemory(15_000, 5000)),
     describeMemory,
   ),
   bench('shell', (full) => measureShell(full ? 300 : 200, full ? 5 : 2), describeShell),

@@ -13,7 +13,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { script } from '../test/e2e/support/test-node.ts';
 import { spread } from './figures.ts';
 
-export const NETWORK = ['--no-mdns', '--http-port', '0', '--p2p-port', '0', '--p2p-host', '127.0.0.1'];
+export const NETWORK = [
+  '--no-mdns',
+  '--http-port',
+  '0',
+  '--p2p-port',
+  '0',
+  '--p2p-host',
+  '127.0.0.1',
+];
 const READY_MS_MAX = 15_000;
 const POLL_MS = 10;
 const RESTARTS = 3;

@@ -33,8 +33,9 @@ function checkWriters(path: string): void {
     const { uid, gid, mode } = statSync(current);
     if (!trusted.includes(uid)) throw new Error(`${current} belongs to another user (uid ${uid})`);
     if ((mode & STICKY) !== 0) continue;
-    if ((mode & OTHERS_WRITE) !== 0 || ((mode & GROUP_WRITE) !== 0 && !isOwnGroup(gid)))
-      throw new Error(`other users can write to ${current}`);
+    if ((mode & OTHERS_WRITE) !== 0) throw new Error(`other users can write to ${current}`);
+    if ((mode & GROUP_WRITE) !== 0 && !isOwnGroup(gid))
+      throw new Error(`a group can write to ${current}; remove that permission with chmod g-w`);
   }
 }
 

@@ -115,7 +115,7 @@ export async function startNode(options: NodeOptions, extras: StartExtras): Prom
   }
 }
 
-/** Everything that is determined before the node opens a network socket. */
+/** Everything that is determined before the node accepts connections. */
 interface Basis {
   readonly options: NodeOptions;
   readonly extras: StartExtras;

@@ -49,7 +49,7 @@ test('a directory that other users could change is refused and left empty', { sk
   symlinkSync(shared, link);
   chmodSync(shared, 0o777);
   for (const parent of [shared, link])
-    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
+    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
   chmodSync(shared, 0o1777);
   assert.throws(() => unpack(shared, files, contentOf), /accessible to other users/);
   assert.deepEqual(readdirSync(shared), []);
@@ -65,7 +65,7 @@ test(
     assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /another user/);
     chownSync(parent, 0, 12_345);
     chmodSync(parent, 0o770);
-    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
+    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
     assert.deepEqual(readdirSync(parent), []);
   },
 );
@@ -80,5 +80,5 @@ test('a directory that a shared primary group can write to is refused', { skip }
     userInfo.mock.restore();
     syncBuiltinESMExports();
   });
-  assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
+  assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
 });

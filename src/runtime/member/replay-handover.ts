@@ -10,8 +10,8 @@ import type { Replica } from './replica.ts';
 export class ReplayHandover {
   readonly #context: NodeContext;
   /**
-   * A node that has followed no leader keeps its leadership, because the whole cluster has then
-   * restarted. Each process tries once, so that replaying voters do not take turns for long.
+   * A node that has followed no leader keeps its leadership, because the other voters have then
+   * probably restarted too. Each process tries once, so that replaying voters do not take turns for long.
    */
   #state: 'starting' | 'following' | 'done' = 'starting';
 

@@ -100,3 +100,23 @@ test(
     assert.deepEqual(headStarts.slice(1), [0, 0]);
   },
 );
+
+test(
+  'an early query gives no head start if the network changes [full]',
+  { skip: noOwnNetwork },
+  () => {
+    const [before, after] = inOwnNetwork(
+      ['10.9.0.1/24'],
+      `const { EarlySearch } = await import('${new URL('../../../src/io/libp2p/discovery/early-search.ts', import.meta.url).href}');
+    const { execSync } = await import('node:child_process');
+    const earlySearch = new EarlySearch();
+    await earlySearch.query('test');
+    const before = earlySearch.elapsedMs();
+    execSync('ip address add 10.8.0.1/24 dev wan');
+    console.log(JSON.stringify([before, earlySearch.elapsedMs()]));
+    await earlySearch.multicast.close();`,
+    ) as number[];
+    assert.ok(before! > 0);
+    assert.equal(after, 0);
+  },
+);
