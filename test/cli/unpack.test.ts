@@ -49,7 +49,7 @@ test('a directory that other users could change is refused and left empty', { sk
   symlinkSync(shared, link);
   chmodSync(shared, 0o777);
   for (const parent of [shared, link])
-    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
+    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
   chmodSync(shared, 0o1777);
   assert.throws(() => unpack(shared, files, contentOf), /accessible to other users/);
   assert.deepEqual(readdirSync(shared), []);
