@@ -179,6 +179,10 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     await drawer.getByRole('button', { name: 'Service: db' }).click();
     await search.fill('listening');
     await drawer.locator('.chosen', { hasText: 'listening' }).waitFor();
+    const size = page.viewportSize()!;
+    await page.setViewportSize({ width: 390, height: 740 });
+    assert.ok((await search.boundingBox())!.width > 250, 'the search box is too narrow on a phone');
+    await page.setViewportSize(size);
     await drawer.getByRole('link', { name: 'Command' }).click();
     await drawer.getByText('echo "installed ${{ params.version }}"').waitFor();
     await drawer.getByText('echo listening;').waitFor();

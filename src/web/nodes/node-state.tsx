@@ -1,12 +1,14 @@
 /** The live status of a node, and the buttons that change it. */
 import type { NodeJson } from '../../io/http/views/cluster.ts';
-import { now } from '../api/cluster.ts';
+import { isUnresponsive, now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { lastSeen } from '../shell/health-store.ts';
 import { Button } from '../ui/button.tsx';
 import { isOnline, statusOf } from './node-status.ts';
 
 export function currentStatus(node: NodeJson): ReturnType<typeof statusOf> {
+  // A page that cannot reach its own node knows nothing about the others.
+  if (isUnresponsive.value) return { state: 'pending', text: 'Status unknown' };
   return statusOf(node, lastSeen(node), now.peek());
 }
 

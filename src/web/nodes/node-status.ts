@@ -4,7 +4,7 @@ import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { when } from '../ui/format.ts';
 
 interface NodeStatus {
-  readonly state: 'online' | 'offline' | 'asleep' | 'paused' | 'warning';
+  readonly state: 'online' | 'offline' | 'asleep' | 'paused' | 'warning' | 'pending';
   readonly text: string;
 }
 

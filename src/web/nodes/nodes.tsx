@@ -2,7 +2,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { get } from '../api/api.ts';
-import { nodes, runs, status } from '../api/cluster.ts';
+import { isUnresponsive, nodes, runs, status } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
 import { healthSentence } from '../shell/health-banner.tsx';
 import { Button } from '../ui/button.tsx';
@@ -34,6 +34,7 @@ export function NodesPage() {
         title="Nodes"
         note={
           selected &&
+          !isUnresponsive.value &&
           [online, asleep > 0 && `${asleep} asleep`, healthSentence()].filter(Boolean).join(' · ')
         }
       >
