@@ -20,6 +20,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   WAIT_NOT_FOUND: 'See what the run waits for with `skein runs view RUN`.',
   WAIT_NOT_OPEN: 'Find out why with `skein module explain RUN MODULE`.',
   WAIT_ANSWERED: 'Inspect the run with `skein runs view RUN`.',
+  TRIGGER_CHANGED: 'Read the trigger again, and send its current `version` as `expectedVersion`.',
   WORKER_NOT_FOUND: 'Register the worker with `POST /api/v1/workers`.',
   WORKER_FORBIDDEN: 'Use the token that registered the worker, or choose another ID.',
   CLAIM_NOT_FOUND: 'Use the `claimId` that `POST /api/v1/claims` returned.',

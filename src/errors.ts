@@ -27,6 +27,7 @@ export const errorCodes = {
   WAIT_NOT_OPEN:
     'The module cannot be answered now: its wait has not begun or has ended, or the cluster is partitioned.',
   WAIT_ANSWERED: 'The wait already has a different answer, and the first answer counts.',
+  TRIGGER_CHANGED: 'The trigger was added, updated or removed since the client read it.',
   WORKER_NOT_FOUND: 'No HTTP worker is registered with this ID.',
   WORKER_FORBIDDEN: 'The HTTP worker was registered with another token.',
   CLAIM_NOT_FOUND: 'The text is not the ID of a claim.',

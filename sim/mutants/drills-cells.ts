@@ -27,6 +27,7 @@ import { secretsApart } from '../scenarios/secrets-apart.ts';
 import { idleCluster } from '../scenarios/idle-cluster.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
+import { triggerEditsRace } from '../scenarios/trigger-edits-race.ts';
 import { filesApart } from '../scenarios/files-apart.ts';
 import { imagesApart } from '../scenarios/images-apart.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
@@ -96,6 +97,7 @@ export const cellDrills = {
   filesApart,
   imagesApart,
   schedulesApart,
+  triggerEditsRace,
   offlineListed,
   idleCluster,
   notifiedAgain,

@@ -221,6 +221,7 @@ export const hunts: readonly Hunt[] = [
     seed: '1',
   },
   { mutant: 'edit-fires-the-past', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },
+  { mutant: 'stale-edit-accepted', invariants: ['S101'], drill: 'triggerEditsRace', seed: '1' },
   { mutant: 'trigger-pause-ignored', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'overlap-ignored', invariants: ['S62'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'withheld-delivery-fires', invariants: ['S82'], drill: 'schedulesApart', seed: '1' },

@@ -44,6 +44,7 @@ import { secretsApart } from './secrets-apart.ts';
 import { idleCluster } from './idle-cluster.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
+import { triggerEditsRace } from './trigger-edits-race.ts';
 import { filesApart } from './files-apart.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
 import { cancelResent } from './cancel-resent.ts';
@@ -144,6 +145,7 @@ export const scenarios: readonly Scenario[] = [
   filesApart,
   imagesApart,
   schedulesApart,
+  triggerEditsRace,
   offlineListed,
   idleCluster,
   nodesSleep,

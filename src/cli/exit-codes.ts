@@ -50,6 +50,7 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
   WAIT_NOT_FOUND: usage,
   WAIT_NOT_OPEN: conflict,
   WAIT_ANSWERED: conflict,
+  TRIGGER_CHANGED: conflict,
   WORKER_NOT_FOUND: usage,
   WORKER_FORBIDDEN: unauthorised,
   CLAIM_NOT_FOUND: usage,

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import type { Page } from 'playwright-core';
 import type { SecretListJson } from '../../src/io/http/automation/secrets.ts';
-import type { TriggerListJson } from '../../src/io/http/automation/trigger-views.ts';
+import type { TriggerJson, TriggerListJson } from '../../src/io/http/automation/trigger-views.ts';
 import type { CompiledTriggerJson } from '../../src/io/http/automation/triggers.ts';
 import type { LoginLinkJson } from '../../src/io/http/routes/session.ts';
 import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
@@ -49,6 +49,15 @@ params: { target: { default: <b>nas</b> } }
 modules:
   copy: { secrets: [NAS_KEY], run: sleep 600 }
 `,
+  'report.yaml': `name: report
+on: { schedule: '30 3 29 2 *' }
+params:
+  host: { default: old }
+  user: { default: old }
+  url: { default: 'https://\${{ params.host }}' }
+  template: { type: file, default: app/tasks.py }
+modules: { send: { run: 'true' } }
+`,
 };
 
 function click(page: Page, name: string): Promise<void> {
@@ -75,6 +84,22 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
       return found.phase === 'succeeded' ? found : undefined;
     });
     return values;
+  };
+  const addTrigger = async (file: string, ...options: readonly string[]): Promise<void> => {
+    const words = ['trigger', 'add', path.join(cluster.root, file), ...options];
+    const added = await runCli(cluster, [...words, '--data-dir', node.dataDir]);
+    assert.equal(added.code, 0, added.stderr);
+  };
+  /** Opens a trigger in the form, and replaces a text throughout its pipeline. */
+  const edit = async (tab: string, name: string, from: string, to: string): Promise<void> => {
+    await page.goto(`${httpUrl}/schedules?tab=${tab}&edit=${name}`);
+    const text = page.getByRole('textbox', { name: 'Pipeline' });
+    await text.fill((await text.inputValue()).replaceAll(from, to));
+  };
+  const save = async (noun: string, name: string): Promise<TriggerJson['params']> => {
+    await click(page, `Save ${noun}`);
+    await page.getByRole('link', { name: 'Edit' }).waitFor();
+    return (await node.get<TriggerJson>(`/api/v1/triggers/${name}`)).params;
   };
   let token = '';
 
@@ -152,9 +177,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
   });
 
   await step('a schedule is run and paused, and a skipped run says why', async () => {
-    const file = path.join(cluster.root, 'nightly.yaml');
-    const added = await runCli(cluster, ['trigger', 'add', file, '--data-dir', node.dataDir]);
-    assert.equal(added.code, 0, added.stderr);
+    await addTrigger('nightly.yaml');
     const { secrets } = await node.get<SecretListJson>('/api/v1/secrets');
     assert.deepEqual(secrets[0]!.usedBy, ['nightly']);
     await page.goto(`${httpUrl}/schedules`);
@@ -198,6 +221,53 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await node.ask('DELETE', '/api/v1/triggers/listing');
   });
 
+  await step('an edit applies changed defaults, and keeps the given values', async () => {
+    await addTrigger('report.yaml', '-p', 'user=old');
+    await edit('schedules', 'report', 'old', 'new');
+    assert.partialDeepStrictEqual(await save('schedule', 'report'), {
+      host: 'new',
+      user: 'old',
+      url: 'https://new',
+      template: { name: 'tasks.py' },
+    });
+    await edit('schedules', 'report', 'new', 'newer');
+    await click(page, 'Reset user');
+    await assertAccessible(page);
+    assert.partialDeepStrictEqual(await save('schedule', 'report'), {
+      user: 'newer',
+      url: 'https://newer',
+    });
+  });
+
+  await step('of two simultaneous saves, the later one is refused', async () => {
+    await edit('schedules', 'report', 'newer', 'late');
+    await page.route('**/api/v1/triggers', async (route) => {
+      if (route.request().method() === 'POST') await addTrigger('report.yaml');
+      await route.continue();
+    });
+    await click(page, 'Save schedule');
+    await page.getByText(/^The trigger report was changed by .* Copy your changes/).waitFor();
+    await page.unrouteAll({ behavior: 'wait' });
+    const { params } = await node.get<TriggerJson>('/api/v1/triggers/report');
+    assert.equal(params['host'], 'old');
+    await node.ask('DELETE', '/api/v1/triggers/report');
+  });
+
+  await step('an edit keeps the file with which a watched folder is run by hand', async () => {
+    const on = `on: { files: { path: ${JSON.stringify(path.join(cluster.root, 'empty'))} } }`;
+    const rest = 'params: { input: { type: file } }\nmodules: { read: { run: date } }';
+    writeFileSync(path.join(cluster.root, 'sort.yaml'), `name: sort\n${on}\n${rest}`);
+    await addTrigger('sort.yaml', '-p', `input=${path.join(cluster.root, 'report.yaml')}`);
+    await edit('folders', 'sort', 'run: date', 'run: pwd');
+    assert.partialDeepStrictEqual(await save('watched folder', 'sort'), {
+      input: { name: 'report.yaml' },
+    });
+    await page.getByRole('link', { name: 'Edit' }).click();
+    await click(page, 'Reset input');
+    assert.deepEqual(await save('watched folder', 'sort'), {});
+    await node.ask('DELETE', '/api/v1/triggers/sort');
+  });
+
   await step('a watched folder is created, and an edit overwrites no other update', async () => {
     const folder = path.join(cluster.root, 'incoming');
     mkdirSync(folder);
@@ -222,7 +292,7 @@ modules: { read: { run: 'true' } }`;
     const updated = await node.ask('POST', '/api/v1/triggers', { ...compiled, on, name: 'scan' });
     assert.match(JSON.stringify(updated.body), /"node":"another"/);
     await click(page, 'Save watched folder');
-    await page.getByText(/^scan was changed by/).waitFor();
+    await page.getByText(/^The trigger scan was changed by/).waitFor();
     await page.getByRole('link', { name: 'Cancel' }).click();
     await page.getByRole('link', { name: 'Schedules 1' }).click();
     await node.ask('DELETE', '/api/v1/triggers/scan');
@@ -232,8 +302,7 @@ modules: { read: { run: 'true' } }`;
     const modules = 'modules: { test: { run: make } }';
     const file = path.join(cluster.root, 'push.yaml');
     writeFileSync(file, `name: push\nsource: { git: 'https://127.0.0.1:1/app.git' }\n${modules}`);
-    const added = await runCli(cluster, ['trigger', 'add', file, '--data-dir', node.dataDir]);
-    assert.equal(added.code, 0, added.stderr);
+    await addTrigger('push.yaml');
     const submission = { pipeline: `source: .\n${modules}`, from: 'triggers/push' };
     const { body } = await node.ask('POST', '/api/v1/runs', submission);
     assert.match(JSON.stringify(body), /push fetches a remote `source`/);
@@ -281,7 +350,8 @@ modules: { read: { run: 'true' } }`;
       await click(page, confirmation);
       await page.getByText(empty).waitFor();
     }
-    // The node knew nothing of the broken upload (404), and skipped the second run (409).
+    // The node knew nothing of the broken upload (404), and refused the second run and the
+    // stale saves (409).
     assert.deepEqual(
       wrong.filter((text) => !/40[49]/.test(text)),
       [],

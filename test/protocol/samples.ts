@@ -378,6 +378,17 @@ export const commands: Command[] = [
     write: 'w',
   },
   {
+    type: 'trigger',
+    now: 3,
+    wall: 4,
+    action: 'put',
+    name: 't',
+    row: '',
+    value: '[]',
+    write: 'w',
+    expectedVersion: '',
+  },
+  {
     type: 'fire',
     now: 3,
     wall: 9,

@@ -31,6 +31,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'sleep-apart',
   'slow-follower',
   'snapshot-crash',
+  'trigger-edits-race',
   'whole-lan',
   'worker-failover',
   'worker-late-result',

@@ -137,6 +137,31 @@ test('one delivery through two nodes is one run, and a repeated removal succeeds
   assert.equal((await on(second, (triggers) => triggers.list())).length, 1);
 });
 
+test('a write that expects a version never conflicts with its own copy', async () => {
+  const { scene, on } = stage({ nodes: 2 });
+  const [first, second] = pairOf(scene);
+  const files = { path: '/in', glob: ['*'], settledMs: 1000, pollMs: 1000, param: 'file' };
+  const watching = {
+    ...definition,
+    on: { ...definition.on, schedule: [], files: { ...files, labels: [], node: '' } },
+  };
+  // Each node would make itself the watcher.
+  const create = (node: SimNode) =>
+    on(node, (triggers) => triggers.put('t', watching, { expectedVersion: '', requestKey: 'k' }));
+  const { version } = await create(first);
+  assert.equal((await create(second)).version, version);
+  const put = (durationMs: number, expectedVersion: string) =>
+    on(second, (triggers) =>
+      triggers.put('t', { ...definition, spec: scheduledRun(durationMs) }, { expectedVersion }),
+    );
+  const edited = await put(1, version);
+  assert.equal((await put(1, version)).version, edited.version);
+  await assert.rejects(put(2, version), { code: 'TRIGGER_CHANGED', message: /changed by ada/ });
+  await assert.rejects(put(2, ''), { code: 'TRIGGER_CHANGED', message: /already exists/ });
+  await on(first, (triggers) => triggers.remove('t'));
+  await assert.rejects(put(2, edited.version), { code: 'TRIGGER_CHANGED', message: /removed/ });
+});
+
 test('a cluster of level 4 refuses triggers', async () => {
   const { scene, on } = stage({ nodes: 2, level: 4 });
   for (const node of pairOf(scene))

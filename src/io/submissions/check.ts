@@ -115,7 +115,7 @@ function causesOf(on: PipelineOn): NonNullable<PipelineCheckJson['on']> {
 }
 
 function paramsOf({ params }: Pipeline): PipelineParamJson[] {
-  return Object.entries(params).map(([name, { written, computed: _computed, ...spec }]) => ({
+  return Object.entries(params).map(([name, { written, ...spec }]) => ({
     name,
     ...spec,
     default: written ?? spec.default,

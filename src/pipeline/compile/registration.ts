@@ -9,6 +9,7 @@ import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
+import { isGiven } from '../params/spec.ts';
 import { withComputedDefaults } from './computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
@@ -20,6 +21,8 @@ export interface Registration {
   readonly placeholders: readonly string[];
   /** The name of the secret with which nodes fetch a remote `source`. */
   readonly sourceSecret?: string;
+  /** The parameters whose values were given, not taken from defaults. */
+  readonly given: readonly string[];
 }
 
 /** A remote `source` is fetched for each run, so the registered run only has stand-ins for it. */
@@ -73,7 +76,16 @@ export async function compileRegistration(
   if (isRecompiled && spec.origin === undefined) throw notRecompilable(pipeline);
   const placeholders = [...standIns.map(([name]) => name), ...(isRemote ? [sourceParam('')] : [])];
   const sourceSecret = pipeline.remote?.secret;
-  return { spec, ...(on && { on }), placeholders, ...(sourceSecret && { sourceSecret }) };
+  return {
+    spec,
+    ...(on && { on }),
+    placeholders,
+    ...(sourceSecret && { sourceSecret }),
+    // The names are sorted, so that the order of the options does not make a new version.
+    given: Object.keys(given)
+      .filter((name) => isGiven(given, name))
+      .toSorted(),
+  };
 }
 
 /** Returns a placeholder for a file parameter. It is a real blob, because nodes fetch it. */

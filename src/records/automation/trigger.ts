@@ -71,6 +71,8 @@ export const triggerValue = struct({
   placeholders: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
   /** The name of the secret with which nodes fetch a remote `source`. */
   sourceSecret: added(5, name),
+  /** The parameters whose values were given, not taken from defaults. By default, all were given. */
+  given: added(5, values(name, ENTRIES_PER_RECORD_MAX)),
 });
 export type TriggerValue = Infer<typeof triggerValue>;
 
@@ -147,6 +149,12 @@ export const triggerWriteFields = {
   /** The encoded `triggerValue` for `put`, the encoded `triggerPause` for `pause`, or ''. */
   value: text(TRIGGER_SPEC_LENGTH_MAX + 16 * 1024),
 } as const;
+
+/**
+ * The ID of the version that a `put` must replace, or '' if no trigger may have the name. Without
+ * it, a `put` replaces any version.
+ */
+export const expectedVersion = added(5, name);
 
 /** Why a node has no run to start for an occasion, or none yet. */
 const withheld = struct({

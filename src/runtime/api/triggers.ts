@@ -58,6 +58,16 @@ export interface TriggerView extends TriggerSummary {
   readonly history: readonly TriggerOccasion[];
 }
 
+export interface PutTriggerOptions extends WriteOptions {
+  /** Selects one of several triggers with this name. */
+  readonly id?: string;
+  /**
+   * The version that the write must replace, or '' if the trigger must not exist.
+   * @default replace any version
+   */
+  readonly expectedVersion?: string;
+}
+
 export interface FireRequest extends Pick<SubmitOptions, 'by'> {
   readonly trigger: { readonly name: string; readonly id: string };
   /** The version of the trigger that the caller acted on. */
@@ -89,12 +99,12 @@ export type FireAnswer =
 export interface TriggerApi {
   /**
    * Adds a trigger, or edits the one with this name. No scheduled time of the past fires.
-   * @param options.id Selects one of several triggers with this name.
+   * @throws SkeinError TRIGGER_CHANGED
    */
   put(
     name: string,
     definition: TriggerDefinition,
-    options?: WriteOptions & { readonly id?: string },
+    options?: PutTriggerOptions,
   ): Promise<TriggerView>;
   /** Lists all triggers, sorted by name. */
   list(options?: ReadOptions): Promise<TriggerSummary[]>;

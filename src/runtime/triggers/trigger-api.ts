@@ -19,6 +19,7 @@ import type { ReadOptions, WriteOptions } from '../api/requests.ts';
 import type {
   FireAnswer,
   FireRequest,
+  PutTriggerOptions,
   TriggerApi,
   TriggerDefinition,
   TriggerSummary,
@@ -41,12 +42,15 @@ export class RuntimeTriggerApi implements TriggerApi {
   async put(
     name: string,
     definition: TriggerDefinition,
-    { id: row = '', ...options }: WriteOptions & { readonly id?: string } = {},
+    { id: row = '', expectedVersion, ...options }: PutTriggerOptions = {},
   ): Promise<TriggerView> {
     const value = encodeDefinition(name, withWatcher(definition, this.#runtime.context.self));
     await this.#gather(definition.spec);
-    const write = this.#writeId(options, ['put', name, row, value]);
-    await this.#request({ type: 'trigger', action: 'put', name, row, value, write });
+    // The write ID leaves out the default watcher, because a client may resend to another node.
+    const sent = encodeDefinition(name, definition);
+    const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
+    const condition = expectedVersion !== undefined && { expectedVersion };
+    await this.#request({ type: 'trigger', action: 'put', name, row, value, write, ...condition });
     return this.get(row || name);
   }
 

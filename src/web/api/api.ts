@@ -90,6 +90,7 @@ const ANSWER_MS = 20_000;
 /** An error response from the node, with the node's message. */
 export class ApiError extends Error {
   readonly status: number;
+  readonly code: ProblemJson['code'];
   readonly hint: string;
   /**
    * Validation errors, each with its location in the request. The list is empty if the node
@@ -97,15 +98,16 @@ export class ApiError extends Error {
    */
   readonly problems: readonly unknown[];
 
-  constructor({ status, detail, hint = '', problems = [] }: RefusalInit) {
+  constructor({ status, code, detail, hint = '', problems = [] }: RefusalInit) {
     super(detail);
     this.status = status;
+    this.code = code;
     this.hint = hint;
     this.problems = problems;
   }
 }
 
-type RefusalInit = Pick<ProblemJson, 'status' | 'detail' | 'hint' | 'problems'>;
+type RefusalInit = Pick<ProblemJson, 'status' | 'code' | 'detail' | 'hint' | 'problems'>;
 
 /**
  * Converts an error response to an `ApiError`.

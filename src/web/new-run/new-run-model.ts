@@ -70,13 +70,22 @@ interface Draft {
   readonly from: string;
 }
 
-/** The parameters to ask for. A trigger needs no value for those that each occasion supplies. */
+export const isForTrigger = computed(() => purpose.value !== 'run');
+
+/**
+ * The parameters to ask for. A trigger needs no value for those that each occasion supplies, or
+ * that have a computed default. If that default cannot be evaluated, saving reports it.
+ */
 export const formParams = computed(() => {
   const { params = [], on } = check.value ?? {};
-  const supplied = (purpose.value !== 'run' && on?.supplied) || [];
-  return params.flatMap((param) => {
-    if (!supplied.includes(param.name)) return [param];
-    return param.type === 'file' ? [] : [{ ...param, required: false }];
+  if (!isForTrigger.value) return params;
+  return params.map((param) => {
+    const isSupplied = on?.supplied.includes(param.name) === true;
+    if (isSupplied && param.type === 'file') {
+      const description = [param.description, 'Used only by Run now'].filter(Boolean).join(' · ');
+      return { ...param, required: false, description };
+    }
+    return isSupplied || param.computed !== undefined ? { ...param, required: false } : param;
   });
 });
 
@@ -290,8 +299,16 @@ function submission(params: Readonly<Record<string, unknown>>): Submission {
   };
 }
 
-export function setValue(name: string, value: Value): void {
-  values.value = { ...values.value, [name]: value };
+/** Removes a parameter's value, so that its default applies again. */
+export function resetValue(name: string): void {
+  const before = values.value[name];
+  if (typeof before === 'object') before.cancel();
+  setValue(name, undefined);
+}
+
+export function setValue(name: string, value: Value | undefined): void {
+  const { [name]: _before, ...others } = values.value;
+  values.value = value === undefined ? others : { ...others, [name]: value };
   // Parameter values decide which modules exist and which are skipped, so refresh the preview.
   if (!isOnItsWay(value)) askFor(TYPING_MS);
   if (paramErrors.value.has(name))
@@ -322,7 +339,7 @@ function isOnItsWay(value: Value | undefined): boolean {
  * Returns a parameter's value in the form that the API expects, or undefined to use the default.
  */
 function given(
-  { name, type, default: usual }: PipelineParamJson,
+  { name, type, default: usual, computed: expression, enum: choices }: PipelineParamJson,
   from: Readonly<Record<string, Value>>,
 ): unknown {
   const value = from[name];
@@ -332,8 +349,9 @@ function given(
   if (typeof value === 'object' || (type === 'boolean') !== (typeof value === 'boolean'))
     return undefined;
   // An empty field counts as "not set". The exception is a string parameter with a default, where
-  // it means the empty string.
-  return value === '' && (type !== 'string' || usual === null) ? undefined : value;
+  // it means the empty string. Only a trigger's form offers computed defaults.
+  const isComputed = isForTrigger.value && expression !== undefined && choices.length === 0;
+  return value === '' && (type !== 'string' || (usual === null && !isComputed)) ? undefined : value;
 }
 
 /** @param send Submits the form's contents. By default, it starts a run. */

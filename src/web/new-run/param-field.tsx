@@ -1,6 +1,14 @@
 /** The form field for a pipeline parameter. */
 import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
-import { chooseFiles, paramErrors, setValue, values } from './new-run-model.ts';
+import {
+  chooseFiles,
+  isForTrigger,
+  paramErrors,
+  resetValue,
+  setValue,
+  values,
+} from './new-run-model.ts';
+import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { withoutSystemFiles, type FileUpload } from './file-upload.ts';
 import { amount, bytes } from '../ui/format.ts';
@@ -8,11 +16,14 @@ import { StatusIcon } from '../ui/icon.tsx';
 import { FileButton } from './file-button.tsx';
 
 export function ParamField({ param }: { param: PipelineParamJson }) {
-  const { name, description, required, type, default: usual } = param;
+  const { name, description, required, type, default: usual, computed } = param;
   const problem = paramErrors.value.get(name);
   const about = `about-${name}`;
   const isFiles = type === 'file' || type === 'files';
   const control = <Control param={param} about={about} />;
+  // The control shows a plain default itself.
+  const shownDefault = isFiles ? usual : required ? null : (computed ?? null);
+  const canReset = isForTrigger.value && !required && Object.hasOwn(values.value, name);
   return (
     <div class="form-row">
       <label for={`param-${name}`}>
@@ -25,10 +36,15 @@ export function ParamField({ param }: { param: PipelineParamJson }) {
         <span class={problem ? 'field invalid' : 'field'}>{control}</span>
       )}
       <p id={about} class="sub">
-        {[description, boundsOf(param), isFiles && usual !== null ? `Default: ${usual}` : '']
+        {[description, boundsOf(param), shownDefault === null ? '' : `Default: ${shownDefault}`]
           .filter((part) => part !== '')
           .join(' · ')}
       </p>
+      {canReset ? (
+        <Button class="small quiet" label={`Reset ${name}`} onClick={() => resetValue(name)}>
+          Reset
+        </Button>
+      ) : null}
       {problem === undefined ? null : (
         <p class="reason" role="alert">
           <InlineCodeText text={problem.message} />
@@ -69,7 +85,9 @@ function Control({ param, about }: { param: PipelineParamJson; about: string }) 
         value={String(value)}
         onChange={(event) => setValue(name, event.currentTarget.value)}
       >
-        {usual === null ? <option value="">{required ? 'Choose one' : 'None'}</option> : null}
+        {usual === null ? (
+          <option value="">{required ? 'Choose one' : param.computed ? 'Default' : 'None'}</option>
+        ) : null}
         {choices.map((choice) => (
           <option key={String(choice)} value={String(choice)}>
             {String(choice)}

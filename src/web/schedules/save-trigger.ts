@@ -1,10 +1,10 @@
 /** Loads a stored trigger into the form, and saves the form as a trigger. */
-import type { TriggerJson, TriggerListJson } from '../../io/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../io/http/automation/trigger-views.ts';
 import type {
   CompiledTriggerJson,
   TriggerPipelineJson,
 } from '../../io/http/automation/triggers.ts';
-import { apiFetch, apiPost } from '../api/api.ts';
+import { ApiError, apiFetch, apiPost } from '../api/api.ts';
 import { change } from '../api/resources.tsx';
 import type { Submission } from '../api/submit.ts';
 import { settingsOf } from './history.tsx';
@@ -24,6 +24,18 @@ export async function loadTrigger(key: string): Promise<{ trigger: TriggerJson; 
 }
 
 /**
+ * Returns the parameters that an edit keeps. The others follow their defaults. Files are always
+ * kept, because their default is a path on the author's host.
+ */
+export function keptParams({ params, given }: TriggerJson): TriggerJson['params'] {
+  return Object.fromEntries(
+    Object.entries(params).filter(
+      ([name, value]) => given.includes(name) || typeof value === 'object',
+    ),
+  );
+}
+
+/**
  * @param edited The trigger as it was when the form opened, or undefined for a new one.
  * @throws Error if saving would overwrite a trigger or an update that the user has not seen.
  */
@@ -33,20 +45,22 @@ export async function saveTrigger(
   edited: TriggerJson | undefined,
 ): Promise<TriggerJson> {
   const compiled = (await apiPost('triggers:compile', submission)) as CompiledTriggerJson;
-  const { triggers } = await read<TriggerListJson>('triggers');
-  if (edited === undefined) {
-    if (triggers.some((trigger) => trigger.name === name))
-      throw new Error(`${name} already exists. Edit it, or choose another name.`);
-    return change('POST', 'triggers', { ...compiled, name });
+  const target = edited ? updateOf(edited, compiled) : { expectedVersion: null };
+  try {
+    return await change('POST', 'triggers', { ...compiled, ...target, name });
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.code !== 'TRIGGER_CHANGED') throw error;
+    const advice = edited
+      ? 'Copy your changes and reload the page.'
+      : 'Edit it, or choose another name.';
+    throw new Error(`The ${error.message}. ${advice}`, { cause: error });
   }
-  const current = triggers.find(({ id }) => id === edited.id);
-  if (current?.version !== edited.version)
-    throw new Error(
-      `${name} was ${current ? `changed by ${current.updatedBy}` : 'removed'} after you opened it. Copy your changes and reload the page.`,
-    );
+}
+
+/** Returns the fields that make a request an update of `edited`. */
+function updateOf(edited: TriggerJson, { on }: CompiledTriggerJson): object {
   // Without this, the node that serves this page would take over watching the folder.
   const node = settingsOf(edited).files?.node ?? '';
-  const { on } = compiled;
   const watched = on?.files?.labels.length === 0 && { on: { ...on, files: { ...on.files, node } } };
-  return change('POST', 'triggers', { ...compiled, ...watched, name, id: edited.id });
+  return { ...watched, id: edited.id, expectedVersion: edited.version };
 }

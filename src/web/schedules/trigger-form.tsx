@@ -29,7 +29,7 @@ import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { errorText, toast } from '../ui/toasts.tsx';
 import { cronText } from './cron-text.ts';
 import { folderKey, scheduleKey, WEBHOOK_KEY, withKey } from './on-key.ts';
-import { loadTrigger, saveTrigger } from './save-trigger.ts';
+import { keptParams, loadTrigger, saveTrigger } from './save-trigger.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;
@@ -118,7 +118,7 @@ function useEdited(edit: string): { edited?: TriggerJson; problem: string } {
       loadTrigger(edit).then(
         ({ trigger, text: stored }) => {
           if (!isOpen) return;
-          const values = formValues(trigger.params);
+          const values = formValues(keptParams(trigger));
           fill({ text: stored, file: trigger.file ?? '', values, from: `triggers/${trigger.id}` });
           state.value = { edited: trigger, problem: '' };
         },

@@ -10,6 +10,7 @@ import { actor, change } from '../../../records/access.ts';
 import { forgetFilesFields, watcherFields } from '../../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
+  expectedVersion,
   fireFields,
   missedTimes,
   triggerWriteFields,
@@ -357,7 +358,7 @@ export function commandShape(parts: CommandParts) {
       reason,
     }),
     /** Adds, edits, pauses, resumes or removes a trigger. */
-    trigger: struct({ now: time, wall, ...triggerWriteFields, write }),
+    trigger: struct({ now: time, wall, ...triggerWriteFields, write, expectedVersion }),
     /** Starts the run for one occasion of a trigger, or records why there is none. */
     fire: struct({ now: time, wall, ...fireFields, missed: added(5, missedTimes), legacyKeys, by }),
     /** Makes a trigger forget files that a node has found to be deleted. */

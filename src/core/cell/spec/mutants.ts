@@ -396,6 +396,11 @@ export const triggerMutants = [
     breaks: 'A merge keeps the progress of only one side.',
   },
   {
+    name: 'stale-edit-accepted',
+    rule: 'triggers',
+    breaks: 'An edit of a trigger overwrites a version that its sender has not seen.',
+  },
+  {
     name: 'edit-fires-the-past',
     rule: 'triggers',
     breaks: 'An edited schedule fires times from before the edit.',

@@ -10,7 +10,7 @@ import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { Command } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
-import { deleteRows } from '../tables/table.ts';
+import { deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
 import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, TRIGGERS_LEVEL, triggerValueOf } from './rows.ts';
@@ -56,7 +56,7 @@ function perform(state: CellState, command: Write): Reply {
 }
 
 function put(state: CellState, command: Write): Reply {
-  const { name, row: id, value: text, wall } = command;
+  const { name, row: id, value: text, wall, expectedVersion } = command;
   const value = decodeValue('triggers', text);
   const spec = value && decodeStoredRun(value.spec);
   if (value === undefined || spec === undefined || name === '' || !name.isWellFormed())
@@ -68,6 +68,12 @@ function put(state: CellState, command: Write): Reply {
   const table = state.tables.triggers;
   const named = () => (table.rows.get(name) ?? []).filter((row) => id === '' || row.id === id);
   const [before, another] = named();
+  const old = before && triggerValueOf(before.versions[0]);
+  const isUnchanged = old !== undefined && another === undefined && isSameTrigger(old, value);
+  // A stale write is accepted if its value is already stored, because the client may have sent it
+  // again with a new write ID.
+  if (!isExpected(named(), expectedVersion) && !mutant(state.hooks, 'stale-edit-accepted'))
+    return isUnchanged ? ok : refuse('TRIGGER_CHANGED', staleMessage(command, old));
   if (!table.rows.has(name) && table.rows.size >= TRIGGERS_MAX)
     return refuse(
       'LIMIT_EXCEEDED',
@@ -80,9 +86,8 @@ function put(state: CellState, command: Write): Reply {
       `several triggers are named ${name} since a merge; remove all but one of ${ids.join(', ')}`,
     );
   }
-  const old = before && triggerValueOf(before.versions[0]);
   // Adding the same trigger again is not a write, so it cannot conflict with a real edit.
-  if (before?.versions.length === 1 && isSameTrigger(old!, value)) return ok;
+  if (isUnchanged && before!.versions.length === 1) return ok;
   if (value.on.files && !old?.on.files && fileTriggers(state).length >= FILE_TRIGGERS_MAX)
     return refuse('LIMIT_EXCEEDED', `a cluster can have ${FILE_TRIGGERS_MAX} file triggers`);
   const row = { key: name, row: id, value: text, write: writeOf(state, command) };
@@ -94,6 +99,17 @@ function put(state: CellState, command: Write): Reply {
   if (isNew && !(old && mutant(state.hooks, 'edit-fires-the-past')))
     advance(state, after.id, wall, wall);
   return ok;
+}
+
+function isExpected(rows: readonly Row[], version: string | undefined): boolean {
+  if (version === undefined) return true;
+  return version === '' ? rows.length === 0 : rows.some((row) => row.versions[0].id === version);
+}
+
+function staleMessage({ name, expectedVersion }: Write, current: TriggerValue | undefined): string {
+  if (expectedVersion === '') return `trigger ${name} already exists`;
+  if (current === undefined) return `trigger ${name} was removed in the meantime`;
+  return `trigger ${name} was changed${current.by && ` by ${current.by}`} in the meantime`;
 }
 
 /** Whether two values differ at most in who wrote them. */

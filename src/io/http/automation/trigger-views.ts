@@ -70,6 +70,9 @@ export const triggerSchema = z
     pipeline: z.string().meta({ description: 'The name of the pipeline and of its runs' }),
     file: z.string().exactOptional().meta({ description: 'The name of the stored pipeline file' }),
     params: values.meta({ description: 'The registered parameters' }),
+    given: z
+      .array(z.string())
+      .meta({ description: 'The names in `params` whose values are not from defaults' }),
     history: z
       .array(occasionSchema)
       .meta({ description: 'The latest fired and skipped occasions, newest first' }),
@@ -104,11 +107,13 @@ export function presentTriggerSummary(
 }
 
 export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
+  const params = registeredParams(trigger.spec, trigger.placeholders);
   return {
     ...presentTriggerSummary(trigger, now, NEXT_TIMES),
     pipeline: trigger.spec.name,
     ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
-    params: registeredParams(trigger.spec, trigger.placeholders),
+    params,
+    given: Object.keys(params).filter((name) => trigger.given?.includes(name) ?? true),
     history: trigger.history.map(presentOccasion),
   };
 }

@@ -40,6 +40,8 @@ export interface TriggerRoutesInit {
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
 
+const paramNames = z.array(z.string().min(1).max(NAME_LENGTH_MAX)).max(PARAMS_MAX + 1);
+
 const addBodySchema = z
   .strictObject({
     name: z.string().regex(TRIGGER_NAME, `must be ${TRIGGER_NAME_FORM}`),
@@ -49,13 +51,15 @@ const addBodySchema = z
       .max(64)
       .exactOptional()
       .meta({ description: 'Updates this trigger, if a merge left several with the same name' }),
+    expectedVersion: z.string().min(1).max(64).nullable().exactOptional().meta({
+      description:
+        'The `version` that this update must replace, or null if the trigger must not exist',
+    }),
     spec: runSpecSchema,
     on: (schemaOf(triggerSettings, json) as z.ZodType<TriggerSettings>)
       .exactOptional()
       .meta({ description: 'The compiled `on` key. Without it, only `:run` starts the trigger' }),
-    placeholders: z
-      .array(z.string().min(1).max(NAME_LENGTH_MAX))
-      .max(PARAMS_MAX + 1)
+    placeholders: paramNames
       .exactOptional()
       .meta({ description: 'The parameters in `spec` whose real values each occasion supplies' }),
     sourceSecret: z
@@ -64,6 +68,9 @@ const addBodySchema = z
       .max(SECRET_NAME_LENGTH_MAX)
       .exactOptional()
       .meta({ description: 'The secret of a remote `source`, which must exist' }),
+    given: paramNames.exactOptional().meta({
+      description: 'The parameters in `spec` whose values are not from defaults. By default, all',
+    }),
   })
   .refine(({ on = ONLY_BY_HAND, placeholders = [] }) => !(on.schedule[0] && placeholders[0]), {
     message: 'a trigger with a schedule needs a value for every parameter',
@@ -85,14 +92,12 @@ const addBodySchema = z
   });
 
 const {
-  spec: specShape,
-  on: onShape,
-  placeholders: names,
-  sourceSecret: secretName,
+  name: _name,
+  id: _id,
+  expectedVersion: _expectedVersion,
+  ...compiledShape
 } = addBodySchema.shape;
-export const compiledTriggerSchema = z
-  .strictObject({ spec: specShape, on: onShape, placeholders: names, sourceSecret: secretName })
-  .meta({ id: 'CompiledTrigger' });
+export const compiledTriggerSchema = z.strictObject(compiledShape).meta({ id: 'CompiledTrigger' });
 export type CompiledTriggerJson = z.infer<typeof compiledTriggerSchema>;
 
 const runBodySchema = z
@@ -133,13 +138,14 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
       role: 'runner',
       action: 'triggers.add',
       description:
-        'The body is what `skein trigger add` or `POST /api/v1/triggers:compile` compiles from a pipeline file. No scheduled time of the past fires.',
+        'The body is what `skein trigger add` or `POST /api/v1/triggers:compile` compiles from a pipeline file. No scheduled time of the past fires. If `expectedVersion` does not match, the response is 409 with the code `TRIGGER_CHANGED`, unless the same definition is already stored.',
       headers: keyHeader,
       body: addBodySchema,
       answer: triggerSchema,
     },
     async ({ body, headers, request }) => {
-      const { name, id, spec, on = ONLY_BY_HAND, placeholders = [], sourceSecret } = body;
+      const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
+      const { placeholders = [], sourceSecret, given } = body;
       // The reducer checks the secrets of the modules.
       for (const secret of [on.webhook?.secret, sourceSecret])
         if (secret !== undefined) await init.secretOf?.(secret);
@@ -148,9 +154,14 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
         on,
         placeholders,
         ...(sourceSecret && { sourceSecret }),
+        ...(given && { given }),
         by: callerOf(request).name,
       };
-      const options = { ...keyOf(headers), ...(id !== undefined && { id }) };
+      const options = {
+        ...keyOf(headers),
+        ...(id !== undefined && { id }),
+        ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
+      };
       return written(api, await triggersOf(api).put(name, definition, options));
     },
   );

@@ -52,6 +52,7 @@ const statuses: { readonly [code in ErrorCode]?: number } = {
   WAIT_NOT_FOUND: 404,
   WAIT_NOT_OPEN: 409,
   WAIT_ANSWERED: 409,
+  TRIGGER_CHANGED: 409,
   WORKER_NOT_FOUND: 404,
   WORKER_FORBIDDEN: 403,
   CLAIM_NOT_FOUND: 404,

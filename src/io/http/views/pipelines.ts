@@ -16,6 +16,9 @@ const paramSchema = z.strictObject({
   default: value
     .nullable()
     .meta({ description: 'A number is given as a string if JSON would change its spelling' }),
+  computed: z.string().exactOptional().meta({
+    description: 'A default that is an expression. If it can be evaluated, no value is required',
+  }),
   min: z.number().nullable(),
   max: z.number().nullable(),
   enum: z.array(value).meta({ description: 'The allowed values; empty if any value is allowed' }),
