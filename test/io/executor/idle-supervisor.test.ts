@@ -249,10 +249,11 @@ test(
   },
 );
 
-test('a kept directory that cannot be deleted starts the supervisor ever more rarely', async (t) => {
+test('a kept directory that cannot be deleted starts the supervisor once an hour', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  t.mock.method(KeptDirectories.prototype, 'check', async () => 'due');
-  const onDue = t.mock.fn();
+  const due = ['stuck'];
+  t.mock.method(KeptDirectories.prototype, 'check', async () => due);
+  const onDue = t.mock.fn(() => true);
   const watch = new KeptWatch('unused', onDue);
   const callsIn = async (checks: number): Promise<number> => {
     onDue.mock.resetCalls();
@@ -263,7 +264,7 @@ test('a kept directory that cannot be deleted starts the supervisor ever more ra
     return onDue.mock.callCount();
   };
   watch.schedule();
-  assert.equal(await callsIn(100), 7);
-  watch.schedule();
+  assert.equal(await callsIn(400), 2);
+  due.push('expired');
   assert.equal(await callsIn(1), 1);
 });

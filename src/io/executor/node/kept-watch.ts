@@ -5,29 +5,26 @@
 import { KEPT_DIRECTORIES_CHECK_MS } from '../shared/limits.ts';
 import { KeptDirectories } from '../workdir/kept-directories.ts';
 
-/** A directory that cannot be deleted is tried again at growing intervals, up to this one. */
-const RETRY_MS_MAX = 3_600_000;
+/** Directories that could not be deleted are tried again after this many checks, which is an hour. */
+const CHECKS_PER_RETRY = 360;
 
 export class KeptWatch {
   readonly #kept: KeptDirectories;
-  readonly #onDue: () => void;
+  readonly #prune: () => boolean;
   #timer: NodeJS.Timeout | undefined;
-  #retryMs = KEPT_DIRECTORIES_CHECK_MS;
+  /** The names that were due at the last request to delete, and the number of checks since. */
+  #tried = { names: '', checks: 0 };
   #isStopped = false;
 
-  constructor(workDir: string, onDue: () => void) {
+  /** @param prune Asks the supervisor to delete what is due. Returns false if it cannot start. */
+  constructor(workDir: string, prune: () => boolean) {
     this.#kept = new KeptDirectories(workDir);
-    this.#onDue = onDue;
+    this.#prune = prune;
   }
 
-  /** Makes sure that a check follows soon. Call it whenever a directory may have been kept. */
+  /** Schedules a check, unless one is scheduled. Call it whenever a directory may have been kept. */
   schedule(delayMs = KEPT_DIRECTORIES_CHECK_MS): void {
-    if (this.#retryMs > KEPT_DIRECTORIES_CHECK_MS) {
-      clearTimeout(this.#timer);
-      this.#timer = undefined;
-      this.#retryMs = KEPT_DIRECTORIES_CHECK_MS;
-    }
-    this.#checkAfter(delayMs);
+    this.#timer ??= setTimeout(() => void this.#check(), delayMs).unref();
   }
 
   stop(): void {
@@ -37,16 +34,10 @@ export class KeptWatch {
 
   async #check(): Promise<void> {
     this.#timer = undefined;
-    const state = await this.#kept.check();
-    if (this.#isStopped || state === 'empty') return;
-    if (state !== 'due') return this.schedule();
-    this.#onDue();
-    if (this.#timer !== undefined) return;
-    this.#checkAfter(this.#retryMs);
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
-  }
-
-  #checkAfter(delayMs: number): void {
-    this.#timer ??= setTimeout(() => void this.#check(), delayMs).unref();
+    const names = (await this.#kept.check())?.join('/');
+    if (this.#isStopped || names === undefined) return;
+    const isTried = names === this.#tried.names && ++this.#tried.checks < CHECKS_PER_RETRY;
+    if (names !== '' && !isTried && this.#prune()) this.#tried = { names, checks: 0 };
+    this.schedule();
   }
 }

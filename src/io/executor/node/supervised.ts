@@ -87,7 +87,9 @@ export class SupervisedExecutions {
       notify: (note) => init.observer.notify(note),
     });
     this.#kept = new KeptWatch(init.workDir, () => {
-      if (this.prepare()) this.#link.send('prune', 0);
+      if (!this.prepare()) return false;
+      this.#link.send('prune', 0);
+      return true;
     });
   }
 

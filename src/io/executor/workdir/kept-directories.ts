@@ -76,14 +76,16 @@ export class KeptDirectories {
     return (this.#pruning = this.#pruning.then(() => this.#prune()).catch(() => undefined));
   }
 
-  /** Returns `due` if `prune` would delete something. Never rejects. */
-  async check(): Promise<'empty' | 'within-limits' | 'due'> {
+  /** Returns the names that `prune` may delete, or undefined if none are kept. Never rejects. */
+  async check(): Promise<string[] | undefined> {
     try {
-      if (!existsSync(this.#path) || (await readdir(this.#path)).length === 0) return 'empty';
-      return (await this.#due().next()).done === true ? 'within-limits' : 'due';
+      if (!existsSync(this.#path) || (await readdir(this.#path)).length === 0) return undefined;
+      const names: string[] = [];
+      for await (const name of this.#due()) names.push(name);
+      return names;
     } catch {
       // A directory may have been deleted during the check, so the next one decides.
-      return 'within-limits';
+      return [];
     }
   }
 
