@@ -398,7 +398,7 @@ export const workMessage = union({
   watchEvents: struct({ id: count, events: jsonList(LIST_LENGTH_MAX), gone: flag }),
   /**
    * A node's beacon, sent directly when a connection opens because gossip takes about a second to
-   * form its mesh.
+   * form its mesh. A large cluster also sends most of its periodic beacons in this way.
    */
   beacon: struct({ beacon: bytes(BEACON_BYTES_MAX) }),
   /**

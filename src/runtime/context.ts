@@ -168,21 +168,27 @@ export class NodeContext {
 
   /**
    * Calls `callback` repeatedly until it is cancelled or the node stops. `intervalMs` is evaluated
-   * before each wait. In an idle cell, a wait ends at the next multiple of the interval, so that
-   * one wake-up of the process serves several callbacks.
+   * before each wait, and passed to `alignedMs`.
    */
   every(intervalMs: () => number, callback: () => void): Timer {
-    const waitMs = (): number => {
-      const ms = intervalMs();
-      const leftMs = this.idle.isIdle ? ms - (this.now() % ms) : ms;
-      return leftMs >= 1 ? leftMs : ms;
-    };
-    const routine = this.routine(waitMs, () => {
-      callback();
-      return true;
-    });
+    const routine = this.routine(
+      () => this.alignedMs(intervalMs()),
+      () => {
+        callback();
+        return true;
+      },
+    );
     routine.wake();
     return routine;
+  }
+
+  /**
+   * Returns the next wait of a periodic task. In an idle cell, it ends at the next multiple of the
+   * interval, so that one wake-up of the process serves several tasks.
+   */
+  alignedMs(intervalMs: number): number {
+    const leftMs = this.idle.isIdle ? intervalMs - (this.now() % intervalMs) : intervalMs;
+    return leftMs >= 1 ? leftMs : intervalMs;
   }
 
   /** Like `every`, for examining the host. It skips some calls while the cell is idle. */

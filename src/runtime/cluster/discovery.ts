@@ -92,6 +92,7 @@ export class Discovery {
   #soon: Timer | undefined;
   #greeting: { readonly bytes: Uint8Array; readonly at: number; readonly key: string } | undefined;
   #tooLarge = false;
+  /** The last gossiped beacon. */
   #published: Beacon | undefined;
   /** The number of intervals since the last gossiped beacon. */
   #intervals = 0;
@@ -184,6 +185,7 @@ export class Discovery {
     this.#soon?.cancel();
     this.#soon = undefined;
     const beacon = this.#encode();
+    this.#published = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
     this.#intervals = 0;
     if (beacon !== undefined) this.#context.ports.transport.publish(beacon);
   }
@@ -230,7 +232,6 @@ export class Discovery {
    */
   #encode(): Uint8Array | undefined {
     this.#sequence += 1;
-    this.#published = this.#beacon(ADDRESSES_MAX, BEACON_CONDITIONS_MAX);
     for (const addressesMax of [ADDRESSES_MAX, 2]) {
       try {
         return encodeBeacon(

@@ -57,10 +57,14 @@ export class SuspendWatch {
     this.#lastNow = clock.now();
     this.#lastWall = clock.wall();
     this.#lastSlept = clock.slept();
-    this.#context.every(
-      () => (this.#intervalMs = this.#context.checkIntervalMs(INTERVAL_MS)),
-      () => this.check(),
-    );
+    const context = this.#context;
+    const waitMs = (): number =>
+      (this.#intervalMs = context.alignedMs(context.checkIntervalMs(INTERVAL_MS)));
+    const routine = context.routine(waitMs, () => {
+      this.check();
+      return true;
+    });
+    routine.wake();
   }
 
   /**
