@@ -272,7 +272,8 @@ export class NodeRuntime {
       store: init.ports.blobs,
       blobs: this.blobs,
       read: (query, argument, done) => this.read(query, argument, true, done),
-      unrecorded: () => [...this.worker.unrecorded(), ...this.blobs.unrecorded()],
+      unrecorded: () =>
+        [this.worker, this.httpWorkers, this.blobs].flatMap((part) => [...part.unrecorded()]),
       caches: () => new Set([...this.caches.blobs(), ...this.images.blobs()]),
       retentionMs: retentionMsOf(this.context),
       quota: init.blobQuota ?? BLOB_QUOTA,
@@ -348,6 +349,7 @@ export class NodeRuntime {
     return new HttpWorkers({
       context: this.context,
       blobs: this.blobs,
+      reporting: new Set(),
       read: (query, argument, timeoutMs, done) =>
         this.#gateway.read(query, argument, true, timeoutMs, done),
       others: () => this.#othersOfCell(),

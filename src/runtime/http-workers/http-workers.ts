@@ -1,4 +1,5 @@
 /** A node's side of HTTP workers. It keeps no state: the leader and the log have all of it. */
+import type { BlobRef } from '../../core/cell/spec/files.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, Fence } from '../../core/lib/ids.ts';
@@ -30,7 +31,7 @@ import { callLeader, type HttpWorkersInit } from './leader-calls.ts';
 import { LOG_LENGTH_PER_CALL_MAX, POLL_HOLD_MS, POLL_MS_MAX } from './limits.ts';
 import { completed, failed, reportResult } from './results.ts';
 import { openText, sealText, type SealedPlace } from '../secrets/sealed-text.ts';
-import { lastCharacters } from '../../core/cell/state/execution-log.ts';
+import { blobsOfResult, lastCharacters } from '../../core/cell/state/execution-log.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 
@@ -50,6 +51,11 @@ export class HttpWorkers implements HttpWorkersApi {
 
   as(owner: string): HttpWorkersApi {
     return new HttpWorkers(this.#init, owner);
+  }
+
+  /** Returns the artifacts and logs of the results that are not recorded yet. */
+  unrecorded(): BlobRef[] {
+    return [...this.#init.reporting].flatMap(blobsOfResult);
   }
 
   register(registration: WorkerRegistration, done: Done<WorkerView>): void {

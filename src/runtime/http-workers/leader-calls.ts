@@ -1,5 +1,5 @@
 /** Sends a node's calls for HTTP workers to the leader. */
-import type { Json } from '../../core/cell/spec/types.ts';
+import type { Json, Outcome } from '../../core/cell/spec/types.ts';
 import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Blobs } from '../blobs/blobs.ts';
@@ -13,6 +13,8 @@ import { CALL_TIMEOUT_MS } from './limits.ts';
 export interface HttpWorkersInit {
   readonly context: NodeContext;
   readonly blobs: Blobs;
+  /** The results that this node is reporting. Their blobs must stay until the log refers to them. */
+  readonly reporting: Set<Pick<Outcome, 'files' | 'log'>>;
   /** Sends a strong read to the leader. */
   read(query: string, argument: Json, timeoutMs: number, done: GatewayDone<Json>): void;
   /** Returns the other nodes that appear to be in the same cell. */

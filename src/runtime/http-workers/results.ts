@@ -77,6 +77,18 @@ export function* reportResult(
   reported: Reported,
   log: string,
 ): Flow<ResultReply | SkeinError> {
+  init.reporting.add(reported);
+  const reply = yield* report(init, target, reported, log);
+  init.reporting.delete(reported);
+  return reply;
+}
+
+function* report(
+  init: HttpWorkersInit,
+  target: Target,
+  reported: Reported,
+  log: string,
+): Flow<ResultReply | SkeinError> {
   const { ok } = reported;
   // The ID is the same for a repeated result, so its lines are appended once.
   const prepared = yield* callLeader(init, { op: 'prepare', ...target, ok, log, report: 'result' });
@@ -104,6 +116,7 @@ function* deliver(
   const whole = yield* storeLog(init, log);
   const tail = tailOfLog(log.text, log.cut + utf8Length(log.text));
   const bare: Outcome = { ...reported, tail, startedAt, durationMs, ...(whole && { log: whole }) };
+  init.reporting.add(bare);
   const outcome = yield* wait<Outcome>((done) =>
     reportList(context, blobs, bare, listed, outputs, done),
   );
@@ -133,6 +146,7 @@ function* deliver(
     awaiting.add(item, copies);
   });
   alive.cancel();
+  init.reporting.delete(bare);
   return answer;
 }
 

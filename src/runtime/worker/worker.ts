@@ -3,11 +3,11 @@
  * runs them and resends each result until the leader confirms it. It does not use the log, so it
  * works the same way on nodes without one.
  */
-import { blobsOfLog } from '../../core/cell/state/execution-log.ts';
+import { blobsOfResult } from '../../core/cell/state/execution-log.ts';
 import type { CellId, MemberId, NodeId, SessionId } from '../../core/lib/ids.ts';
 import type { Capabilities, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/carried-claims.ts';
-import { blobsOfOutcome, type BlobRef } from '../../core/cell/spec/files.ts';
+import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import { clockDiffers, CLOCKS_AGREE_MS } from '../leader/clock-poll.ts';
 import type { NodeContext } from '../context.ts';
@@ -172,10 +172,7 @@ export class Worker {
 
   /** Yields the artifacts and logs of local executions whose results are not recorded yet. */
   *unrecorded(): Generator<BlobRef> {
-    for (const { outcome } of this.#executions.unrecorded()) {
-      yield* blobsOfOutcome(outcome);
-      for (const { cid } of blobsOfLog(outcome.log)) yield { cid, tree: false };
-    }
+    for (const { outcome } of this.#executions.unrecorded()) yield* blobsOfResult(outcome);
   }
 
   /** Kills the executions that are being requeued, without waiting for their grace period. */

@@ -66,7 +66,7 @@ export function withoutLinked({ files, folders }: FileTree): FileTree {
 }
 
 /** Returns the blobs of all outputs of a module. */
-export function blobsOfOutcome(outcome: Outcome | null): BlobRef[] {
+export function blobsOfOutcome(outcome: Pick<Outcome, 'files'> | null): BlobRef[] {
   return Object.values(outcome?.files ?? {}).flatMap((files) => [...blobsOf(files)]);
 }
 

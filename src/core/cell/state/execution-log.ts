@@ -1,5 +1,6 @@
 /** The parts of an outcome that make up its log: the tail, the blob and the index. */
 import type { Cid } from '../../lib/ids.ts';
+import { blobsOfOutcome, type BlobRef } from '../spec/files.ts';
 import type { EarlierExecution, LogRef, Outcome } from '../spec/types.ts';
 import { utf8Length } from '../../lib/json-text.ts';
 import { TAIL_LENGTH_MAX } from '../spec/limits.ts';
@@ -34,6 +35,12 @@ export function blobsOfLog(
   if (log === null || log === undefined) return [];
   const services = (log.services ?? []).flatMap((service) => blobsOfLog(service.log));
   return [log, ...(log.index === undefined ? [] : [log.index]), ...services];
+}
+
+/** Returns the blobs of an outcome's files and of its log. */
+export function blobsOfResult(outcome: Pick<Outcome, 'files' | 'log'>): BlobRef[] {
+  const log = blobsOfLog(outcome.log).map(({ cid }) => ({ cid, tree: false }));
+  return [...blobsOfOutcome(outcome), ...log];
 }
 
 /** Returns the end of a text, without half of a surrogate pair at its start. */
