@@ -89,7 +89,8 @@ export class Dialer {
     target.addresses = merged;
     if (!isNews) return;
     target.failures = 0;
-    if (!target.refused) this.#schedule(target, this.#courtesyMs(peer));
+    if (target.relayed && this.#init.isConnected(peer)) this.#seekDirect(target);
+    else if (!target.refused) this.#schedule(target, this.#courtesyMs(peer));
   }
 
   forget(peer: NodeId): void {
@@ -197,10 +198,15 @@ export class Dialer {
     );
   }
 
-  #seekDirect(target: Target): void {
-    target.timer = this.#init.clock.setTimer(RELAYED_REDIAL_MS * (0.5 + Math.random()), () => {
+  /**
+   * Dials a relayed peer directly, at once and then periodically. The relay may have been used only
+   * because the peer was restarting, or because its new address was not known yet.
+   */
+  #seekDirect(target: Target, delayMs = this.#courtesyMs(target.peer)): void {
+    target.timer?.cancel();
+    target.timer = this.#init.clock.setTimer(delayMs, () => {
       if (!this.#init.isConnected(target.peer)) return;
-      this.#seekDirect(target);
+      this.#seekDirect(target, RELAYED_REDIAL_MS * (0.5 + Math.random()));
       this.#init.dialDirectly?.(target.peer, target.addresses);
     });
   }

@@ -82,3 +82,14 @@ test('peers that cannot dial each other use a relay, and then another [full]', a
   await stopAll([b]);
   await until(() => !a.isConnected(b.self), 'the peer is down');
 });
+
+test('a relayed peer is dialled directly as soon as its address is known [full]', async (t) => {
+  const relay = await started(t, {});
+  const init = { announce: [await closedAddress()], bootstrap: relay.joinAddresses() };
+  const [a, b] = [await started(t, init), await started(t, init)];
+  a.learn(b.self, b.addresses());
+  await until(() => a.linkKindOf?.(b.self) === 'relay', 'the peers are connected');
+  a.learn(b.self, [`/ip4/127.0.0.1/tcp/${b.port}`]);
+  // The periodic attempt would come after `until` has given up.
+  await until(() => a.linkKindOf?.(b.self) === 'tcp', 'the connection is direct');
+});
