@@ -12,7 +12,7 @@ const QUIET_MS = 5000;
 
 export interface LanStep {
   readonly nodes: number;
-  /** The utilisation of all CPUs while the nodes are idle. */
+  /** The utilisation of all CPUs just after the last join, before the cluster counts as idle. */
   readonly busyPercent: number;
   /** The number of nodes that ran at least one module. */
   readonly worked: number;
@@ -77,7 +77,7 @@ export function describeLan({ steps, end }: LanFigures): string {
     'lan: real nodes in one cluster on this host',
     ...steps.map(
       ({ nodes, busyPercent, worked, term }) =>
-        `  ${String(nodes).padStart(3)} nodes: host CPU ${busyPercent} % while idle; ${worked} nodes ran modules; term ${term}`,
+        `  ${String(nodes).padStart(3)} nodes: host CPU ${busyPercent} % after the joins; ${worked} nodes ran modules; term ${term}`,
     ),
     ...(end === '' ? [] : [`  stopped: ${end}`]),
   ].join('\n');
