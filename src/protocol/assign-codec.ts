@@ -68,7 +68,7 @@ export function assignFields(item: AssignItem): unknown[] {
   const needs = item.needs.map((values) => flat(values));
   const source = item.item?.source;
   const written = source?.type === 'value' ? source.written : undefined;
-  return [
+  const fields: unknown[] = [
     item.run,
     item.module,
     item.fence,
@@ -80,8 +80,8 @@ export function assignFields(item: AssignItem): unknown[] {
     item.inputHolders,
     item.checkpoint === null ? null : filesRefFields(item.checkpoint),
     itemFields(item.item),
-    ...lastFields(written ?? null, item.needEnds?.map(endFields), item),
   ];
+  return fields.concat(lastFields(written ?? null, item.needEnds?.map(endFields), item));
 }
 
 /**

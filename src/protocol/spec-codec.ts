@@ -201,9 +201,21 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     hasValues ? flat(values) : null,
     error === null ? null : errorFields(error),
   ];
-  const more = [files, log, digests, beginning, names, remark, memoryUsed, logIndex, unread];
   const { secretsVersion, images } = outcome;
-  const last = [...more, secretsVersion, images].findLastIndex((field) => field !== undefined) + 1;
+  const more = [
+    files,
+    log,
+    digests,
+    beginning,
+    names,
+    remark,
+    memoryUsed,
+    logIndex,
+    unread,
+    secretsVersion,
+    images,
+  ];
+  const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
   if (last >= 2) fields.push(encodeLogRef(log));
   if (last >= 3) fields.push(flat(digests ?? {}));

@@ -489,6 +489,8 @@ export const passthroughFields = Object.entries(moduleTemplate.fields).filter(
   (entry): entry is [keyof PassthroughFields, PassthroughShape] => 'help' in entry[1],
 );
 
+const passthroughNames = passthroughFields.map(([name]) => name);
+
 export type ModuleSummary = PassthroughFields &
   Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems' | 'wait'>;
 
@@ -510,6 +512,7 @@ export const moduleSummary: StructShape<ModuleSummary> = {
 
 /** Returns only the fields declared with `passthrough(…)` from an object that may have others. */
 export function passthroughFieldsOf(module: PassthroughFields): PassthroughFields {
-  const given = passthroughFields.filter(([name]) => module[name] !== undefined);
-  return Object.fromEntries(given.map(([name]) => [name, module[name]]));
+  const given: Record<string, unknown> = {};
+  for (const name of passthroughNames) if (module[name] !== undefined) given[name] = module[name];
+  return given;
 }

@@ -213,11 +213,18 @@ class Compiler<R extends ListReader> {
     // Order the added fields by protocol level, not by declaration. A struct may embed another
     // struct's fields, and that struct may gain new fields later.
     later.sort((a, b) => a.since - b.since);
+    const positions = new Map(later.map(({ name }, position) => [name, position]));
     return {
       fields: (value: Record<string, unknown>) => {
         const out: unknown[] = [];
         for (const { name, write } of base) out.push(write(value[name]));
-        const last = later.findLastIndex(({ name, says }) => says(value[name]));
+        if (later.length === 0) return out;
+        // Most added fields are absent, and looking up an absent property is slow.
+        let last = -1;
+        for (const name in value) {
+          const position = positions.get(name) ?? -1;
+          if (position > last && later[position]!.says(value[name])) last = position;
+        }
         for (let i = 0; i <= last; i++) out.push(later[i]!.write(value[later[i]!.name]));
         return out;
       },

@@ -31,6 +31,7 @@ export function* absentSources(state: CellState, module: ModuleRecord): Generato
  * the module waits only LOST_INPUTS_WAIT_MS and then runs without them.
  */
 export function waitsForInputs(state: CellState, module: ModuleRecord, now: number): boolean {
+  if (module.item === -1 && specOf(module).files === undefined) return false;
   const isPatient = now - readyAt(module) < LOST_INPUTS_WAIT_MS;
   for (const source of absentSources(state, module))
     if (isPatient || !isNeverRebuilt(source)) return true;

@@ -34,6 +34,8 @@ export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
   const module = run.modules[index];
   if (module === undefined) return [];
   const { outcome, executions, checkpoint, holders, nodeId, phase } = module;
+  const leftNothing = outcome?.files === undefined && outcome?.log === undefined;
+  if (leftNothing && checkpoint === null && executions.length === 0) return [];
   const executor = nodeId === '' ? [] : isWorkerHolder(nodeId) ? holders : [nodeId];
   const blobs = Object.values(outcome?.files ?? {}).flatMap((ref) =>
     ofFiles(ref, phase === 'succeeded' ? holders : executor),

@@ -260,13 +260,15 @@ function inputsOf(module: ModuleRecord, lost: ReadonlySet<ModuleRecord>): FilesR
   });
 }
 
+const NO_SOURCES: ReadonlySet<ModuleRecord> = new Set();
+
 /**
  * Returns the dependencies whose files are unreachable and will not be rebuilt. The module runs
  * without those files.
  */
 function lostSources(state: CellState, module: ModuleRecord): ReadonlySet<ModuleRecord> {
   return module.run.flow === null
-    ? new Set()
+    ? NO_SOURCES
     : new Set([...absentSources(state, module)].filter(isNeverRebuilt));
 }
 

@@ -106,6 +106,9 @@ export class UntrackedCopies {
    * stored as a blob.
    */
   ended(module: ModuleRecord): void {
+    const { outcome, executions } = module;
+    if (outcome?.log === undefined && outcome?.files === undefined && executions.length === 0)
+      return;
     this.#add(logsOf(module));
   }
 

@@ -373,17 +373,15 @@ export class Executions {
       this.#init.sessionId(),
       item.fence,
     );
-    const execution = {
-      ...executionOf(item, runId, spec),
-      ...(gpus.devices && { gpus: gpus.devices }),
-    };
+    const plain = executionOf(item, runId, spec);
+    const execution = gpus.devices === undefined ? plain : { ...plain, gpus: gpus.devices };
     const logEnd = this.#log.started(execution);
     if (opened?.type === 'failed') {
       logEnd(opened.outcome);
       return this.#finished(running, opened.outcome);
     }
-    const secrets = opened && { secrets: opened.secrets };
-    this.#init.hooks.inputs.start({ ...execution, ...secrets }, filesOfClaim(item, spec), {
+    const given = opened === undefined ? execution : { ...execution, secrets: opened.secrets };
+    this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,
       done: (outcome) => {
         logEnd(outcome);

@@ -84,6 +84,7 @@ function keptError(error: ModuleError | null): ModuleError | null {
  * run iterates over.
  */
 function keptDigests(due: readonly string[], { digests }: Outcome): Outcome['digests'] {
+  if (due.length === 0) return undefined;
   const kept = due.flatMap((output): [string, Uint8Array][] => {
     const given = own(digests, output);
     return given === undefined ? [] : [[output, given]];
@@ -133,6 +134,7 @@ export function listedBytes({
 }: {
   readonly [field in 'digests' | 'names']?: Outcome[field] | undefined;
 }): number {
+  if (digests === undefined && names === undefined) return 0;
   return [...Object.values(digests ?? {}), ...Object.values(names ?? {})].reduce(
     (bytes, { length }) => bytes + length,
     0,

@@ -37,6 +37,7 @@ export function shortened(name: string, max: number): string {
  * do not match the file count are dropped.
  */
 export function keptNames(due: readonly string[], { names, files }: Outcome): Outcome['names'] {
+  if (due.length === 0) return undefined;
   const kept = due.flatMap((output): [string, string][] => {
     const text = own(names, output);
     const count = own(files, output)?.count ?? 0;

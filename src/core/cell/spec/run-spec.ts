@@ -227,7 +227,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
   const names = new Set<string>();
   for (const [index, module] of spec.modules.entries()) {
     check.name(module.name, 'the name of a module');
-    yield* check.needsOf(module, index, slice);
+    if (module.needs.length > 0) yield* check.needsOf(module, index, slice);
     const before = check.length;
     moduleCheck(module, check, ` of module ${module.name}`);
     const contradiction = contradictionIn(module);

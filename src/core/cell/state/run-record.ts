@@ -101,7 +101,13 @@ export function* newRunInSlices(
     revision,
   };
   for (const [index, module] of spec.modules.entries()) {
-    modules.push(newModule(run, index, module, internRequirement(requirements, module)));
+    // Decoded modules share the objects of their template.
+    const previous = spec.modules[index - 1];
+    const isAlike = previous?.requires === module.requires && previous.action === module.action;
+    const requirement = isAlike
+      ? modules.at(-1)!.requirement
+      : internRequirement(requirements, module);
+    modules.push(newModule(run, index, module, requirement));
     counts[phaseOrdinal[firstPhase(module)]]!++;
     if (slice.spent(MODULE_STEPS)) yield undefined;
   }

@@ -40,24 +40,33 @@ export function isVisibleEvent(event: CellEvent): event is VisibleEvent {
  */
 export function runEvent(sequence: number, event: VisibleEvent, state: CellState): RunEvent {
   const run = state.runs.get(event.run);
-  const common = {
+  let said: Said;
+  let title: string | undefined;
+  if (event.type === 'module' || event.type === 'expanded' || event.type === 'hedge') {
+    const record = run?.modules[event.module];
+    const module = record === undefined ? String(event.module) : moduleName(record);
+    said = saidOfModule(event, module, record, state);
+    title = record && titleField(record).title;
+  } else said = saidOfRun(event, run);
+  // Spreading `said` would take several times as long, and a run has three events per module.
+  return {
     sequence,
     at: event.at,
     runId: event.runId,
     runName: run?.spec.name ?? '',
-    items: null,
-    printed: false,
+    items: said.items ?? null,
+    printed: said.printed ?? false,
+    type: said.type,
+    phase: said.phase,
+    module: said.module,
+    node: said.node,
+    attempt: said.attempt,
+    fence: said.fence,
+    durationMs: said.durationMs,
+    note: said.note,
+    ...(title !== undefined && { title }),
+    ...(said.waitsFor !== undefined && { waitsFor: said.waitsFor }),
   };
-  if (event.type === 'module' || event.type === 'expanded' || event.type === 'hedge') {
-    const record = run?.modules[event.module];
-    const module = record === undefined ? String(event.module) : moduleName(record);
-    return {
-      ...common,
-      ...(record === undefined ? {} : titleField(record)),
-      ...saidOfModule(event, module, record, state),
-    };
-  }
-  return { ...common, ...saidOfRun(event, run) };
 }
 
 type Said = Omit<
