@@ -68,7 +68,7 @@ test('bench idle: observes three nodes from outside [full]', async (t) => {
     ['leader', 'follower', 'follower'],
   );
   for (const { node, kept } of figures.nodes)
-    assert.ok(node.rssMb > node.ownMb && node.ownMb > kept.ownMb && kept.rssMb > 0);
+    assert.ok(node.rssMb > node.ownMb && node.ownMb > 0 && kept.rssMb === 0);
   assert.ok(figures.nodes.some(({ cpuPercent }) => cpuPercent > 0));
   assert.ok(figures.nodes.some(({ traffic }) => traffic?.packetsPerSecond !== 0));
   assert.match(describeIdle(figures), /^ {2}leader +CPU [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
