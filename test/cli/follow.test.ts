@@ -408,3 +408,15 @@ function playAll(api: FakeNode, runId: string): void {
   }
   api.finish(runId, 'succeeded');
 }
+
+test('a note that starts with "requeued" does not repeat the word', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  const { runId } = await api.submit(fakeSpec());
+  const watching = bed.start(['runs', 'watch', '7f01']);
+  await watching.saw(/4 modules/);
+  api.module(runId, 'FetchData', 'claimed', { node: 'node1', attempt: 1, fence: 1 });
+  api.module(runId, 'FetchData', 'ready', { note: 'requeued by its node' });
+  api.finish(runId, 'cancelled', '');
+  assert.match((await watching.done).stdout, /^00:00:00 FetchData requeued by its node$/m);
+});

@@ -91,7 +91,7 @@ function transitionWords(
     default:
       return before === 'waiting' || before === 'ready'
         ? undefined
-        : `${paint('yellow', 'requeued')}${why}`;
+        : `${paint('yellow', 'requeued')}${why.replace(/^: requeued(?= )/, '')}`;
   }
 }
 

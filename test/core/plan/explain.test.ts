@@ -431,10 +431,13 @@ test('drained, silent, starting or stopping', () => {
     'node-x silent: not responding (last seen 7 s ago)',
     'node-y room: has capacity (4 of 4 cpu free)',
   ]);
-  assert.equal(at.why(0, { outlook: [] }), 'all 2 nodes offer no slots right now');
+  assert.equal(
+    at.why(0, { outlook: [] }),
+    'all 2 nodes offer no slots right now (see `skein status`)',
+  );
   assert.deepEqual(at.nodes(0, { outlook: at.outlook(new Map([[y, { slots: 0 }]])) }), [
     'node-x room: has capacity (4 of 4 cpu free)',
-    'node-y closed: offers no slots right now: the node is starting or stopping',
+    'node-y closed: offers no slots right now: the node is starting, is stopping or has a problem',
   ]);
   at.cell.apply({ type: 'nodeDrain', node: nodeId('x'), on: true });
   assert.equal(at.why(0, silent(y)), 'the only matching node, node-y, is not responding');

@@ -47,7 +47,7 @@ export function claimProblem(
  * not stored.
  */
 const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
-  declined: 'its node ran out of capacity',
+  declined: 'its node could not start it',
   released: 'its node stopped it',
   lost: 'its node became unreachable',
   timeout: 'it timed out',

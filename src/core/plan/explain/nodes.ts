@@ -172,7 +172,7 @@ function verdictOf(
   if (!(soft.slots > 0))
     return {
       verdict: 'closed',
-      text: `offers no slots right now: ${stopping > 0 ? taken : 'the node is starting or stopping'}`,
+      text: `offers no slots right now: ${stopping > 0 ? taken : 'the node is starting, is stopping or has a problem'}`,
     };
   const total = Math.min(totalMilliCpu(capabilities), Math.round(soft.slots * MILLI));
   const waiting = (): number => competition.ahead(priority, session);
@@ -275,7 +275,7 @@ export function placementReason(
         }
       : {
           code: 'closed',
-          text: `${who(active, stands)} ${active.length === 1 ? 'offers' : 'offer'} no slots right now`,
+          text: `${who(active, stands)} ${active.length === 1 ? 'offers' : 'offer'} no slots right now (see \`skein status\`)`,
         };
   }
   // Use the maximum, not the sum, because the same modules may be waiting for several nodes.
