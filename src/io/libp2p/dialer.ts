@@ -89,8 +89,9 @@ export class Dialer {
     target.addresses = merged;
     if (!isNews) return;
     target.failures = 0;
+    if (target.refused) return;
     if (target.relayed && this.#init.isConnected(peer)) this.#seekDirect(target);
-    else if (!target.refused) this.#schedule(target, this.#courtesyMs(peer));
+    else this.#schedule(target, this.#courtesyMs(peer));
   }
 
   forget(peer: NodeId): void {

@@ -267,4 +267,9 @@ test('a kept directory that cannot be deleted starts the supervisor once an hour
   assert.equal(await callsIn(400), 2);
   due.push('expired');
   assert.equal(await callsIn(1), 1);
+  // The disk has space for a while, and then fills again.
+  const again = due.splice(0);
+  assert.equal(await callsIn(1), 0);
+  due.push(...again);
+  assert.equal(await callsIn(1), 1);
 });

@@ -35,6 +35,7 @@ export class KeptWatch {
   async #check(): Promise<void> {
     this.#timer = undefined;
     const names = (await this.#kept.check())?.join('/');
+    if (!names) this.#tried = { names: '', checks: 0 };
     if (this.#isStopped || names === undefined) return;
     const isTried = names === this.#tried.names && ++this.#tried.checks < CHECKS_PER_RETRY;
     if (names !== '' && !isTried && this.#prune()) this.#tried = { names, checks: 0 };
