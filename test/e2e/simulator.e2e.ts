@@ -35,6 +35,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     const cut = /^The network is partitioned: (?=.*chen)(?=.*dafila)/;
     await page.getByText(cut).waitFor();
     await page.getByRole('button', { name: 'Pause' }).click();
+    await page.waitForURL(/\+cut\+/);
     const there = await openPage(node, new URL(page.url()).hash.replace('#', '/simulator#'));
     await there.page.getByText(cut).waitFor();
     assert.equal(await timeOf(there.page, cut), await timeOf(page, cut));
@@ -66,7 +67,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     await page.getByRole('button', { name: 'Create partition' }).press('Enter');
     await page.getByText(/^The network is partitioned: /).waitFor();
     assert.equal(await page.getByText('branta loses power.').count(), 0);
-    assert.match(page.url(), /&do=0ms\+cut\+1\/2,3,4,5$/);
+    await page.waitForURL(/&do=0ms\+cut\+1\/2,3,4,5$/);
     assert.deepEqual(wrong, []);
     await page.close();
   });
