@@ -31,8 +31,8 @@ interface Program {
   readonly loaded: Promise<unknown>;
 }
 
-function loadProgram(root: string): Program {
-  const child = fork(program, {
+function loadProgram(root: string, library?: URL): Program {
+  const child = fork(program, library === undefined ? [] : [library.href], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     // Share a compile cache between nodes. Compiling the sources takes most of a node's startup
     // time, and the failover benchmark restarts a node in every round.
@@ -92,7 +92,13 @@ export class BenchNode {
 export class BenchCluster {
   readonly root = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   nodes: BenchNode[] = [];
+  readonly #library: URL | undefined;
   #spare: Program | undefined;
+
+  /** @param library The `dist/index.js` of a build, which the nodes use instead of the sources. */
+  constructor(library?: URL) {
+    this.#library = library;
+  }
 
   /**
    * @param slots The slots of each node, or one number for a cluster of three.
@@ -119,7 +125,7 @@ export class BenchCluster {
     bootstrap: readonly string[],
     slots: number,
     labels: Readonly<Record<string, string>> = {},
-    loading?: Program,
+    loading = loadProgram(this.root, this.#library),
   ): BenchNode {
     const [dataDir, keyFile] = [join(this.root, name), join(this.root, 'cluster.key')];
     return new BenchNode({ name, labels, dataDir, bootstrap, slots, keyFile }, loading);
@@ -127,7 +133,7 @@ export class BenchCluster {
 
   /** Loads the program for the next `restart`, which saves most of that restart's time. */
   async preload(): Promise<void> {
-    await (this.#spare ??= loadProgram(this.root)).loaded;
+    await (this.#spare ??= loadProgram(this.root, this.#library)).loaded;
   }
 
   /** Waits until the cluster has all its voters and every node follows the same leader. */

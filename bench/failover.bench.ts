@@ -15,7 +15,7 @@ import { within } from './within.ts';
  * The slots per node. With 20 ms modules on a few slots, claims are normally only milliseconds
  * apart, so a long gap between claims is almost entirely failover time.
  */
-const SLOTS = 4;
+export const SLOTS = 4;
 const MODULES = 1000;
 /** The number of claims after which the run is considered to be in a steady state. */
 const STEADY_CLAIMS = 60;

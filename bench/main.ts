@@ -1,12 +1,12 @@
 /**
  * Runs benchmarks, and prints a table and one line of JSON for each.
  *
- *     npm run bench [-- NAME…] [--full] [--peer bullmq]
+ *     npm run bench [-- NAME…] [--full] [--peer bullmq | --against DIRECTORY]
  *
  * Without names, all benchmarks run at a small size, which takes three to six minutes. `--full`
  * uses the sizes that docs/performance.md quotes. `--peer bullmq` alternates the throughput and
  * latency rounds with BullMQ on a private Redis server. It reports missing programs and installs
- * nothing.
+ * nothing. `--against` alternates this checkout's build with the build in another checkout.
  */
 import { parseArgs } from 'node:util';
 import { loadavg, cpus, totalmem } from 'node:os';
@@ -34,6 +34,7 @@ import { describeSimulator, measureSimulator, SIMULATOR_SIZES } from './simulato
 import { describeSource, measureSource } from './source.bench.ts';
 import { describeStartup, measureStartup } from './startup.bench.ts';
 import { describeThroughput, measureThroughput } from './throughput.bench.ts';
+import { describeVersions, VERSION_BENCHES, versionLibraries } from './versions.ts';
 
 interface Bench {
   readonly name: string;
@@ -128,16 +129,34 @@ const besidePeer: readonly Bench[] = [
   bench('latency', (full) => compareLatency(full ? 200 : 40), describeComparison),
 ];
 
+function besideVersion(directory: string): Bench[] {
+  return Object.entries(VERSION_BENCHES).map(([name, measure]) =>
+    bench(name, (full) => measure(versionLibraries(directory), full), describeVersions),
+  );
+}
+
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { full: { type: 'boolean', default: false }, peer: { type: 'string' } },
+  options: {
+    full: { type: 'boolean', default: false },
+    peer: { type: 'string' },
+    against: { type: 'string' },
+  },
 });
 if (values.peer !== undefined && values.peer !== 'bullmq') {
   process.stderr.write(`unknown peer ${values.peer}; the only supported peer is bullmq\n`);
   process.exit(2);
 }
+if (values.peer !== undefined && values.against !== undefined) {
+  process.stderr.write('use either --peer or --against\n');
+  process.exit(2);
+}
 const benches =
-  values.peer === undefined ? [...alone, ...(positionals.length > 0 ? optional : [])] : besidePeer;
+  values.against !== undefined
+    ? besideVersion(values.against)
+    : values.peer !== undefined
+      ? besidePeer
+      : [...alone, ...(positionals.length > 0 ? optional : [])];
 const unknown = positionals.filter((name) => !benches.some((candidate) => candidate.name === name));
 if (unknown.length > 0) {
   process.stderr.write(

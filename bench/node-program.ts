@@ -1,6 +1,7 @@
 /**
  * Embeds one node with a few registered functions, and takes commands from a benchmark over IPC.
- * Its measurements are those of a library client in the node's process.
+ * Its measurements are those of a library client in the node's process. An argument is the URL of a
+ * built library to use instead of the sources.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -10,10 +11,9 @@ import { Readable } from 'node:stream';
 import { Session } from 'node:inspector/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
-import { createNode } from '../src/io/create-node.ts';
+import type * as Library from '../src/io/create-node.ts';
 import { PACKED_BYTES_MAX } from '../src/io/blobs/pack.ts';
 import { encodePack } from '../src/protocol/pack-codec.ts';
-import { timingProfiles } from '../src/options/timing.ts';
 import type { RunSpec } from '../src/core/cell/spec/types.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { noop, spec } from './specs.ts';
@@ -104,6 +104,9 @@ const log: LogLine[] = [];
 // Use the same garbage collector settings as `skein up`.
 tuneGcForBuffers();
 process.on('disconnect', () => process.exit(0));
+const { createNode } = (await import(
+  process.argv[2] ?? '../src/io/create-node.ts'
+)) as typeof Library;
 // This message answers no request. It only reports that the program is loaded.
 process.send?.({ id: -1 });
 const [init] = (await once(process, 'message')) as [ProgramInit];
@@ -119,7 +122,6 @@ const node = await createNode({
   p2pHost: ['127.0.0.1'],
   p2pPort: { port: 0, fixed: false },
   httpPort: { port: 0, fixed: false },
-  timing: timingProfiles.default,
   observer: {
     notify: ({ event, message }) => {
       if (event.startsWith('module')) return;
