@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readOfflineLog } from '../../src/io/offline-log.ts';
+import { scanSegment } from '../../src/runtime/storage/scan.ts';
 import { timingProfiles } from '../../src/options/timing.ts';
 import { layers } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
@@ -18,7 +19,7 @@ function damage(dataDir: string): void {
   const bytes = readFileSync(file);
   const second = 32 + bytes.readUInt32LE(4);
   const place = second + 32 + 1;
-  assert.ok(bytes.length > place + 1000, 'there is a log to damage');
+  assert.ok(scanSegment(bytes, undefined).end > place + 1000, 'there is a log to damage');
   bytes[place]! ^= 0x10;
   writeFileSync(file, bytes);
   assert.notEqual(readOfflineLog(dataDir).damaged, '');

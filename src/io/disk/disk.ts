@@ -64,14 +64,13 @@ export class DirectoryDisk implements Disk {
    * the process exits.
    */
   #deleted(name: string, fd: number): Error | null {
-    const file = this.#file(name);
     try {
-      if (fs.fstatSync(fd).nlink > 0 || fs.existsSync(file)) return null;
+      if (fs.fstatSync(fd).nlink > 0 || fs.existsSync(this.#file(name))) return null;
     } catch (error) {
       return error as Error;
     }
     return new Error(
-      `${file} was deleted while the node was running. That directory holds the cluster's state, not text logs. Start the node again: it gets a new copy from the other nodes, if there are any`,
+      `${this.#file(name)} was deleted while the node was running. That directory holds the cluster's state, not text logs. Start the node again: it gets a new copy from the other nodes, if there are any`,
     );
   }
 

@@ -22,6 +22,7 @@ import {
   type FramePayload,
 } from '../storage/frame.ts';
 import { listStorage, type DiskReader, type SnapshotFile } from '../storage/names.ts';
+import { paddingStart } from '../storage/scan.ts';
 import {
   decodeSnapshot,
   decodeSnapshotMeta,
@@ -66,7 +67,8 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
   const { segments, snapshots } = listStorage(disk);
   const read: Read = { entries: [], losses: [], snapshot: undefined, lastIndex: 0, term: 0 };
   let sequence = 0;
-  for (const { file } of segments) sequence = readSegment(disk, file, sequence, read);
+  for (const segment of segments)
+    sequence = readSegment(disk, segment.file, sequence, read, segment === segments.at(-1));
   let best: { readonly state: CellState; readonly missing: number } | undefined;
   for (const file of [...snapshots, undefined]) {
     const base = file === undefined ? undefined : readSnapshot(disk, file, cell, read);
@@ -87,10 +89,18 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
 }
 
 /** Reads the intact frames of a segment, and returns the sequence number of the last one. */
-function readSegment(disk: DiskReader, file: string, before: number, read: Read): number {
+function readSegment(
+  disk: DiskReader,
+  file: string,
+  before: number,
+  read: Read,
+  isLast: boolean,
+): number {
   const bytes = bytesOf(disk, file, read.losses);
+  // Only the last segment has padding, and only after a frame.
+  const length = (isLast && paddingStart(bytes)) || bytes.length;
   let sequence = before;
-  for (let at = 0; at < bytes.length;) {
+  for (let at = 0; at < length;) {
     const header = readHeader(bytes, at);
     const end = at + FRAME_HEADER_BYTES + (header?.length ?? 0);
     if (header !== undefined && payloadIsWhole(bytes, at, header)) {
@@ -107,7 +117,7 @@ function readSegment(disk: DiskReader, file: string, before: number, read: Read)
     // Trust the length in an intact header, so that payload bytes are not mistaken for a frame.
     const from = header === undefined ? at + 1 : Math.min(end, bytes.length);
     const next = findFrame(bytes, from, sequence);
-    const to = next === -1 ? bytes.length : next;
+    const to = next === -1 ? Math.max(from, length) : next;
     read.losses.push({ file, offset: at, bytes: to - at, reason: 'no intact frame' });
     at = to;
   }

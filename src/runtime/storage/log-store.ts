@@ -37,6 +37,16 @@ export const SEGMENT_BYTES = 16 * 1024 * 1024;
  */
 export const LOG_WAITING_BYTES_MAX = 512 * 1024 * 1024;
 
+/**
+ * A small frame that extends the segment is followed by up to this many zeros, which the next
+ * frames overwrite. Their syncs then change neither the file's length nor its blocks, and are faster.
+ */
+const PADDING_BYTES_MAX = 64 * 1024;
+/** The padding is at most this fraction of the segment's frames, so that a small log stays small. */
+const PADDING_SHARE = 1 / 8;
+/** For larger frames, writing the padding would cost more than it saves. */
+const PADDED_FRAME_BYTES_MAX = 4096;
+
 export interface LogStoreInit {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -81,6 +91,10 @@ export class LogStore {
    * from the reserve file.
    */
   #ragged = false;
+  /** The end of the last segment including its padding, or 0 until the segment is extended. */
+  #paddedTo = 0;
+  /** Whether the disk has been full since the last segment reached its size. It stops padding. */
+  #wasFull = false;
   // The end of the log, as of the last durable frame.
   #offset: number;
   #frameSequence: number;
@@ -279,23 +293,38 @@ export class LogStore {
 
   *#append(frame: PendingFrame): Flow {
     const tail = this.#segments.at(-1);
+    if (this.#offset >= this.#segmentBytes) this.#wasFull = false;
     const goesOn =
       tail !== undefined && frame.mark === undefined && this.#offset < this.#segmentBytes;
     if (goesOn && (yield* this.#extend(segmentFile(tail.sequence), frame))) return;
     // Only the last segment may have trailing bytes, or recovery would treat them as corruption.
-    if (tail !== undefined && this.#ragged) yield* this.#cut(segmentFile(tail.sequence));
+    if (tail !== undefined && (this.#ragged || this.#paddedTo > this.#offset))
+      yield* this.#cut(segmentFile(tail.sequence));
+    this.#paddedTo = 0;
     yield* this.#begin((tail?.sequence ?? 0) + 1, frame);
   }
 
   /** Appends the frame to the last segment. Returns false if the disk is full. */
   *#extend(file: string, frame: PendingFrame): Flow<boolean> {
     const encoded = this.#encode(frame, false);
-    if (yield* this.#store(file, this.#offset, encoded.bytes)) {
+    const bytes = this.#padded(encoded.bytes);
+    if (yield* this.#store(file, this.#offset, bytes)) {
+      this.#paddedTo = Math.max(this.#paddedTo, this.#offset + bytes.length);
       this.#durable(encoded, this.#offset);
       return true;
     }
     this.#ragged = true;
     return false;
+  }
+
+  #padded(frame: Uint8Array): Uint8Array {
+    const end = this.#offset + frame.length;
+    if (this.#wasFull || end <= this.#paddedTo || frame.length > PADDED_FRAME_BYTES_MAX)
+      return frame;
+    const padding = Math.min(PADDING_BYTES_MAX, end * PADDING_SHARE, this.#segmentBytes - end);
+    const bytes = new Uint8Array(frame.length + Math.max(0, Math.floor(padding)));
+    bytes.set(frame);
+    return bytes;
   }
 
   /**
@@ -350,9 +379,11 @@ export class LogStore {
 
   /** Writes and syncs the bytes. Returns false if the disk is full. */
   *#store(file: string, offset: number, bytes: Uint8Array): Flow<boolean> {
-    return yield* this.#guard.fits(`write ${file}`, (done) =>
+    const fits = yield* this.#guard.fits(`write ${file}`, (done) =>
       this.#disk.store(file, offset, bytes, done),
     );
+    this.#wasFull ||= !fits;
+    return fits;
   }
 
   *#syncFolder(): Flow {

@@ -188,7 +188,7 @@ function replaySegment(log: LogRead, segment: SegmentFile, scan: SegmentScan): v
   if (scan.frames.length > 0) log.offset = scan.end;
 }
 
-/** Decides whether an empty segment or a bad final frame is a torn write or corruption. */
+/** Decides whether an empty segment or a bad final frame is padding, a torn write or corruption. */
 function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: boolean): void {
   const { offset, reason, torn, foreign } = scan.fault ?? {
     offset: 0,
@@ -205,6 +205,8 @@ function endTorn(log: LogRead, segment: SegmentFile, scan: SegmentScan, isLast: 
     log.damage = { file: segment.file, offset, reason, ...(foreign && { foreign }) };
     return;
   }
+  // Padding needs no repair, because the `LogStore` replaces the segment with a copy of its frames.
+  if (scan.frames.length > 0 && scan.fault?.blank === true) return;
   log.torn = true;
   if (scan.frames.length === 0) log.repairs.push({ type: 'remove', file: segment.file });
   else log.repairs.push({ type: 'truncate', file: segment.file, length: scan.end });

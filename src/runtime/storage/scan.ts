@@ -29,6 +29,8 @@ export interface ScanFault {
    * wrote it.
    */
   readonly foreign?: true;
+  /** Set if the rest of the segment is zeros. In the last segment, this is unused padding. */
+  readonly blank?: true;
 }
 
 export interface SegmentScan {
@@ -65,6 +67,11 @@ export function scanSegment(bytes: Uint8Array, expected: Expected | undefined): 
   return { frames, end: at };
 }
 
+/** Returns the offset at which a segment's trailing zeros begin. A frame may end with zeros too. */
+export function paddingStart(bytes: Uint8Array): number {
+  return bytes.findLastIndex((byte) => byte !== 0) + 1;
+}
+
 function frameEnd(bytes: Uint8Array, offset: number): number {
   return offset + FRAME_HEADER_BYTES + (readHeader(bytes, offset)?.length ?? 0);
 }
@@ -76,6 +83,8 @@ function scanFrame(
 ): ScannedFrame | ScanFault {
   const header = readHeader(bytes, offset);
   if (header === undefined) {
+    if (paddingStart(bytes) <= offset)
+      return { offset, reason: 'frame header is blank', torn: true, blank: true };
     const follower = findFrame(
       bytes,
       offset + 1,

@@ -27,6 +27,7 @@ import {
   without,
   type Image,
 } from './accepted-runs.ts';
+import { withoutPadding } from './support.ts';
 
 const self = nodeId('self');
 const plain = acceptedRuns(20);
@@ -82,7 +83,7 @@ test('a log whose identity is gone or damaged is used by the node that alone vot
 });
 
 test('a last write that is not whole is cut off, and told', () => {
-  const bytes = plain.get(segment)!;
+  const bytes = withoutPadding(plain.get(segment)!);
   const node = new DiskNode(new Map(plain).set(segment, bytes.slice(0, -3))).start();
   node.fake.pass(5000);
   assert.equal(node.runs, 19);

@@ -5,13 +5,18 @@ import { FRAME_HEADER_BYTES, readHeader } from '../../../src/runtime/storage/fra
 import { LogStore } from '../../../src/runtime/storage/log-store.ts';
 import { segmentFile, snapshotFile } from '../../../src/runtime/storage/names.ts';
 import { imageReader } from '../../../sim/ports/disk.ts';
-import { command, commands, LogNode, meta, sameEntries, vote } from './support.ts';
+import { command, commands, LogNode, meta, sameEntries, vote, withoutPadding } from './support.ts';
 
 type Files = Map<string, Uint8Array>;
 
-/** Returns a copy of the durable files for the test to corrupt. */
+/** Returns a copy of the durable files for the test to corrupt. padding.test.ts covers padding. */
 function files(node: LogNode): Files {
-  return new Map([...node.disk.syncedImage()].map(([name, bytes]) => [name, bytes.slice()]));
+  return new Map(
+    [...node.disk.syncedImage()].map(([name, bytes]) => [
+      name,
+      name.startsWith('log-') ? withoutPadding(bytes) : bytes.slice(),
+    ]),
+  );
 }
 
 function read(image: Files): Recovered {

@@ -16,6 +16,7 @@ import { DiskGuard } from '../../../src/runtime/storage/disk-guard.ts';
 import { LogStore } from '../../../src/runtime/storage/log-store.ts';
 import { recoverLog, type Recovered } from '../../../src/runtime/storage/recover.ts';
 import { LogReserve } from '../../../src/runtime/storage/reserve.ts';
+import { scanSegment } from '../../../src/runtime/storage/scan.ts';
 
 export const config: Config = {
   voters: ['a/1' as MemberId],
@@ -140,6 +141,11 @@ export class LogNode {
   snapshotFiles(): string[] {
     return this.disk.list().filter((name) => name.startsWith('snapshot-'));
   }
+}
+
+/** Returns a copy of an intact segment that ends with its last frame. */
+export function withoutPadding(segment: Uint8Array): Uint8Array {
+  return segment.slice(0, scanSegment(segment, undefined).end);
 }
 
 /** Compares entries, ignoring the concrete types of their byte arrays. */
