@@ -5,6 +5,7 @@ import { listedFile, producersOf } from '../cell/state/foreach.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { FilesRef, ResultItem } from '../cell/spec/types.ts';
 import type { Cid, NodeId } from '../lib/ids.ts';
+import { trimOldest } from '../lib/trim-oldest.ts';
 import { own } from '../lib/own.ts';
 import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limits.ts';
 
@@ -137,9 +138,8 @@ export class FetchedFiles {
       if (files.size < FETCHED_BYTES_MIN || holders.includes(node)) continue;
       let nodes = this.nodes.get(files.cid);
       if (nodes === undefined) {
-        if (this.nodes.size >= FETCHED_FILES_MAX)
-          this.nodes.delete(this.nodes.keys().next().value as Cid);
         this.nodes.set(files.cid, (nodes = new Map()));
+        trimOldest(this.nodes, FETCHED_FILES_MAX);
       }
       if (nodes.size < FETCHED_NODES_MAX && !nodes.has(node)) nodes.set(node, thereAt);
     }

@@ -10,6 +10,7 @@ import { sessionFits } from '../cell/state/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
+import { trimOldest } from '../lib/trim-oldest.ts';
 import { mutant } from '../lib/mutants.ts';
 import { preferenceOf, type AffinityVerdict, type Preference } from './affinity.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';
@@ -202,9 +203,8 @@ export class Placer {
       return 'wait';
     }
     if (!compared) return choices.use(room);
-    if (this.placements.size >= PLACEMENTS_MAX)
-      this.placements.delete(this.placements.keys().next().value as ModuleRecord);
     this.placements.set(module, this.compared(look, choices, module, places, decision));
+    trimOldest(this.placements, PLACEMENTS_MAX);
     return choices.use(room);
   }
 

@@ -7,6 +7,7 @@ import { blobRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
+import { trimOldest } from '../../core/lib/trim-oldest.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './trigger-blobs.ts';
@@ -148,10 +149,7 @@ class NeedsIndex {
   removed(blobs: Iterable<BlobRef>): void {
     for (const { cid, tree } of blobs)
       this.#removed.set(cid, tree || this.#removed.get(cid) === true);
-    for (const cid of this.#removed.keys()) {
-      if (this.#removed.size <= REMOVED_MAX) break;
-      this.#removed.delete(cid);
-    }
+    trimOldest(this.#removed, REMOVED_MAX);
   }
 
   needOf(cid: Cid): Need | undefined {

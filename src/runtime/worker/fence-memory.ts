@@ -1,10 +1,11 @@
 import type { Fence } from '../../core/lib/ids.ts';
+import { trimOldest } from '../../core/lib/trim-oldest.ts';
 
 /**
- * The number of finished fences remembered, so that a duplicate assignment never runs twice. The
- * oldest are dropped first.
+ * Finished fences are remembered, so that a duplicate assignment never runs twice. The oldest are
+ * dropped first, and at least the newest 21,000 are kept.
  */
-const FENCES_REMEMBERED_MAX = 20_000;
+const FENCES_REMEMBERED_MAX = 24_000;
 
 export class FenceMemory {
   readonly #fences = new Set<Fence>();
@@ -15,11 +16,7 @@ export class FenceMemory {
 
   add(fence: Fence): void {
     this.#fences.add(fence);
-    if (this.#fences.size <= FENCES_REMEMBERED_MAX) return;
-    for (const oldest of this.#fences) {
-      this.#fences.delete(oldest);
-      return;
-    }
+    trimOldest(this.#fences, FENCES_REMEMBERED_MAX);
   }
 
   clear(): void {
