@@ -669,10 +669,11 @@ export class RuntimeNodeApi implements NodeApi {
         done(error);
       };
       const aborted = (): void => finish(new Error('aborted'));
+      const told = (events: readonly RunEvent[]): void => {
+        if (events.some(({ type, phase }) => type === 'run' && isFinalPhase(phase))) finish();
+      };
       ends.push(
-        followers.follow(run, 0, (events) => {
-          if (events.some(({ type, phase }) => type === 'run' && isFinalPhase(phase))) finish();
-        }),
+        followers.follow(run, 0, told, 'end'),
         context.onStop(() => finish(new SkeinError('NODE_STOPPING', 'the node is shutting down'))),
       );
       signal?.addEventListener('abort', aborted);

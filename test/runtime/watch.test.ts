@@ -8,7 +8,11 @@ import { nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { WorkMessage } from '../../src/protocol/messages.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
-import { EventFeed, newestSequence } from '../../src/runtime/client/events/event-feed.ts';
+import {
+  endTopicOf,
+  EventFeed,
+  newestSequence,
+} from '../../src/runtime/client/events/event-feed.ts';
 import { WatchClient, WatchServer } from '../../src/runtime/client/events/watch.ts';
 import { cellName, module, succeeded, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
@@ -70,6 +74,24 @@ test('feed: a pause and its end, as they happen and as the present state', () =>
   pause(false);
   followed.finish(run, fence);
   assert.deepEqual(phases(late).slice(3), ['run running', 'module succeeded', 'run succeeded']);
+});
+
+test('feed: the end topic of a run has its final event, live, from history and from a snapshot', () => {
+  const followed = new Followed();
+  const [run, other] = [followed.submit(), followed.submit()];
+  const watch = (): RunEvent[] => {
+    const heard: RunEvent[] = [];
+    followed.feed.watch(endTopicOf(run), 0, followed.cell.state, (events) => heard.push(...events));
+    return heard;
+  };
+  const early = watch();
+  followed.finish(other, followed.claim(other));
+  const fence = followed.claim(run);
+  assert.deepEqual(early, []);
+  followed.finish(run, fence);
+  for (const heard of [early, watch()]) assert.deepEqual(phases(heard), ['run succeeded']);
+  followed.feed.reset(followed.cell.state);
+  assert.deepEqual(phases(watch()), ['run succeeded']);
 });
 
 test('feed: a second copy and the end of one of two', () => {

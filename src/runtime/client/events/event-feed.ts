@@ -15,7 +15,13 @@ import {
   currentClusterChanges,
   type MemberEvent,
 } from './cluster-events.ts';
-import { eventsOf, isVisibleEvent, runEvent, type VisibleEvent } from './run-event.ts';
+import {
+  eventsOf,
+  finalEventOf,
+  isVisibleEvent,
+  runEvent,
+  type VisibleEvent,
+} from './run-event.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;
@@ -50,6 +56,16 @@ const GIVEN_STEPS = 4;
  */
 export const EVERYTHING = -1;
 
+/** Returns the ID of the topic that has only the final event of a run. */
+export function endTopicOf(run: RunNumber): number {
+  return EVERYTHING - run;
+}
+
+/** Returns the run that a topic is about, or 0 if it is about all runs. */
+export function runOfTopic(topic: number): RunNumber {
+  return topic < 0 ? EVERYTHING - topic : topic;
+}
+
 /** A batch of events as delivered to listeners. */
 type Told = readonly (RunEvent | ClusterEvent)[];
 
@@ -80,8 +96,8 @@ interface Watcher {
 
 /**
  * The ordered events that one group of watchers subscribes to: those of one run, of all runs (topic
- * 0), or of all runs and the cluster (`EVERYTHING`). All its watchers get the same batches, so each
- * batch is built only once.
+ * 0), of all runs and the cluster (`EVERYTHING`), or the end of one run (`endTopicOf`). All its
+ * watchers get the same batches, so each batch is built only once.
  */
 class Topic {
   readonly run: RunNumber;
@@ -134,7 +150,7 @@ export class EventFeed {
   #whole = 0;
   #state: CellState | undefined;
   #shift = 0;
-  /** Topics by run number, 0 or `EVERYTHING`. */
+  /** Topics by ID. */
   readonly #topics = new Map<RunNumber, Topic>();
   /** Topics with undelivered events. */
   readonly #behind = new Set<Topic>();
@@ -205,6 +221,7 @@ export class EventFeed {
       this.#add(everything, kept);
       this.#add(all, kept);
       this.#add(this.#topics.get(event.run), kept);
+      if (event.type === 'runFinal') this.#add(this.#topics.get(endTopicOf(event.run)), kept);
     }
     if (this.#kept.length <= 2 * EVENTS_MAX) return;
     const dropped = this.#kept.length - EVENTS_MAX;
@@ -247,7 +264,7 @@ export class EventFeed {
 
   /**
    * Subscribes to events.
-   * @param run A run number, 0 or `EVERYTHING`.
+   * @param run A topic ID: a run number, 0, `EVERYTHING` or the result of `endTopicOf`.
    * @param after The sequence number to resume after; undefined for new events only.
    * @returns A function that unsubscribes.
    */
@@ -262,7 +279,9 @@ export class EventFeed {
     while (this.#unread.length > 0) this.#read(all);
     // A run's number is the log index of its submission, so the run has no earlier events.
     const from =
-      after === undefined ? newestSequence(state) : Math.max(after, run * EVENTS_PER_ENTRY - 1, 0);
+      after === undefined
+        ? newestSequence(state)
+        : Math.max(after, runOfTopic(run) * EVENTS_PER_ENTRY - 1, 0);
     const topic = this.#topics.get(run) ?? new Topic(run);
     this.#topics.set(run, topic);
     const watcher: Watcher = {
@@ -455,8 +474,9 @@ function* presentEvents(state: CellState, number: RunNumber): Generator<Kept['ev
   if (number === EVERYTHING)
     for (const news of currentClusterChanges(state)) yield clusterEvent(0, state.now, news, state);
   const runs: Iterable<RunRecord | undefined> =
-    number <= 0 ? state.runs.values() : [state.runs.get(number)];
-  for (const run of runs) if (run !== undefined) yield* eventsOf(run);
+    runOfTopic(number) === 0 ? state.runs.values() : [state.runs.get(runOfTopic(number))];
+  for (const run of runs)
+    if (run !== undefined) yield* number < EVERYTHING ? finalEventOf(run) : eventsOf(run);
 }
 
 /**
@@ -478,6 +498,7 @@ function withAdopted(
 
 function isOf(run: RunNumber, event: Kept['event']): boolean {
   if (run === EVERYTHING) return true;
+  if (run < EVERYTHING) return event.type === 'runFinal' && event.run === runOfTopic(run);
   return 'run' in event && (run === 0 || event.run === run);
 }
 

@@ -187,6 +187,11 @@ export function* eventsOf(run: RunRecord): Generator<VisibleEvent> {
       };
   }
   if (run.paused !== null) yield { type: 'runPaused', ...base, on: true, at: run.paused.at };
-  if (run.finishedAt !== 0)
-    yield { type: 'runFinal', ...base, phase: run.phase, at: run.finishedAt };
+  yield* finalEventOf(run);
+}
+
+/** Yields the run's final event, if it has finished. */
+export function* finalEventOf(run: RunRecord): Generator<VisibleEvent> {
+  const { runId, number, phase, finishedAt } = run;
+  if (finishedAt !== 0) yield { type: 'runFinal', runId, run: number, phase, at: finishedAt };
 }

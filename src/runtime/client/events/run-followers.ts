@@ -6,6 +6,7 @@ import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
 import type { RunEvent } from '../../api.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Routine } from '../../routine.ts';
+import { endTopicOf } from './event-feed.ts';
 import type { WatchClient } from './watch.ts';
 
 const LOOK_EVERY_MS = 250;
@@ -30,6 +31,7 @@ export interface RunFollowersParts {
 interface Follower {
   readonly runId: RunId;
   readonly listener: (events: readonly RunEvent[]) => void;
+  readonly scope: 'all' | 'end';
   /**
    * The last sequence number delivered. Sequence numbers keep increasing when a run moves between
    * cells.
@@ -53,13 +55,18 @@ export class RunFollowers {
     );
   }
 
-  /** Follows a run. Returns a function that unsubscribes. */
+  /**
+   * Follows a run. Returns a function that unsubscribes.
+   * @param scope With `end`, the local feed delivers only the final event. A remote feed still
+   * sends all events.
+   */
   follow(
     { runId, cell, number }: RunPlace,
     after: number | undefined,
     listener: Follower['listener'],
+    scope: Follower['scope'] = 'all',
   ): () => void {
-    const follower: Follower = { runId, listener, last: after, cell, end: undefined };
+    const follower: Follower = { runId, listener, scope, last: after, cell, end: undefined };
     this.#followers.add(follower);
     this.#looks.wake();
     this.#attach(follower, cell, number);
@@ -71,7 +78,8 @@ export class RunFollowers {
 
   #attach(follower: Follower, cell: CellId | '', number: RunNumber): void {
     follower.cell = cell;
-    follower.end = this.#parts.watches.follow(number, follower.last, (events) => {
+    const topic = follower.scope === 'end' ? endTopicOf(number) : number;
+    follower.end = this.#parts.watches.follow(topic, follower.last, (events) => {
       // Ignore events once this node has changed cells, because the run number may belong to a
       // different run there.
       if (this.#parts.cell() !== cell) return;

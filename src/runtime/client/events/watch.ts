@@ -10,7 +10,13 @@ import type { ClusterEvent, RunEvent } from '../../api.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Transfer } from '../../paced-sender.ts';
 import type { Routine } from '../../routine.ts';
-import { EVERYTHING, newestSequence, type EventFeed, type FeedListener } from './event-feed.ts';
+import {
+  EVERYTHING,
+  newestSequence,
+  runOfTopic,
+  type EventFeed,
+  type FeedListener,
+} from './event-feed.ts';
 
 type Told = Parameters<FeedListener>[0];
 
@@ -250,6 +256,7 @@ export class WatchClient {
   /**
    * Subscribes to batches of a run's events. An empty batch signals that the listener has caught
    * up.
+   * @param run A run number, or a topic ID from `endTopicOf`.
    */
   follow(
     run: RunNumber,
@@ -321,7 +328,7 @@ export class WatchClient {
       type: 'watch',
       id: subscription.id,
       cell,
-      run: Math.max(0, subscription.run),
+      run: runOfTopic(subscription.run),
       after: subscription.last ?? -1,
       everything: subscription.run === EVERYTHING,
     });
