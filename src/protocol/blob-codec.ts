@@ -37,7 +37,8 @@ import {
   REMOVED_MAX,
 } from './limits.ts';
 import { decodePiece, encodePiece, isPiece, type Piece } from './piece-codec.ts';
-import { decodeMessage, encodeWire, invalid } from './reader.ts';
+import { encodeWire } from './message-bytes.ts';
+import { decodeMessage, invalid } from './reader.ts';
 import { customCodec, messageCodecOf } from './record-codec.ts';
 
 const count = whole(0, Number.MAX_SAFE_INTEGER);

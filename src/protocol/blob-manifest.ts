@@ -6,7 +6,8 @@ import type { Cid } from '../core/lib/ids.ts';
 import { SkeinError } from '../errors.ts';
 import { DIGEST_BYTES, readCid } from './cid.ts';
 import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES } from './limits.ts';
-import { decodeWire, encodeWire } from './reader.ts';
+import { encodeWire } from './message-bytes.ts';
+import { decodeWire } from './reader.ts';
 
 const VERSION = 1;
 

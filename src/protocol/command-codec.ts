@@ -12,7 +12,8 @@ import { HOLDERS_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import { readEntireList } from '../records/positional.ts';
 import { ENTRY_DATA_BYTES_MAX, LIST_LENGTH_MAX } from './limits.ts';
-import { decodeWire, encodeWire, invalid, type Reader } from './reader.ts';
+import { encodeWire } from './message-bytes.ts';
+import { decodeWire, invalid, type Reader } from './reader.ts';
 import { customCodec, codecOf } from './record-codec.ts';
 import {
   capabilitiesCodec,
@@ -54,9 +55,7 @@ const codec = codecOf(shape);
 const types = Object.keys(shape.variants) as Command['type'][];
 
 export function encodeCommand(command: Command): Uint8Array {
-  // The encoder returns a view into the pool of `Buffer`. A log entry lives until the next snapshot,
-  // and would keep its whole pool alive.
-  return new Uint8Array(encodeWire(codec.fields(command)));
+  return encodeWire(codec.fields(command));
 }
 
 /** @throws SkeinError FRAME_INVALID */

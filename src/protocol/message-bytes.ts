@@ -1,31 +1,38 @@
-/** Encodes short-lived outgoing messages into a shared buffer. */
+/** Encodes CBOR with few allocations, because allocating a buffer costs more than filling it. */
 import { encode, encodeInto, type EncodeOptions } from 'cborg';
 import { SLAB_BYTES } from './limits.ts';
 
-/**
- * A new shared buffer (slab) is allocated when the current one has fewer bytes left than this. A
- * message that does not fit into the slab gets its own buffer.
- */
-const SLAB_BYTES_LEFT_MIN = 2048;
+/** A reusable encoding buffer, large enough for nearly all messages and commands. */
+const scratch = new Uint8Array(512 * 1024);
 
 let slab = new Uint8Array(SLAB_BYTES);
+let slabUsed = 0;
 
-/**
- * Encodes a message into a shared buffer, because allocating a buffer costs more than encoding a
- * small message. The result keeps the whole buffer alive, so do not use this for long-lived data
- * such as commands and snapshots.
- */
-export function encodeMessage(value: unknown, options?: EncodeOptions): Uint8Array {
-  if (slab.length < SLAB_BYTES_LEFT_MIN) slab = new Uint8Array(SLAB_BYTES);
-  let written: number;
+/** The result is valid only until the next call. */
+function encodeToScratch(value: unknown, options?: EncodeOptions): Uint8Array {
   try {
-    written = encodeInto(value, slab, options).written;
+    return scratch.subarray(0, encodeInto(value, scratch, options).written);
   } catch {
-    // The value is either too large for the slab or not encodable. In the second case, `encode`
-    // throws the real error.
+    // The value is either too large or not encodable. In the second case, `encode` throws the real
+    // error.
     return encode(value, options);
   }
-  const bytes = slab.subarray(0, written);
-  slab = slab.subarray(written);
-  return bytes;
+}
+
+/** Encodes arrays, strings, numbers, booleans, null and bytes into a buffer of their own. */
+export function encodeWire(value: unknown): Uint8Array {
+  return new Uint8Array(encodeToScratch(value));
+}
+
+/**
+ * Encodes a short-lived message. A small one shares a buffer (slab) with others and keeps all of it
+ * alive, so use `encodeWire` for long-lived data such as commands and snapshots.
+ */
+export function encodeMessage(value: unknown, options?: EncodeOptions): Uint8Array {
+  const bytes = encodeToScratch(value, options);
+  if (bytes.length > SLAB_BYTES / 4) return new Uint8Array(bytes);
+  if (slabUsed + bytes.length > SLAB_BYTES) [slab, slabUsed] = [new Uint8Array(SLAB_BYTES), 0];
+  slab.set(bytes, slabUsed);
+  slabUsed += bytes.length;
+  return slab.subarray(slabUsed - bytes.length, slabUsed);
 }

@@ -4,7 +4,7 @@
  * eight times as much. Objects with arbitrary keys are sent as flat key-value lists, so that a
  * peer's keys cannot pollute a prototype.
  */
-import { decode, encode } from 'cborg';
+import { decode } from 'cborg';
 import { SkeinError } from '../errors.ts';
 import type { Json } from '../core/cell/spec/types.ts';
 import { wireCbor } from './wire-cbor.ts';
@@ -13,11 +13,6 @@ import { NameTokenizer } from './names.ts';
 
 export function invalid(message: string): SkeinError {
   return new SkeinError('FRAME_INVALID', message);
-}
-
-/** Encodes arrays, strings, numbers, booleans, null and bytes. */
-export function encodeWire(value: unknown): Uint8Array {
-  return encode(value);
 }
 
 /** Records whether the data had more fields than this version knows. */

@@ -3,7 +3,7 @@
  * not block the event loop.
  */
 import type { Slice } from '../core/lib/slice.ts';
-import { encodeWire } from './reader.ts';
+import { encodeWire } from './message-bytes.ts';
 
 /** Number of list items passed to the CBOR encoder in one call. */
 const BATCH_ITEMS = 100;

@@ -18,7 +18,7 @@ import type {
   RunSpec,
 } from '../core/cell/spec/types.ts';
 import { nodeCapabilities } from '../records/capabilities.ts';
-import { moduleTemplate, type ModuleTemplate } from '../records/module.ts';
+import { moduleTemplate } from '../records/module.ts';
 import { readEntireList } from '../records/positional.ts';
 import { runRest } from '../records/run.ts';
 import {
@@ -152,7 +152,8 @@ export function* decodeSpecInSlices(
   const texts = head.record((field) => field.string(4 * VALUE_BYTES_MAX), 1024);
   const blobs = head.record((field) => readFilesRef(field.sub()), 1024);
   const templates = yield* reader.list(
-    (fields) => readEntireList(template, fields),
+    // Copying a whole module is much faster than adding the template's fields to a new object.
+    (fields): ModuleSpec => ({ name: '', needs: [], ...readEntireList(template, fields) }),
     MODULES_MAX,
     slice,
   );
@@ -177,14 +178,14 @@ export function* decodeSpecInSlices(
   return spec;
 }
 
-function readModule(fields: Reader, templates: readonly ModuleTemplate[]): ModuleSpec {
+function readModule(fields: Reader, templates: readonly ModuleSpec[]): ModuleSpec {
   const name = fields.string();
   const needs = fields.ints(MODULES_MAX);
   const shared = templates[fields.int()];
   fields.end();
   if (shared === undefined)
     throw invalid(`module ${name} refers to a template that does not exist`);
-  return { name, needs, ...shared };
+  return { ...shared, name, needs };
 }
 
 /** Encodes an outcome. Most small modules report only success, which takes about eight bytes. */

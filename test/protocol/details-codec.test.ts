@@ -12,7 +12,7 @@ import {
   encodeDetailsInSlices,
   type EncodedDetails,
 } from '../../src/protocol/details-codec.ts';
-import { encodeWire } from '../../src/protocol/reader.ts';
+import { encodeWire } from '../../src/protocol/message-bytes.ts';
 import { isSafePath } from '../../src/protocol/tree-codec.ts';
 
 const cid = cidOf('raw', new Uint8Array(32));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encode } from 'cborg';
 import fc from 'fast-check';
-import { encodeMessage } from '../../src/protocol/message-bytes.ts';
+import { encodeMessage, encodeWire } from '../../src/protocol/message-bytes.ts';
 
 test('whatever is written after a message, its bytes stay those of the package', () => {
   const item = fc.oneof(
@@ -29,6 +29,14 @@ test('whatever is written after a message, its bytes stay those of the package',
     }),
     { numRuns: 300 },
   );
+});
+
+test('a long-lived value of any size gets a buffer of its own', () => {
+  const values = [10, 100_000, 2_000_000, 10].map((length, at) => [at, 'x'.repeat(length)]);
+  for (const [at, bytes] of values.map((value) => encodeWire(value)).entries()) {
+    assert.ok(Buffer.from(encode(values[at])).equals(bytes));
+    assert.equal(bytes.buffer.byteLength, bytes.length);
+  }
 });
 
 test('what has no form is refused, and the next message is whole', () => {

@@ -8,7 +8,7 @@ import { Slice, STEPS_PER_SLICE } from '../../src/core/lib/slice.ts';
 import { isSkeinError } from '../../src/errors.ts';
 import { cidOf } from '../../src/protocol/cid.ts';
 import { BLOB_BYTES_MAX, PATH_LENGTH_MAX, TREE_BYTES_MAX } from '../../src/protocol/limits.ts';
-import { encodeWire } from '../../src/protocol/reader.ts';
+import { encodeWire } from '../../src/protocol/message-bytes.ts';
 import {
   decodeTree,
   decodeTreeInSlices,

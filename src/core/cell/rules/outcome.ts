@@ -105,8 +105,7 @@ function keptIndex(reported: Outcome, keptTail: string, room: number): Pick<Outc
 }
 
 /** Returns the start-up times to store. They are omitted if the execution started immediately. */
-function keptBeginning(beginning: Beginning | undefined): Pick<Outcome, 'beginning'> {
-  if (beginning === undefined) return {};
+function keptBeginning(beginning: Beginning): Pick<Outcome, 'beginning'> {
   const filesMs = within(beginning.filesMs, DURATION_MS_MAX);
   const beganMs = Math.max(filesMs, within(beginning.beganMs, DURATION_MS_MAX));
   return beganMs === 0 ? {} : { beginning: { filesMs, beganMs } };
@@ -118,7 +117,7 @@ function keptBeginning(beginning: Beginning | undefined): Pick<Outcome, 'beginni
  */
 function keptMemory(
   { requirement }: ModuleRecord,
-  used = 0,
+  used: number,
 ): Pick<Outcome, 'memoryUsed' | 'memoryAsked'> {
   const memoryUsed = Math.floor(within(used, MEMORY_BYTES_MAX));
   return memoryUsed === 0 ? {} : { memoryUsed, memoryAsked: requirement.memory };
@@ -169,26 +168,30 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
   const files = ok ? reported.files : filesOfFailure(specOf(module), reported.files);
   if (typeof size === 'string')
     error = { code: 'MODULE_OUTPUT', message: clip(size, ERROR_MESSAGE_LENGTH_MAX) };
+  const outcome: { -readonly [Field in keyof Outcome]: Outcome[Field] } = {
+    ok,
+    values: ok && size !== 0 ? reported.values : noValues,
+    error,
+    exitCode:
+      reported.exitCode !== null && Number.isSafeInteger(reported.exitCode)
+        ? reported.exitCode
+        : null,
+    tail: clip(tail, TAIL_LENGTH_MAX),
+    startedAt: within(reported.startedAt, NOW_MAX_MS),
+    durationMs: within(reported.durationMs, DURATION_MS_MAX),
+  };
+  // Optional fields are assigned, because spreading is slow and this runs for every result.
+  if (isSoundLog(reported.log)) outcome.log = reported.log;
+  if (reported.logIndex !== undefined)
+    Object.assign(outcome, keptIndex(reported, tail, TAILS_PER_RUN_LENGTH_MAX - run.tailsLength));
+  if (reported.beginning !== undefined) Object.assign(outcome, keptBeginning(reported.beginning));
+  if (reported.memoryUsed !== undefined)
+    Object.assign(outcome, keptMemory(module, reported.memoryUsed));
+  if (files !== undefined) outcome.files = files;
+  if (digests !== undefined) outcome.digests = digests;
+  if (names !== undefined) outcome.names = names;
   return {
-    outcome: {
-      ok,
-      values: ok && size !== 0 ? reported.values : noValues,
-      error,
-      exitCode:
-        reported.exitCode !== null && Number.isSafeInteger(reported.exitCode)
-          ? reported.exitCode
-          : null,
-      tail: clip(tail, TAIL_LENGTH_MAX),
-      startedAt: within(reported.startedAt, NOW_MAX_MS),
-      durationMs: within(reported.durationMs, DURATION_MS_MAX),
-      ...(isSoundLog(reported.log) ? { log: reported.log } : {}),
-      ...keptIndex(reported, tail, TAILS_PER_RUN_LENGTH_MAX - run.tailsLength),
-      ...keptBeginning(reported.beginning),
-      ...keptMemory(module, reported.memoryUsed),
-      ...(files === undefined ? {} : { files }),
-      ...(digests === undefined ? {} : { digests }),
-      ...(names === undefined ? {} : { names }),
-    },
+    outcome,
     valuesBytes: typeof size === 'number' ? size + listedBytes({ digests, names }) : 0,
   };
 }

@@ -10,6 +10,7 @@ import type {
   FieldsShape,
   Infer,
   NumberShape,
+  StructShape,
   TextMapShape,
   TextShape,
 } from '../../../records/shape.ts';
@@ -42,7 +43,12 @@ export class TextCheck {
         'PIPELINE_INVALID',
         `${what}${of} is not valid Unicode: it contains an unpaired surrogate`,
       );
-    this.length += value.length;
+    this.count(value.length);
+  }
+
+  /** @throws Problem */
+  count(characters: number): void {
+    this.length += characters;
     if (this.length > SPEC_TEXT_LENGTH_MAX)
       throw new Problem(
         'REQUEST_TOO_LARGE',
@@ -143,14 +149,8 @@ function compile(shape: AnyShape, path: string): RecordCheck<any> {
         if (value !== undefined && value !== null) inner(value, texts, of);
       };
     }
-    case 'struct': {
-      const fields = Object.entries(shape.fields).map(
-        ([name, field]) => [name, compile(field, inside(path, name))] as const,
-      );
-      return (value, texts, of) => {
-        for (const [name, check] of fields) check(value[name], texts, of);
-      };
-    }
+    case 'struct':
+      return structCheck(shape, path);
     case 'union': {
       const variants = new Map(
         Object.entries(shape.variants).map(([type, variant]) => [type, compile(variant, path)]),
@@ -168,6 +168,21 @@ function compile(shape: AnyShape, path: string): RecordCheck<any> {
         shape.key in value ? first(value, texts, of) : second(value, texts, of);
     }
   }
+}
+
+function structCheck(shape: StructShape, path: string): RecordCheck<Record<string, unknown>> {
+  const declared = Object.entries(shape.fields);
+  const names = declared.map(([name]) => name);
+  const checks = declared.map(([name, field]) => compile(field, inside(path, name)));
+  const positions = new Map(names.map((name, position) => [name, position]));
+  const lastOriginal = declared.findLastIndex(([, { kind }]) => kind !== 'added');
+  return (value, texts, of) => {
+    // Most added fields are absent, and looking up an absent property is slow.
+    let last = lastOriginal;
+    if (last < names.length - 1)
+      for (const name in value) last = Math.max(last, positions.get(name) ?? -1);
+    for (let i = 0; i <= last; i += 1) checks[i]!(value[names[i]!], texts, of);
+  };
 }
 
 function countCheck(count: number, countMax: number, path: string, of: string): void {

@@ -48,6 +48,8 @@ class SpecCheck extends TextCheck {
    * module that depends on module `i`.
    */
   readonly #neededBy: Int32Array;
+  /** The last module whose template was checked, and the length of that template's text. */
+  #checked: { readonly module: ModuleSpec; readonly length: number } | undefined;
 
   constructor(modules: number) {
     super();
@@ -100,6 +102,19 @@ class SpecCheck extends TextCheck {
     }
   }
 
+  /** Validates a module's fields, apart from its name and dependencies. */
+  template(module: ModuleSpec): void {
+    const checked = this.#checked;
+    if (checked !== undefined && sharesTemplate(module, checked.module))
+      return this.count(checked.length);
+    const before = this.length;
+    moduleCheck(module, this, ` of module ${module.name}`);
+    const contradiction = contradictionIn(module);
+    if (contradiction !== '')
+      throw new Problem('PIPELINE_INVALID', `module ${module.name} ${contradiction}`);
+    this.#checked = { module, length: this.length - before };
+  }
+
   *needsOf({ name, needs }: ModuleSpec, index: number, slice: Slice): Generator<undefined, void> {
     this.needs += needs.length;
     if (needs.length > NEEDS_PER_MODULE_MAX || this.needs > NEEDS_PER_RUN_MAX) {
@@ -121,6 +136,18 @@ class SpecCheck extends TextCheck {
     }
     if (twice) throw new Problem('PIPELINE_INVALID', `module ${name} lists a dependency twice`);
   }
+}
+
+/** Whether two modules hold the same objects, as they do if they were decoded from one template. */
+function sharesTemplate(a: ModuleSpec, b: ModuleSpec): boolean {
+  let fields = 0;
+  for (const key in a) {
+    const field = key as keyof ModuleSpec;
+    if (field === 'name' || field === 'needs') continue;
+    if (a[field] !== b[field] || a[field] === undefined) return false;
+    fields += 1;
+  }
+  return fields === Object.keys(b).length - 2;
 }
 
 /**
@@ -229,15 +256,11 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
     check.name(module.name, 'the name of a module');
     if (module.needs.length > 0) yield* check.needsOf(module, index, slice);
     const before = check.length;
-    moduleCheck(module, check, ` of module ${module.name}`);
-    const contradiction = contradictionIn(module);
-    if (contradiction !== '')
-      throw new Problem('PIPELINE_INVALID', `module ${module.name} ${contradiction}`);
+    check.template(module);
     const wrong = inputsProblem(spec, module) || foreachProblem(spec, module);
     if (wrong !== '') throw new Problem('PIPELINE_INVALID', wrong);
-    if (names.has(module.name))
+    if (names.add(module.name).size <= index)
       throw new Problem('PIPELINE_INVALID', `two modules are named ${module.name}`);
-    names.add(module.name);
     if (slice.spent(MODULE_STEPS + (check.length - before) / TEXT_PER_STEP)) yield undefined;
   }
   if (spec.modules.filter(({ wait }) => wait !== undefined).length > WAITS_PER_RUN_MAX)
