@@ -9,7 +9,7 @@ import type { Channel } from '../../../ports/transport.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
 import { backoffMs } from '../backoff.ts';
 import { encodeFrame } from './frame.ts';
-import { QUEUE_BYTES_MAX, STREAM_REOPEN_MS, WRITE_BYTES } from '../limits.ts';
+import { QUEUE_BYTES_MAX, STREAM_REOPEN_MS, WRITE_BYTES, WRITE_SLACK_BYTES } from '../limits.ts';
 import { SendQueue } from './send-queue.ts';
 import { sendOn } from './fast-path.ts';
 
@@ -87,8 +87,9 @@ export abstract class OutChannel {
   protected nextPiece(): Uint8Array | undefined {
     const frame = this.unwritten.byteLength > 0 ? this.unwritten : this.queue.takeFrame();
     if (frame === undefined) return undefined;
-    this.unwritten = frame.byteLength > WRITE_BYTES ? frame.subarray(WRITE_BYTES) : nothing;
-    return frame.byteLength > WRITE_BYTES ? frame.subarray(0, WRITE_BYTES) : frame;
+    const isLast = frame.byteLength <= WRITE_BYTES + WRITE_SLACK_BYTES;
+    this.unwritten = isLast ? nothing : frame.subarray(WRITE_BYTES);
+    return isLast ? frame : frame.subarray(0, WRITE_BYTES);
   }
 
   /** Writes queued messages until the stream applies backpressure. */
