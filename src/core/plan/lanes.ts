@@ -14,7 +14,7 @@ import {
   type RunRecord,
   type SessionRecord,
 } from '../cell/state/state.ts';
-import { Heap } from '../lib/heap.ts';
+import { Heap } from '../lib/collections/heap.ts';
 import type { Slice } from '../lib/slice.ts';
 import type { Graph } from './durations.ts';
 

@@ -5,7 +5,7 @@ import { listedFile, producersOf } from '../cell/state/foreach.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { FilesRef, ResultItem } from '../cell/spec/types.ts';
 import type { Cid, NodeId } from '../lib/ids.ts';
-import { trimOldest } from '../lib/trim-oldest.ts';
+import { trimOldest } from '../lib/collections/trim-oldest.ts';
 import { own } from '../lib/own.ts';
 import { FETCHED_BYTES_MIN, FETCHED_FILES_MAX, FETCHED_NODES_MAX } from './limits.ts';
 

@@ -6,7 +6,7 @@ import { sessionFits } from '../cell/state/node-capacity.ts';
 import { gpusOn, MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
 import type { GpuHolder } from '../../records/gpus.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../cell/state/state.ts';
-import { Heap } from '../lib/heap.ts';
+import { Heap } from '../lib/collections/heap.ts';
 import type { NodeId, SessionId } from '../lib/ids.ts';
 import { knownSpeed } from './estimates.ts';
 import { FreeGpus } from './gpus/free-gpus.ts';

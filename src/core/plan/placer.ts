@@ -10,7 +10,7 @@ import { sessionFits } from '../cell/state/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ResultItem } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
-import { trimOldest } from '../lib/trim-oldest.ts';
+import { trimOldest } from '../lib/collections/trim-oldest.ts';
 import { mutant } from '../lib/mutants.ts';
 import { preferenceOf, type AffinityVerdict, type Preference } from './affinity.ts';
 import { Backlog, remainingMs, type Release } from './backlog.ts';

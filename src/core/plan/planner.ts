@@ -8,7 +8,7 @@ import { queueIsPaused } from '../cell/state/admission.ts';
 import { limitIsFull } from '../cell/state/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/spec/types.ts';
-import { Heap } from '../lib/heap.ts';
+import { Heap } from '../lib/collections/heap.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { STEPS_PER_SLICE } from '../lib/slice.ts';

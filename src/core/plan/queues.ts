@@ -9,8 +9,8 @@ import { modulePolicy, runPolicy } from '../cell/spec/policy.ts';
 import { limitsOf } from '../cell/state/permits.ts';
 import type { ModuleRecord, RunRecord } from '../cell/state/state.ts';
 import type { Limit } from '../cell/spec/types.ts';
-import { Heap } from '../lib/heap.ts';
-import { IndexedHeap, type Positioned } from '../lib/indexed-heap.ts';
+import { Heap } from '../lib/collections/heap.ts';
+import { IndexedHeap, type Positioned } from '../lib/collections/indexed-heap.ts';
 import { levelOf, OVERDUE } from './aging.ts';
 import type { RunChange } from './unapplied.ts';
 

@@ -11,7 +11,7 @@ import {
   type RunRecord,
 } from '../cell/state/state.ts';
 import { assert } from '../lib/assert.ts';
-import { Heap } from '../lib/heap.ts';
+import { Heap } from '../lib/collections/heap.ts';
 import type { RunNumber } from '../lib/ids.ts';
 import { waitsForInputs } from './absent-inputs.ts';
 import { specOf } from '../cell/state/accessors.ts';

@@ -8,7 +8,7 @@ import { specOf } from '../cell/state/accessors.ts';
 import { modulePolicy } from '../cell/spec/policy.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ClaimItem } from '../cell/spec/types.ts';
-import { Heap } from '../lib/heap.ts';
+import { Heap } from '../lib/collections/heap.ts';
 import type { Fence, NodeId } from '../lib/ids.ts';
 import { knownDurationMs } from './durations.ts';
 import type { PendingResults } from './pending-results.ts';

@@ -7,7 +7,7 @@ import { blobRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
-import { trimOldest } from '../../core/lib/trim-oldest.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './trigger-blobs.ts';

@@ -4,7 +4,7 @@
  * deadline counts from when the leader first saw the claim, on the monotonic clock, because log
  * timestamps can jump. Deadlines are kept in a heap, so only the due ones are examined.
  */
-import { Heap } from '../../core/lib/heap.ts';
+import { Heap } from '../../core/lib/collections/heap.ts';
 import type { Fence, RunNumber } from '../../core/lib/ids.ts';
 import { isForWorkers, liveFences, specOf } from '../../core/cell/state/accessors.ts';
 import { graceMsOf } from '../../core/cell/spec/policy.ts';

@@ -1,5 +1,5 @@
 import type { Fence } from '../../core/lib/ids.ts';
-import { trimOldest } from '../../core/lib/trim-oldest.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 
 /**
  * Finished fences are remembered, so that a duplicate assignment never runs twice. The oldest are

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { IndexedHeap, type Positioned } from '../../../src/core/lib/indexed-heap.ts';
+import { IndexedHeap, type Positioned } from '../../../src/core/lib/collections/indexed-heap.ts';
 
 interface Item extends Positioned {
   readonly id: number;

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { wallText } from '../../../src/core/lib/wall-text.ts';
 import * as fc from 'fast-check';
 import { Hasher, hashToUnit } from '../../../src/core/lib/hash.ts';
-import { Heap } from '../../../src/core/lib/heap.ts';
+import { Heap } from '../../../src/core/lib/collections/heap.ts';
 import { jsonProblem, jsonText, utf8Length } from '../../../src/core/lib/json-text.ts';
 import { hashEncodedValue, type EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import { uuidV7, uuidV7Time } from '../../../src/core/lib/uuid-v7.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { trimOldest } from '../../../src/core/lib/trim-oldest.ts';
+import { trimOldest } from '../../../src/core/lib/collections/trim-oldest.ts';
 
 test('trimOldest keeps the newest keys, and deletes in batches', () => {
   const keys = new Set();

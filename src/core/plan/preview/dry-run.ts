@@ -22,7 +22,7 @@ import type {
   RunPolicy,
 } from '../../cell/spec/types.ts';
 import { assert } from '../../lib/assert.ts';
-import { Heap } from '../../lib/heap.ts';
+import { Heap } from '../../lib/collections/heap.ts';
 import { cellId, nodeId, type Fence, type RunNumber, type SessionId } from '../../lib/ids.ts';
 import { SimulatedFiles, type SimulatedFile } from './simulated-files.ts';
 import { Planner, type PlannableSession } from '../planner.ts';

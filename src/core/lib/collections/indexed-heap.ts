@@ -1,4 +1,4 @@
-import { assert } from './assert.ts';
+import { assert } from '../assert.ts';
 
 /** A heap item that stores its own position, so it can be in only one heap at a time. */
 export interface Positioned {
