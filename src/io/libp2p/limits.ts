@@ -20,8 +20,8 @@ export const FRAME_BATCH_BYTES = 64 * 1024;
  */
 export const WRITE_BYTES = 32 * 1024;
 /**
- * The number of bytes by which a frame's last write may exceed WRITE_BYTES. The headers of a piece
- * of a file would otherwise cause one more, tiny write.
+ * The number of bytes by which a frame's last write may exceed WRITE_BYTES. Without it, a blob
+ * piece's headers would need an extra write.
  */
 export const WRITE_SLACK_BYTES = 64;
 /**
