@@ -5,7 +5,7 @@
  *
  * Frames are written and synced one at a time, so any frame with a successor was synced. Hence:
  * 1. A bad last frame with nothing intact after it is a write that a crash interrupted. It was
- *    never acknowledged, so it is truncated.
+ *    never acknowledged, so it is truncated. Trailing zeros are padding, not a bad frame.
  * 2. A bad frame followed by an intact frame or another segment is corruption of synced data.
  * 3. A snapshot that is ahead of the log or conflicts with it was stored just before a crash, and
  *    its mark is missing. It holds only committed state, so the log is reset to it.
