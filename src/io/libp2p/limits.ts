@@ -25,10 +25,10 @@ export const WRITE_BYTES = 32 * 1024;
  */
 export const WRITE_SLACK_BYTES = 64;
 /**
- * The largest frame that takes the fast path (fast-path.ts). It is far below the socket's
- * backpressure threshold.
+ * The largest write that takes the fast path (fast-path.ts). It must fit in one Noise record and in
+ * CIPHER_CHUNK_BYTES.
  */
-export const FAST_PATH_BYTES_MAX = 4 * 1024;
+export const FAST_PATH_BYTES_MAX = WRITE_BYTES + WRITE_SLACK_BYTES;
 /**
  * The maximum number of messages in a frame, so that a frame of empty messages cannot cause
  * millions of callbacks.

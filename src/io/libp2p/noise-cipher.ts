@@ -6,6 +6,7 @@
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto';
 import type { ICryptoInterface } from '@libp2p/noise';
 import { defaultCrypto } from '@libp2p/noise/crypto';
+import { Uint8ArrayList } from 'uint8arraylist';
 
 const CIPHER = 'chacha20-poly1305';
 const TAG_BYTES = 16;
@@ -37,8 +38,7 @@ const encrypt: Encrypt = (plaintext, nonce, ad, key) => {
   for (const piece of plaintext instanceof Uint8Array ? [plaintext] : plaintext)
     pieces.push(cipher.update(piece));
   cipher.final();
-  pieces.push(cipher.getAuthTag());
-  return Buffer.concat(pieces, byteLength + TAG_BYTES);
+  return new Uint8ArrayList(...pieces, cipher.getAuthTag());
 };
 
 const decrypt: Decrypt = (ciphertext, nonce, ad, key, target) => {

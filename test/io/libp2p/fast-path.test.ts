@@ -63,13 +63,18 @@ function numbered(number: number, length: number): Buffer {
   return Buffer.alloc(length, `${number} `);
 }
 
-test('small frames pass through no buffer of libp2p, neither out nor in', async (t) => {
-  const world = await pair(t);
+/** Counts the calls that the normal path makes for sending and for receiving. */
+function watchNormalPath(t: TestContext) {
   const layers = AbstractMessageStream.prototype as unknown as Record<
     'send' | 'onData',
     () => unknown
   >;
-  const longWays = [t.mock.method(layers, 'send'), t.mock.method(layers, 'onData')];
+  return [t.mock.method(layers, 'send'), t.mock.method(layers, 'onData')];
+}
+
+test('small frames pass through no buffer of libp2p, neither out nor in', async (t) => {
+  const world = await pair(t);
+  const longWays = watchNormalPath(t);
   const frames = 1000;
   for (let i = 0; i < frames; i += 1) {
     world.send('raft', numbered(i, 100));
@@ -78,6 +83,34 @@ test('small frames pass through no buffer of libp2p, neither out nor in', async 
   await until(() => world.got.length === frames, 'all arrived');
   // The normal path makes four calls per frame. A few remain for identify, gossip and pings.
   for (const { mock } of longWays) assert.ok(mock.callCount() < frames, `${mock.callCount()}`);
+});
+
+test('blob data takes the fast path, even if every record arrives in three parts', async (t) => {
+  const world = await pair(t);
+  world.send('blob', Uint8Array.of(0));
+  await until(() => world.got.length === 1, 'the blob channel is open');
+  let relayed = Promise.resolve();
+  world.line = (bytes, to) => {
+    for (let at = 0; at < bytes.length; at += 11_000) {
+      const part = bytes.subarray(at, at + 11_000);
+      relayed = relayed
+        .then(() => void to.write(part))
+        .then(nextTurn)
+        .then(nextTurn);
+    }
+  };
+  const longWays = watchNormalPath(t);
+  const sent = Array.from({ length: 100 }, (_, i) => numbered(i, 30_000));
+  for (const [i, bytes] of sent.entries()) {
+    world.send('blob', bytes);
+    while (world.got.length < i + 2 && world.downs === 0) await nextTurn();
+  }
+  assert.deepEqual(
+    world.got.slice(1).map(({ bytes }) => bytes),
+    sent,
+  );
+  // The normal path makes four calls per frame. Window updates still take it.
+  for (const { mock } of longWays) assert.ok(mock.callCount() < 200, `${mock.callCount()}`);
 });
 
 test('small and large frames of all channels keep their order, wherever the line cuts them', async (t) => {
@@ -136,14 +169,20 @@ test('small frames wait when the window is used up, and go on when it opens', as
   assert.equal(world.downs, 0);
 });
 
-test('a small frame that was changed on the line is not delivered, and ends the connection', async (t) => {
-  const world = await pair(t);
-  world.line = (bytes, to) => {
-    // All other traffic is much shorter, so the flipped bit is in the message.
-    if (bytes.length > 4000) bytes[bytes.length >> 1]! ^= 1;
-    to.write(bytes);
-  };
-  world.send('raft', numbered(1, 4000));
-  await until(() => world.downs > 0, 'the connection ended');
-  assert.deepEqual(world.got, []);
-});
+for (const firstPart of [Infinity, 1000])
+  test(`a frame that was changed on the line is not delivered, and ends the connection (${firstPart === Infinity ? 'whole' : 'in two parts'})`, async (t) => {
+    const world = await pair(t);
+    let relayed = Promise.resolve();
+    world.line = (bytes, to) => {
+      // All other traffic is much shorter, so the flipped bit is in the message.
+      if (bytes.length > 4000) bytes[bytes.length >> 1]! ^= 1;
+      for (const part of [bytes.subarray(0, firstPart), bytes.subarray(firstPart)])
+        relayed = relayed
+          .then(() => void to.write(part))
+          .then(nextTurn)
+          .then(nextTurn);
+    };
+    world.send('raft', numbered(1, 4000));
+    await until(() => world.downs > 0, 'the connection ended');
+    assert.deepEqual(world.got, []);
+  });

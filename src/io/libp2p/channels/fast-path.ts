@@ -1,15 +1,16 @@
 /**
- * A fast path for small frames through the four layers of a connection: yamux, Noise, the
- * pre-shared key and TCP. Each layer is a stream with two buffers and event dispatch, which costs
- * more for a small frame than both ciphers. While all buffers are empty, nothing can be reordered,
- * so a frame is passed through all layers in one call, using their ciphers and windows. The bytes
- * on the wire are identical. Everything else takes the normal path: large or partial frames, frames
- * with flags, other streams, full sockets and closing connections.
+ * A fast path through the four layers of a connection: yamux, Noise, the pre-shared key and TCP.
+ * Each layer is a stream with two buffers and event dispatch, which costs more for a small frame
+ * than both ciphers, and copies a large frame several times. While all buffers are empty, nothing
+ * can be reordered, so a frame is passed through all layers in one call, using their ciphers and
+ * windows. The bytes on the wire are identical. Everything else takes the normal path: frames with
+ * flags, other streams, full sockets and closing connections. The bulk channel only sends this way.
  *
  * This relies on private fields of libp2p. If they are not as expected, the fast path is disabled.
  */
 import type { Socket } from 'node:net';
 import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
+import type { Uint8ArrayList } from 'uint8arraylist';
 import { readLength } from './frame.ts';
 import { FAST_PATH_BYTES_MAX } from '../limits.ts';
 
@@ -60,7 +61,7 @@ interface NoiseLayer extends Layer {
   readonly stream: KeyLayer;
   readonly decoder: { readonly buffer: Sized };
   readonly handshake: {
-    encrypt(plaintext: Uint8Array): { subarray(): Uint8Array };
+    encrypt(plaintext: Uint8Array): Uint8Array | Uint8ArrayList;
     decrypt(ciphertext: Uint8Array, target: Uint8Array): { subarray(): Uint8Array };
   };
 }
@@ -78,6 +79,14 @@ interface Muxer {
   readonly decoder: { readonly buffer: Sized };
 }
 
+/** A Noise record of which only the start has been received. */
+interface PartialRecord {
+  readonly bytes: Uint8Array;
+  received: number;
+}
+
+/** The yamux frame that is being encrypted. Encryption is synchronous, so connections share it. */
+const scratch = Buffer.alloc(FRAME_HEAD_BYTES + FAST_PATH_BYTES_MAX);
 const pathOfStream = new WeakMap<object, FastPath>();
 const receiverOfStream = new WeakMap<object, (bytes: Uint8Array) => void>();
 
@@ -101,12 +110,11 @@ export function withFastPath(factory: StreamMuxerFactory): StreamMuxerFactory {
 }
 
 /**
- * Sends bytes on a stream, using the fast path if possible and `stream.send` otherwise. The stream
- * must have been opened by this node.
+ * Sends bytes through the fast path, on a stream that this node has opened.
+ * @returns False if nothing was sent, and the bytes must take the normal path.
  */
-export function sendOn(stream: Stream, bytes: Uint8Array): boolean {
-  const path = pathOfStream.get(stream);
-  return path?.send(stream as unknown as YamuxStream, bytes) === true || stream.send(bytes);
+export function sendFast(stream: Stream, bytes: Uint8Array): boolean {
+  return pathOfStream.get(stream)?.send(stream as unknown as YamuxStream, bytes) === true;
 }
 
 /** Calls `receive` with all data of a stream, in order, from both the fast and the normal path. */
@@ -122,6 +130,7 @@ class FastPath {
   readonly #noise: NoiseLayer;
   readonly #key: KeyLayer;
   readonly #tcp: TcpLayer;
+  #partial: PartialRecord | undefined;
 
   constructor(noise: NoiseLayer, muxer: Muxer) {
     this.#muxer = muxer;
@@ -129,7 +138,13 @@ class FastPath {
     this.#key = noise.stream;
     this.#tcp = noise.stream.maConn;
     const longWay = this.#tcp.onData.bind(this.#tcp);
-    this.#tcp.onData = (bytes) => (this.#nothingWaitsIn() ? this.#receive(bytes) : longWay(bytes));
+    this.#tcp.onData = (bytes) => {
+      if (this.#nothingWaitsIn()) return this.#receive(bytes);
+      const partial = this.#partial;
+      this.#partial = undefined;
+      if (partial !== undefined) this.#key.onData(partial.bytes.subarray(0, partial.received));
+      longWay(bytes);
+    };
   }
 
   /** @returns False if the bytes must take the normal path. */
@@ -140,14 +155,12 @@ class FastPath {
     if (length > FAST_PATH_BYTES_MAX || length >= stream.sendWindowCapacity) return false;
     if (stream.state !== ESTABLISHED || !writesAtOnce(stream) || !this.#nothingWaitsOut())
       return false;
-    const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + length);
-    frame.writeUInt32BE(0, 0);
-    frame.writeUInt32BE(stream.streamId, STREAM_ID_AT);
-    frame.writeUInt32BE(length, LENGTH_AT);
-    frame.set(bytes, FRAME_HEAD_BYTES);
-    let sealed: Uint8Array;
+    scratch.writeUInt32BE(stream.streamId, STREAM_ID_AT);
+    scratch.writeUInt32BE(length, LENGTH_AT);
+    scratch.set(bytes, FRAME_HEAD_BYTES);
+    let sealed: Uint8Array | Uint8ArrayList;
     try {
-      sealed = this.#noise.handshake.encrypt(frame).subarray();
+      sealed = this.#noise.handshake.encrypt(scratch.subarray(0, FRAME_HEAD_BYTES + length));
     } catch (error) {
       // The Noise nonces are exhausted.
       this.#noise.abort(error as Error);
@@ -156,14 +169,18 @@ class FastPath {
     stream.sendWindowCapacity -= length;
     const record = Buffer.allocUnsafe(RECORD_HEAD_BYTES + sealed.length);
     record.writeUInt16BE(sealed.length, 0);
-    record.set(sealed, RECORD_HEAD_BYTES);
+    let at = RECORD_HEAD_BYTES;
+    for (const piece of sealed instanceof Uint8Array ? [sealed] : sealed) {
+      record.set(piece, at);
+      at += piece.length;
+    }
     this.#tcp.socket.write(this.#key.outboundXor.update(record, record));
     return true;
   }
 
   /**
-   * Returns whether all outgoing buffers are empty. The socket then accepts a small record without
-   * backpressure.
+   * Returns whether all outgoing buffers are empty. The normal path would then also write the
+   * record to the socket at once.
    */
   #nothingWaitsOut(): boolean {
     return (
@@ -187,23 +204,50 @@ class FastPath {
   #receive(read: Uint8Array): void {
     const bytes = new Uint8Array(read.buffer, read.byteOffset, read.length);
     this.#key.inboundXor.update(bytes, bytes);
-    let at = 0;
-    while (at + RECORD_HEAD_BYTES <= bytes.length) {
-      const start = at + RECORD_HEAD_BYTES;
-      const end = start + ((bytes[at]! << 8) | bytes[at + 1]!);
-      if (end > bytes.length || end - start <= TAG_BYTES || !this.#nothingWaitsIn()) break;
-      let frames: Uint8Array;
-      try {
-        frames = this.#noise.handshake
-          .decrypt(bytes.subarray(start, end), bytes.subarray(start, end - TAG_BYTES))
-          .subarray();
-      } catch (error) {
-        return this.#noise.abort(error as Error);
+    let at = this.#partial === undefined ? 0 : this.#complete(this.#partial, bytes);
+    while (at + RECORD_HEAD_BYTES <= bytes.length && this.#nothingWaitsIn()) {
+      const length = (bytes[at]! << 8) | bytes[at + 1]!;
+      if (length <= TAG_BYTES) break;
+      const end = at + RECORD_HEAD_BYTES + length;
+      if (end > bytes.length) {
+        this.#partial = { bytes: Buffer.allocUnsafe(end - at), received: 0 };
+        this.#complete(this.#partial, bytes.subarray(at));
+        return;
       }
-      if (!this.#deliver(frames)) this.#noise.onData(frames);
+      this.#decrypt(bytes, at, end);
       at = end;
     }
     if (at < bytes.length) this.#key.onData(bytes.subarray(at));
+  }
+
+  /**
+   * Adds received bytes to a record, and decrypts it once it is complete.
+   * @returns The number of bytes that belonged to the record.
+   */
+  #complete(partial: PartialRecord, bytes: Uint8Array): number {
+    const { length } = partial.bytes;
+    const taken = bytes.subarray(0, length - partial.received);
+    partial.bytes.set(taken, partial.received);
+    partial.received += taken.length;
+    if (partial.received === length) {
+      this.#partial = undefined;
+      this.#decrypt(partial.bytes, 0, length);
+    }
+    return taken.length;
+  }
+
+  /** Decrypts the record from `at` to `end` and passes it on, or closes the connection. */
+  #decrypt(bytes: Uint8Array, at: number, end: number): void {
+    const start = at + RECORD_HEAD_BYTES;
+    let frames: Uint8Array;
+    try {
+      frames = this.#noise.handshake
+        .decrypt(bytes.subarray(start, end), bytes.subarray(start, end - TAG_BYTES))
+        .subarray();
+    } catch (error) {
+      return this.#noise.abort(error as Error);
+    }
+    if (!this.#deliver(frames)) this.#noise.onData(frames);
   }
 
   /**

@@ -11,7 +11,7 @@ import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX, LENGTH_BYTES } from '../limits.ts'
 export function encodeFrame(messages: readonly Uint8Array[]): Uint8Array {
   let payloadBytes = 0;
   for (const message of messages) payloadBytes += LENGTH_BYTES + message.byteLength;
-  const frame = new Uint8Array(LENGTH_BYTES + payloadBytes);
+  const frame = Buffer.allocUnsafe(LENGTH_BYTES + payloadBytes);
   writeLength(frame, 0, payloadBytes);
   let offset = LENGTH_BYTES;
   for (const message of messages) {

@@ -11,7 +11,7 @@ import { backoffMs } from '../backoff.ts';
 import { encodeFrame } from './frame.ts';
 import { QUEUE_BYTES_MAX, STREAM_REOPEN_MS, WRITE_BYTES, WRITE_SLACK_BYTES } from '../limits.ts';
 import { SendQueue } from './send-queue.ts';
-import { sendOn } from './fast-path.ts';
+import { sendFast } from './fast-path.ts';
 
 export interface OutChannelInit {
   readonly channel: Channel;
@@ -181,7 +181,7 @@ export class HotOutChannel extends OutChannel {
 
   #write(stream: Stream, bytes: Uint8Array): void {
     try {
-      this.#blocked = !sendOn(stream, bytes);
+      this.#blocked = !sendFast(stream, bytes) && !stream.send(bytes);
     } catch {
       // The stream is closing, and its close event handles recovery. This piece is lost.
       this.#blocked = true;
@@ -190,9 +190,9 @@ export class HotOutChannel extends OutChannel {
 }
 
 /**
- * A channel for large messages, piped with backpressure. It writes one piece per event loop turn.
- * All data is encrypted twice (Noise and the cluster key), so writing a whole stream window in one
- * turn would block both nodes for several heartbeat intervals.
+ * A channel for large messages. Pieces that cannot take the fast path are piped with backpressure.
+ * It writes one piece per event loop turn. All data is encrypted twice (Noise and the cluster key),
+ * so writing a whole stream window in one turn would block both nodes for several heartbeats.
  */
 export class BulkOutChannel extends OutChannel {
   #wake: (() => void) | undefined;
@@ -216,7 +216,7 @@ export class BulkOutChannel extends OutChannel {
     while (this.stream === stream && stream.status === 'open') {
       const piece = this.nextPiece();
       if (piece !== undefined) {
-        yield piece;
+        if (!sendFast(stream, piece)) yield piece;
         await this.nextTurn();
       } else await new Promise<void>((resolve) => (this.#wake = resolve));
     }
