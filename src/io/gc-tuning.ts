@@ -4,13 +4,19 @@
  * half of the node's CPU. A V8 flag makes it count buffers together with the heap, so short-lived
  * buffers no longer look like growth.
  *
- * V8 still marks when the total grows by a fraction, which for a small heap is only a few
- * megabytes. A ballast buffer raises that total. It is never written, so it uses no physical
- * memory.
+ * V8 still marks when that total grows by a tenth, but frees dead buffers in a minor collection only
+ * once there are 64 MiB of them. A ballast buffer raises the total, so that the minor collection
+ * comes first. It is never written, so it uses no physical memory.
  */
 import { setFlagsFromString } from 'node:v8';
+import { usableMemory } from './capabilities/resources.ts';
 
-const BALLAST_BYTES = 32 * 1024 * 1024;
+const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
+/**
+ * The ballast's largest share of the memory. After heavy load, V8 tolerates dead buffers of up to
+ * three times the ballast's size.
+ */
+const BALLAST_SHARE_MAX = 1 / 16;
 const ballast: ArrayBuffer[] = [];
 
 /**
@@ -20,5 +26,10 @@ const ballast: ArrayBuffer[] = [];
 export function tuneGcForBuffers(): void {
   if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;
   setFlagsFromString('--external-memory-accounted-in-global-limit');
-  ballast.push(new ArrayBuffer(BALLAST_BYTES));
+  const bytes = Math.min(BALLAST_BYTES_MAX, usableMemory() * BALLAST_SHARE_MAX);
+  try {
+    ballast.push(new ArrayBuffer(bytes));
+  } catch {
+    // The host limits virtual memory. Without the ballast, transfers only use more CPU.
+  }
 }
