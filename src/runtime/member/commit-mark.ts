@@ -8,9 +8,13 @@ import type { CellId, LogIndex, Term } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { NodeContext } from '../context.ts';
-import { readSmall, writeSmall } from '../storage/small-file.ts';
+import { encodeSmall, readSmall, writeSmall } from '../storage/small-file.ts';
 
-const COMMITTED_FILE = 'committed';
+/**
+ * The mark alternates between two files, so that a write that is torn by a power failure leaves the
+ * previous mark intact.
+ */
+const FILES = ['committed', 'committed-2'] as const;
 /**
  * The delay between committing a run and writing the commit mark, so that the extra disk sync does
  * not slow down the run.
@@ -21,8 +25,12 @@ export class CommitMark {
   readonly #context: NodeContext;
   readonly #cell: CellId;
   readonly #raft: Raft;
-  /** The commit index read from disk at startup; 0 if the file belongs to another log. */
+  /** The commit index read from disk at startup; 0 if the files belong to another log. */
   readonly #found: LogIndex;
+  /** The size of each file that this replica has written, in the order of `FILES`. */
+  readonly #sizes: (number | undefined)[] = [];
+  /** The position in `FILES` of the file that is written next. */
+  #next: 0 | 1;
   #timer: { cancel(): void } | undefined;
   #isOutdated = false;
   #isWriting = false;
@@ -32,10 +40,9 @@ export class CommitMark {
     this.#context = context;
     this.#cell = cell;
     this.#raft = raft;
-    const mark = readSmall(context.ports.disk, COMMITTED_FILE) ?? [];
-    const [of, index = 0, term] = mark as [CellId?, LogIndex?, Term?];
-    const isValid = of === cell && raft.termAt(index) === term;
-    this.#found = isValid && !mutant(context.init, 'commit-mark-ignored') ? index : 0;
+    const [first, second] = [this.#read(FILES[0]), this.#read(FILES[1])];
+    this.#found = mutant(context.init, 'commit-mark-ignored') ? 0 : Math.max(first, second);
+    this.#next = first > second ? 1 : 0;
   }
 
   /** The last entry that is known to be committed. */
@@ -62,16 +69,29 @@ export class CommitMark {
     this.#timer?.cancel();
   }
 
+  #read(name: string): LogIndex {
+    const mark = readSmall(this.#context.ports.disk, name) ?? [];
+    const [cell, index = 0, term] = mark as [CellId?, LogIndex?, Term?];
+    return cell === this.#cell && this.#raft.termAt(index) === term ? index : 0;
+  }
+
   #write(): void {
     this.#timer = undefined;
     this.#isOutdated = false;
     this.#isWriting = true;
     const { index } = this;
     const mark = [this.#cell, index, this.#raft.termAt(index) ?? 0];
-    // Ignore errors, because a failed write only leaves an older commit index on disk.
-    writeSmall(this.#context.ports.disk, COMMITTED_FILE, mark, true, () => {
+    const { disk } = this.#context.ports;
+    const [slot, bytes] = [this.#next, encodeSmall(mark)];
+    // An error is not reported, because it only leaves the older mark in the other file.
+    const done = (error?: Error): void => {
       this.#isWriting = false;
+      this.#sizes[slot] = error === undefined ? bytes.length : undefined;
+      if (error === undefined) this.#next = slot === 0 ? 1 : 0;
       if (this.#isOutdated) this.advance();
-    });
+    };
+    // Replacing a file takes eight operations, including two syncs that delay those of the log.
+    if (this.#sizes[slot] === bytes.length) disk.store(FILES[slot], 0, bytes, done);
+    else writeSmall(disk, FILES[slot], mark, true, done);
   }
 }
