@@ -18,8 +18,12 @@ function finish(word: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
+/** `toString(16)` is slow for a word that V8 stores as a float, so its bytes are looked up. */
+const BYTE_HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
 function hex(word: number): string {
-  return word.toString(16).padStart(8, '0');
+  const high = BYTE_HEX[word >>> 24]! + BYTE_HEX[(word >>> 16) & 0xff]!;
+  return high + BYTE_HEX[(word >>> 8) & 0xff]! + BYTE_HEX[word & 0xff]!;
 }
 
 export class Hasher {

@@ -474,11 +474,12 @@ export class Planner {
     now: number,
     sessions: readonly PlannableSession[],
   ): Generator<Choice, void> {
-    const rooms = queueIsPaused(state) ? [] : this.rooms(state, now, sessions);
     this.areWaiting = false;
     if (this.holds.length > 0) this.holds = [];
-    if (rooms.length === 0) return;
+    if (queueIsPaused(state) || sessions.length === 0) return;
     const fronts = this.fronts(state, now);
+    const rooms = fronts.peek() === undefined ? [] : this.rooms(state, now, sessions);
+    if (rooms.length === 0) return;
     const seen = newPlanContext(state, now, rooms, this.failing);
     const asides: DeferredModule[] = [];
     let passedOver = 0;

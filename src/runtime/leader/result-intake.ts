@@ -64,7 +64,7 @@ export class ResultIntake {
   }
 
   #propose(batch: readonly Queued[]): void {
-    const items = batch.flatMap((queued) => queued.items);
+    const items = batch.length === 1 ? batch[0]!.items : batch.flatMap((queued) => queued.items);
     const jitter = this.#context.ports.random.float();
     this.#replica.propose(
       { type: 'results', now: this.#replica.stamp(), jitter, items },

@@ -46,7 +46,7 @@ export class Reuse {
           : undefined;
       if (module !== undefined) ready.push(module);
     }
-    this.#take(state, ready);
+    if (ready.length > 0) this.#take(state, ready);
   }
 
   #take(state: CellState, modules: readonly ModuleRecord[]): void {

@@ -493,11 +493,14 @@ export class Replica {
   #persist(effect: Extract<RaftEffect, { type: 'persist' }>): void {
     if (effect.snapshot !== undefined) this.#adopt(effect.snapshot);
     if (effect.truncateAfter !== undefined) this.#proposals.failAfter(effect.truncateAfter);
-    this.#log.persist(effect, () => {
+    const done = (): void => {
       if (this.#stopped) return;
       for (const { to, message } of effect.messages) this.#hooks.send(to, message);
       this.#step({ type: 'persisted', now: this.#context.now(), sequence: effect.sequence });
-    });
+    };
+    // A commit waits longer for a follower than for the leader's disk, so entries are sent first.
+    if (this.leads && this.config.voters.length > 1) this.#log.persistAfterSends(effect, done);
+    else this.#log.persist(effect, done);
   }
 
   /** Replaces the state with the snapshot received from the leader. */

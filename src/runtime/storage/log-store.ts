@@ -152,6 +152,13 @@ export class LogStore {
     this.#pump();
   }
 
+  /** Like `persist`, but starts the write once this event loop turn's messages have been sent. */
+  persistAfterSends(batch: LogBatch, done: () => void): void {
+    this.#enqueue(batch, done);
+    this.start();
+    this.#clock.settle(() => this.#clock.defer(() => this.#pump()));
+  }
+
   /**
    * Stores a snapshot of the local state, once all earlier batches are durable. A stale snapshot is
    * not written.

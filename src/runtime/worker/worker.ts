@@ -309,7 +309,7 @@ export class Worker {
           this.#executions.stopAll(message.fences, message.reason === 'timeout');
         return;
       case 'resultsReply':
-        this.#hooks.hinted(message.hint);
+        if (from !== this.#context.self) this.#hooks.hinted(message.hint);
         this.results.answered(message, (fence) => this.#executions.recorded(fence));
         return;
       default:

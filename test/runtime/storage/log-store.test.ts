@@ -22,6 +22,20 @@ test('what was persisted is there after a restart: term, vote, entries, their or
   sameEntries(entries, [...commands(1, 5, 2), ...commands(6, 5, 3)]);
 });
 
+test("persistAfterSends writes after the turn's sends, and keeps the order of batches", () => {
+  const order: string[] = [];
+  const node = new LogNode({ fault: ({ type }) => void (type === 'write' && order.push(type)) });
+  node.persist({ entries: [command(1)] });
+  order.length = 0;
+  node.process.settle(() => order.push('send'));
+  node.log.persistAfterSends({ entries: [command(2)] }, () => order.push('durable'));
+  node.run();
+  assert.deepEqual(order, ['send', 'write', 'durable']);
+  node.log.persistAfterSends({ entries: [command(3)] }, () => undefined);
+  node.persist({ entries: [command(4)] });
+  sameEntries(node.restart({ tornChance: 0 }).entries, commands(1, 4));
+});
+
 test('nothing is acknowledged before it is synced, and never from inside the call', () => {
   const node = new LogNode();
   let acknowledged = 0;
