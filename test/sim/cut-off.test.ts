@@ -5,6 +5,7 @@ import type { Json } from '../../src/core/cell/spec/types.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../sim/runner/stage.ts';
+import { Scene } from '../../sim/scenarios/scene.ts';
 
 /** Connections are taken for alive for so long after a cut, as with libp2p's pings. */
 const NOTICED_MS = 10_000;
@@ -36,6 +37,19 @@ function read(stage: Stage, node: SimNode, strong: boolean, withinMs = 1000): Js
   stage.run(withinMs);
   return found;
 }
+
+test('a leader that is cut off names no leader, instead of the one before it', () => {
+  const scene = new Scene({ seed: 'cut off', mutants: new Set() }, { nodes: 3 });
+  scene.form();
+  const first = scene.newLeader();
+  scene.isolate(first);
+  const second = scene.newLeader(scene.others(first));
+  scene.healAll();
+  scene.run(2000);
+  scene.isolate(second);
+  scene.run(8000);
+  assert.equal(apiOf(second).status().leaderId, '');
+});
 
 test('a voter that is cut off shows what it last knew, and how old that is', () => {
   const stage = withOneRun(3);

@@ -213,6 +213,8 @@ export class CellFinder {
 
   followLeader(): void {
     const { cell, node } = this.target();
+    // A node that leads forgets its predecessor, so that it does not name it once it is deposed.
+    if (node === this.#context.self) this.#hint = { cell, node, addresses: [] };
     const { worker, discovery } = this.#parts();
     worker.follow(cell, node);
     discovery.publishIfChanged();
