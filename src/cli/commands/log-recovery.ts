@@ -219,7 +219,10 @@ function placeOf(io: CliIo, dir: string | undefined): Place {
     if (existsSync(logDirectory(path))) return { dataDir: path, folder: logDirectory(path) };
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true && hasLog(path))
       return { dataDir: dirname(path), folder: path };
-    throw new SkeinError('OPTION_INVALID', `There is no log in ${path}`);
+    throw new SkeinError(
+      'OPTION_INVALID',
+      `There is no log in ${path}; name a node's data directory, which contains the directory "log"`,
+    );
   }
   const found = knownDataDirs(io.env).filter((dataDir) => existsSync(logDirectory(dataDir)));
   const [only] = found;
