@@ -323,5 +323,11 @@ function emptyFile(t: TestContext, { directory }: Fixture): string {
 async function waitForPids(file: string, count: number, fixture: Fixture): Promise<number[]> {
   const read = (): number[] => readFileSync(file, 'utf8').split('\n').slice(0, -1).map(Number);
   assert.ok(await until(() => read().length >= count, 20_000), 'the action did not start');
-  return read().map((pid) => fixture.outerPid?.(pid, file) ?? pid);
+  let pids: number[] = [];
+  const areFound = await until(() => {
+    pids = read().map((pid) => fixture.outerPid?.(pid, file) ?? pid);
+    return !pids.some(Number.isNaN);
+  });
+  assert.ok(areFound, `not all processes of ${read().join(', ')} were found: ${pids.join(', ')}`);
+  return pids;
 }

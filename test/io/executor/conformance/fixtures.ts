@@ -1,5 +1,4 @@
 /** The actions with which the conformance suite exercises each driver. A new kind of action needs an entry here. */
-import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
@@ -40,7 +39,10 @@ export interface Fixture {
   stopNotice(code: string): string;
   /** The time to add to a limit that includes the start or the removal of a container. */
   readonly engineMs?: number;
-  /** Translates a line of the file $PIDS, for a process in a process namespace of its own. */
+  /**
+   * Translates a line of the file $PIDS, for a process in a process namespace of its own. Returns
+   * NaN if the process is not found, as happens during `exec`, while its environment is empty.
+   */
   outerPid?(pid: number, pidsFile: string): number;
   /** Where the files $PIDS and $STOPPED must be, if not in the temporary directory. */
   readonly directory?: string;
@@ -134,7 +136,7 @@ function inContainer(fixture: Fixture): Fixture[] {
         (entry) =>
           new RegExp(`^NSpid:\\t\\d+\\t${pid}$`, 'm').test(textOf(`/proc/${entry}/status`)) &&
           textOf(`/proc/${entry}/environ`).includes(`PIDS=${pidsFile}\0`),
-      ) ?? assert.fail(`process ${pid} of the container was not found`),
+      ),
     );
   const execution: Fixture['execution'] = (behaviour, options) =>
     fixture.execution(behaviour, { ...options, spec: { ...options?.spec, container } });
