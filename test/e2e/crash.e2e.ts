@@ -3,14 +3,15 @@
  * accepted run has ended and the full count is right (support/evidence.ts).
  */
 import assert from 'node:assert/strict';
+import { timingProfiles } from '../../src/options/timing.ts';
 import { withClients } from './support/clients.ts';
-import type { Cluster } from './support/cluster.ts';
+import { WAIT_FOR_QUORUM, type Cluster } from './support/cluster.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
 import { overlaps, readLedger } from './support/ledger.ts';
 import { layers, ticking, type Work } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
-import { until } from './support/until.ts';
+import { never, until } from './support/until.ts';
 
 type Choose = (leader: TestNode, others: readonly TestNode[]) => readonly TestNode[];
 
@@ -28,7 +29,7 @@ async function killInTheMiddle(
   return { run, killed, contact: contact! };
 }
 
-scenario('five nodes', { size: 5 }, async (cluster, step) => {
+scenario('five nodes', { size: 5, env: WAIT_FOR_QUORUM }, async (cluster, step) => {
   await step(
     'the leader and a worker are killed at once: the others go on without them',
     async () => {
@@ -59,6 +60,11 @@ scenario('five nodes', { size: 5 }, async (cluster, step) => {
         leader,
         others[0]!,
       ]);
+      await never(
+        'the third takes over',
+        () => contact.event('cell-succeeded') !== undefined,
+        timingProfiles.test.stalledMs + timingProfiles.test.electionMs,
+      );
       await cluster.launch(killed[1]!.name);
       assert.ok(lossesOf(await run.end(contact)) > 0);
       await cluster.launch(killed[0]!.name);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from './support/cli.ts';
-import type { Cluster } from './support/cluster.ts';
+import { WAIT_FOR_QUORUM, type Cluster } from './support/cluster.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
@@ -39,7 +39,7 @@ async function download(cluster: Cluster, node: TestNode, run: string): Promise<
   return out;
 }
 
-scenario('lost files', { size: 3, slots: 2 }, async (cluster, step) => {
+scenario('lost files', { size: 3, slots: 2, env: WAIT_FOR_QUORUM }, async (cluster, step) => {
   // First, since whoever leaves waits for copies of all that it should have, and later some of it is gone.
   await step('a node that leaves hands over what only it has', async () => {
     const runId = await begin(cluster, await cluster.leader(), 'handed', {

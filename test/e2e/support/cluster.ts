@@ -49,6 +49,12 @@ export interface ClusterOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
+/**
+ * For scenarios that kill a majority and expect its runs to continue once it is back. On a busy
+ * machine a restart outlasts the takeover delay, and a minority that takes over holds those runs.
+ */
+export const WAIT_FOR_QUORUM = { SKEIN_TAKEOVER: 'never' } as const;
+
 export interface LaunchOptions {
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
