@@ -19,6 +19,11 @@ export const workersApart: Scenario = {
     const removed = [first, second].map(
       (node) => new ScriptedWorker(scene, node, { id: `removed-${node.name}` }),
     );
+    const retired = new ScriptedWorker(scene, first, {
+      id: 'retired',
+      types: ['retired'],
+      silenceMs: SILENCE_MS,
+    });
     const keys = [scene.submit(workerModules(1))];
     const held = [{ worker: early, claim: early.claim(first) }];
 
@@ -32,6 +37,10 @@ export const workersApart: Scenario = {
       keys.push(scene.submit(workerModules(1, {}, node.name), { node }));
       held.push({ worker, claim: worker.claim(node) });
     }
+    // This worker claims on the side that will be merged, and is removed on the other.
+    const orphaned = scene.submit(workerModules(1, {}, 'retired'), { node: first });
+    const lost = retired.claim(first);
+    retired.remove(second);
     merge(scene);
 
     scene.cluster.checkers.httpWorkers.finish(scene.replica(scene.leader).state);
@@ -44,6 +53,10 @@ export const workersApart: Scenario = {
       const result = worker.client.finish(claim, true);
       for (const node of [second, first]) worker.demandReply(node, result, 'succeeded');
     }
-    for (const key of keys) scene.demandSuccess(key, 5000);
+    // The cluster refuses the results of a removed worker, so its module must not wait for it.
+    retired.demandReply(first, retired.client.finish(lost, true), 'CLAIM_STALE');
+    const heir = new ScriptedWorker(scene, first, { id: 'heir', types: ['retired'] });
+    heir.demandReply(first, heir.client.finish(heir.claim(first), true), 'succeeded');
+    for (const key of [...keys, orphaned]) scene.demandSuccess(key, 5000);
   },
 };

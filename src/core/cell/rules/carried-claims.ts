@@ -14,7 +14,6 @@ import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../s
 import type { RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
-import { WORKER_SILENCE_MS } from '../../../records/http-workers.ts';
 import { workerOf } from '../workers/registrations.ts';
 
 /**
@@ -74,7 +73,8 @@ export function wasRunning(module: ModuleRecord): boolean {
 }
 
 /**
- * Delays new claims of a module until the node that is running it has had time to join this cell.
+ * Delays new claims of a module until the node that is running it has had time to join this cell,
+ * or its HTTP worker has had time to report.
  */
 export function reserveForNode(state: CellState, module: ModuleRecord): void {
   const writable = editModule(state, module);
@@ -82,10 +82,14 @@ export function reserveForNode(state: CellState, module: ModuleRecord): void {
   if (worker === undefined) {
     writable.notBefore = state.now + CARRIED_WAIT_MS;
     writable.note = sentence('awaitingMergedNode');
-  } else if (module.past.every(({ fence, end }) => fence !== module.fence || end === 'lost')) {
-    writable.notBefore = state.now + (workerOf(state, worker)?.silenceMs ?? WORKER_SILENCE_MS);
-    writable.note = sentence('awaitingWorker', { worker });
+    return;
   }
+  // Tables are merged before runs, so an unknown worker was removed and its result would be refused.
+  const registration = workerOf(state, worker);
+  const hasEnded = module.past.some(({ fence, end }) => fence === module.fence && end !== 'lost');
+  if (registration === undefined || hasEnded) return;
+  writable.notBefore = state.now + registration.silenceMs;
+  writable.note = sentence('awaitingWorker', { worker });
 }
 
 /**
