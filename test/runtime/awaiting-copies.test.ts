@@ -18,6 +18,8 @@ import {
 import { cellName, succeeded } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
+const ORIGIN = 'zip in run r1';
+
 const item: ResultItem = {
   run: 1,
   module: 0,
@@ -68,7 +70,7 @@ class Bench {
 
 test('a flock in which nobody has room: the result names as many as may be named, and can be read', () => {
   const bench = new Bench(UNABLE_MAX + 40, () => 'full');
-  bench.awaitingCopies.add(item, 2);
+  bench.awaitingCopies.add(item, 2, ORIGIN);
   bench.fake.pass(1000);
   assert.equal(bench.sent.length, 1);
   assert.deepEqual([bench.heard().unable?.length, bench.heard().holders], [UNABLE_MAX, ['self']]);
@@ -77,7 +79,7 @@ test('a flock in which nobody has room: the result names as many as may be named
 
 test('sent back again and again: its own node is always named, and those that were asked last', () => {
   const bench = new Bench(20, () => 'whole');
-  bench.awaitingCopies.add(item, 2);
+  bench.awaitingCopies.add(item, 2, ORIGIN);
   for (let round = 0; round < 12; round++) {
     bench.fake.pass(1000);
     assert.equal(bench.sent.length, round + 1);
@@ -91,7 +93,7 @@ test('sent back again and again: its own node is always named, and those that we
 test('who is to have a copy is gone: the leader is asked again soon, as it may have closed the session meanwhile', () => {
   const bench = new Bench(0, () => 'silent');
   const gone = nodeId('gone');
-  bench.awaitingCopies.add(item, 2);
+  bench.awaitingCopies.add(item, 2, ORIGIN);
   bench.fake.pass(100);
   assert.equal(bench.sent.length, 1, 'nobody else is known here');
   for (const round of [1, 2, 3]) {
@@ -105,7 +107,7 @@ test('who is to have a copy is gone: the leader is asked again soon, as it may h
 
 test('who is there for the leader and does not answer here counts as one that cannot, in the end', () => {
   const bench = new Bench(1, () => 'silent');
-  bench.awaitingCopies.add(item, 2);
+  bench.awaitingCopies.add(item, 2, ORIGIN);
   for (
     let ms = 0;
     ms <= COPY_WAIT_MS && bench.sent.at(-1)?.unable === undefined;
@@ -117,18 +119,22 @@ test('who is there for the leader and does not answer here counts as one that ca
       bench.awaitingCopies.again(item.fence, [nodeId('n0')]);
   }
   assert.deepEqual(bench.heard().unable, ['n0']);
+  assert.match(
+    bench.fake.notes.find(({ event }) => event === 'copy-not-made')!.message,
+    /^n0 could not store a copy of the artifacts of zip in run r1;/,
+  );
   assert.ok(bench.sent.length <= COPY_WAIT_MS / COMMIT_AGAIN_MS + 1);
 });
 
 test('the leader hears of copies that take long, once for all of them, and not of those that are made at once', () => {
   const quick = new Bench(1, () => 'whole');
-  quick.awaitingCopies.add(item, 2);
+  quick.awaitingCopies.add(item, 2, ORIGIN);
   quick.fake.pass(2 * COPY_REPORT_MS);
   assert.deepEqual([quick.sent.length, quick.waits], [1, 0]);
   const slow = new Bench(1, () => 'whole');
   // No node responds.
   slow.fake.context.defer = () => undefined;
-  for (const fence of [7, 8]) slow.awaitingCopies.add({ ...item, fence }, 2);
+  for (const fence of [7, 8]) slow.awaitingCopies.add({ ...item, fence }, 2, ORIGIN);
   slow.fake.pass(COPY_REPORT_MS - 1);
   assert.equal(slow.waits, 0);
   slow.fake.pass(2 * COPY_REPORT_MS);
@@ -142,7 +148,7 @@ test('a confirmed copy of the empty file list briefly counts for other results w
   let fence = 0;
   const requestsFor = (result: ResultItem): number => {
     const before = bench.asked.length;
-    bench.awaitingCopies.add({ ...result, fence: ++fence }, 2);
+    bench.awaitingCopies.add({ ...result, fence: ++fence }, 2, ORIGIN);
     bench.fake.pass(1);
     assert.deepEqual([bench.heard().fence, bench.heard().holders], [fence, ['self', 'n0']]);
     return bench.asked.length - before;

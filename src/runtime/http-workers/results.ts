@@ -143,7 +143,7 @@ function* deliver(
           },
         }),
     });
-    awaiting.add(item, copies);
+    awaiting.add(item, copies, `claim ${target.claim}`);
   });
   alive.cancel();
   init.reporting.delete(bare);

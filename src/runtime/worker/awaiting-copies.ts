@@ -8,6 +8,7 @@ import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
 import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
+import { formatList } from '../../core/plan/explain/format.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
 import {
@@ -20,6 +21,7 @@ import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 interface Waiting {
   readonly item: ResultItem;
+  readonly origin: string;
   /**
    * The number of nodes that must have the files before the result is sent. The leader may then
    * request one more.
@@ -89,10 +91,12 @@ export class AwaitingCopies {
   /**
    * Holds a result back and starts copying its files.
    * @param copies The number of nodes that must have the files, including this one.
+   * @param origin Names the module and its run in a warning.
    */
-  add(item: ResultItem, copies: number): void {
+  add(item: ResultItem, copies: number, origin: string): void {
     const waiting: Waiting = {
       item,
+      origin,
       wanted: copies,
       holders: new Set([this.#context.self]),
       unable: new Set(),
@@ -221,10 +225,11 @@ export class AwaitingCopies {
     if (this.#context.now() - waiting.since >= COPY_WAIT_MS) {
       for (const node of silent) waiting.unable.add(node);
       silent.clear();
+      const nodes = formatList(Array.from(waiting.unable, this.#context.nameOf));
       this.#context.note(
         'warn',
         'copy-not-made',
-        `${waiting.unable.size} nodes could not store a copy of a module's artifacts; reporting its result with the copies that exist`,
+        `${nodes} could not store a copy of the artifacts of ${waiting.origin}; reporting the result with the copies that exist`,
         { run: waiting.item.run, module: waiting.item.module },
       );
       return this.#send(waiting);

@@ -68,9 +68,10 @@ export class Deliveries {
    * Sends a result to the leader, after its files have been copied if that is required.
    * @param copies The number of nodes that must have the files before the result is accepted; 0 if
    * it has no files.
+   * @param origin Names the module and its run, in case the files cannot be copied.
    */
-  add(item: ResultItem, copies: number): void {
-    if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies);
+  add(item: ResultItem, copies: number, origin = ''): void {
+    if (item.outcome.ok && copies > 0) this.#awaitingCopies.add(item, copies, origin);
     else this.#outbox.add(item);
   }
 

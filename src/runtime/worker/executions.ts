@@ -49,6 +49,8 @@ interface Running {
    * no file outputs.
    */
   readonly copies: number;
+  /** Names the module and its run, if it has file outputs. */
+  readonly origin: string;
 }
 
 /**
@@ -232,8 +234,9 @@ export class Executions {
       this.#carried.note(place.run, runId, () => this.claims());
       // Require only this node's copy of the files at first. The leader requests more copies if it
       // needs them.
+      const copies = result?.outcome.files === undefined ? 0 : 1;
       if (result !== undefined)
-        this.#init.results.add({ ...result, ...place }, result.outcome.files === undefined ? 0 : 1);
+        this.#init.results.add({ ...result, ...place }, copies, `a module in run ${runId}`);
       if (running === undefined) continue;
       running.item = { ...running.item, ...place };
       this.#foreign.delete(fence);
@@ -355,6 +358,7 @@ export class Executions {
     const gpus = this.gpus.take({ action: module.action, requires });
     if (gpus === undefined) return this.#decline([claimOf(item)], false);
     this.#reportGpus(gpus);
+    const copies = copiesWanted(spec, templateOf(item));
     const running: Running = {
       item,
       cpu,
@@ -363,7 +367,8 @@ export class Executions {
       needsEngine: Object.hasOwn(requires.tools, ENGINE_TOOL),
       graceMs: graceMsOf(module),
       stoppedAt: Infinity,
-      copies: copiesWanted(spec, templateOf(item)),
+      copies,
+      origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
     };
     this.#cpuUsed += cpu;
     this.#running.set(item.fence, running);
@@ -442,7 +447,7 @@ export class Executions {
       this.#decline([claimOf(item)], false);
       return;
     }
-    this.#init.results.add(resultOf(item, outcome), running.copies);
+    this.#init.results.add(resultOf(item, outcome), running.copies, running.origin);
   }
 
   #finishedOnTheWay(running: Running, outcome: Outcome): void {
