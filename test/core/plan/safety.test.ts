@@ -55,3 +55,10 @@ test('no loss is called harmless while files have only one copy, or may have', (
   assert.match(advice(3, 2, single), /no other voter can fail.*only one copy$/);
   assert.match(advice(5, 5, safe), /artifacts and logs survive one failure at a time/);
 });
+
+test('the advice for files with one copy depends on whether a second can be made', () => {
+  const files = { singleCopyFiles: 1, singleCopyBytes: 2048, checking: false, outOfSpace: false };
+  assert.match(said({ voters: 3, files }), /\| keep the nodes running while Skein makes/);
+  assert.match(said({ voters: 3, files: { ...files, outOfSpace: true } }), /\| free disk space/);
+  assert.doesNotMatch(said({ files }), /second copies/);
+});

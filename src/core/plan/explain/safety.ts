@@ -72,7 +72,11 @@ export function safetyOf(seats: ClusterCounts): Safety {
     losses: promisesSafety
       ? `${gone}losing a node now could lose data: ${risk}`
       : `${queue.losses}; ${risk}`,
-    safer: files.outOfSpace ? 'free disk space, raise --blob-quota or add a node' : '',
+    safer: files.outOfSpace
+      ? 'free disk space, raise --blob-quota or add a node'
+      : files.singleCopyFiles > 0
+        ? 'keep the nodes running while Skein makes the second copies'
+        : '',
   };
 }
 
