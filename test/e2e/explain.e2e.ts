@@ -54,7 +54,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
       cluster,
       runId,
       'render',
-      /^requires label gpu, which no node has \(closest match: n0 lacks label gpu\)$/,
+      /^requires label gpu, which no online node has \(closest match: n0 lacks label gpu\)$/,
     );
     assert.deepEqual(
       nodes.map(({ node, verdict, text }) => [node, verdict, text]),
@@ -69,7 +69,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
         `render (ready): ${summary}\n  n0: lacks label gpu\n  n1: lacks label gpu\n  n2: lacks label gpu\n`,
     );
     await until('the view of the run says so', async () =>
-      /^why render is not running: requires label gpu, which no node has/m.test(
+      /^why render is not running: requires label gpu, which no online node has/m.test(
         await said(cluster, 'runs', 'view', runId),
       ),
     );

@@ -47,7 +47,7 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
   await step('the queue gives reasons and holders, and can be paused with a reason', async () => {
     const queued = page.getByRole('list', { name: 'Queued modules' });
     await queued.getByText('Queued for the mutex nas-writer').waitFor();
-    await queued.getByText(/Requires label tape, which no node has/).waitFor();
+    await queued.getByText(/Requires label tape, which no online node has/).waitFor();
     await page
       .getByRole('list', { name: 'Mutexes and limits' })
       .getByText(/^n\d · \d+ \w+$/)

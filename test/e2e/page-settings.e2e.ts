@@ -115,7 +115,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
       return transfer;
     })()`);
       await text.dispatchEvent('drop', { dataTransfer: dropped });
-      await page.getByText(/^zip.*requires label rocket, which no node has/).waitFor();
+      await page.getByText(/^zip.*requires label rocket, which no online node has/).waitFor();
       await page.getByRole('spinbutton', { name: 'times' }).fill('2');
       // The first connection breaks, and the upload continues.
       await page.route('**/blobs?upload=*', (route) => route.abort('connectionreset'), {

@@ -152,7 +152,7 @@ test('a held mutex and nodes that are full, drained and silent, as every node te
     assert.match(
       (await within(cluster, api.explain(runId, 'huge'))).summary,
       new RegExp(
-        `^requires 1000 cpu slots, which no node has \\(closest match: .* \\(has ${slots}\\)\\)$`,
+        `^requires 1000 cpu slots, which no online node has \\(closest match: .* \\(has ${slots}\\)\\)$`,
       ),
     );
   }

@@ -325,21 +325,21 @@ test('no node fits: what nobody has, and the node that lacks least', () => {
   at.cell.open('x');
   assert.equal(
     at.why(0),
-    'requires label gpu and tool ffmpeg >=6, which no node has (closest match: node-x lacks label gpu and tool ffmpeg >=6)',
+    'requires label gpu and tool ffmpeg >=6, which no online node has (closest match: node-x lacks label gpu and tool ffmpeg >=6)',
   );
   at.cell.open('b', { capabilities: { tools: { ffmpeg: '7.0' } } });
   assert.equal(
     at.why(0),
-    'requires label gpu, which no node has (closest match: node-b lacks label gpu)',
+    'requires label gpu, which no online node has (closest match: node-b lacks label gpu)',
   );
   assert.equal(
     at.why(1),
-    'waiting for a (ready); requires label gpu, which no node has (closest match: node-b lacks label gpu)',
+    'waiting for a (ready); requires label gpu, which no online node has (closest match: node-b lacks label gpu)',
   );
   at.cell.open('c', { capabilities: { labels: { gpu: '' }, tools: { ffmpeg: '5.1' } } });
   assert.equal(
     at.why(0),
-    'no node meets all of its requirements (closest match: node-b lacks label gpu)',
+    'no online node meets all of its requirements (closest match: node-b lacks label gpu)',
   );
   assert.deepEqual(at.nodes(0), [
     'node-b unfit: lacks label gpu',
@@ -357,11 +357,11 @@ test('too big for every node', () => {
   at.cell.open('x', { capabilities: { memory: 2 ** 31 } });
   assert.equal(
     at.why(0),
-    'requires 16 cpu slots, which no node has (closest match: node-x lacks 16 cpu slots (has 4))',
+    'requires 16 cpu slots, which no online node has (closest match: node-x lacks 16 cpu slots (has 4))',
   );
   assert.equal(
     at.why(1),
-    'requires 3 GiB of memory, which no node has (closest match: node-x lacks 3 GiB of memory (has 2 GiB))',
+    'requires 3 GiB of memory, which no online node has (closest match: node-x lacks 3 GiB of memory (has 2 GiB))',
   );
   at.cell.apply({ type: 'nodeDrain', node: nodeId('x'), on: true });
   at.cell.open('keeper', { capabilities: { slots: 0 } });

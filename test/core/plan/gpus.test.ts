@@ -103,7 +103,7 @@ test('explain names the GPUs that no node has', () => {
   const run = cell.submit([module('g', [], wants(2, 2 ** 30))]);
   assert.equal(
     new Explainer(cell.state).module(cell.module(run, 0)).summary,
-    'requires 2 GPUs with 1 GiB each, which no node has (closest match: node-a lacks 2 GPUs with 1 GiB each (has 1 with 16 GiB, 1 with unknown memory))',
+    'requires 2 GPUs with 1 GiB each, which no online node has (closest match: node-a lacks 2 GPUs with 1 GiB each (has 1 with 16 GiB, 1 with unknown memory))',
   );
 });
 

@@ -77,7 +77,7 @@ modules:
     {
       modules: ['encode'],
       count: 1,
-      text: 'requires tool ffmpeg >=6, which no node has (closest match: anser lacks tool ffmpeg >=6)',
+      text: 'requires tool ffmpeg >=6, which no online node has (closest match: anser lacks tool ffmpeg >=6)',
     },
   ]);
   assert.deepEqual(found.assumedTools, ['exiftool']);

@@ -324,8 +324,8 @@ function noneFits(stands: readonly NodeAssessment[]): string {
     .filter((lack) => stands.every(({ lacks }) => lacks.some((other) => wanted(other) === lack)));
   const start =
     everywhere.length > 0
-      ? `requires ${formatList(everywhere)}, which no node has`
-      : 'no node meets all of its requirements';
+      ? `requires ${formatList(everywhere)}, which no online node has`
+      : 'no online node meets all of its requirements';
   return `${start} (closest match: ${nearest.node} lacks ${formatList(nearest.lacks)})`;
 }
 
