@@ -62,7 +62,7 @@ const ownEsbuild = {
 };
 
 /**
- * Replaces `import` of a user's file in a command's own file, which is a script and cannot import.
+ * Replaces `import` of a user's file in a single-file bundle, which is a script and cannot import.
  *
  * @type {import('esbuild').Plugin}
  */
@@ -71,6 +71,24 @@ const importThroughLoader = {
   setup(build) {
     build.onLoad({ filter: /[\\/]src[\\/]pipeline[\\/]import-module\.ts$/ }, () => ({
       contents: 'export const importModule = skeinImport;',
+    }));
+  },
+};
+
+/**
+ * Replaces two modules in the node's own file with the command line's instances, which
+ * `src/cli/node-bundle.ts` passes to it. The build fails if the node imports a name that is missing.
+ *
+ * @type {import('esbuild').Plugin}
+ */
+const sharedWithCli = {
+  name: 'shared-with-cli',
+  setup(build) {
+    build.onLoad({ filter: /[\\/]src[\\/]errors\.ts$/ }, () => ({
+      contents: 'export const { SkeinError, errorCodes, isSkeinError } = skeinShared.errors;',
+    }));
+    build.onLoad({ filter: /[\\/]src[\\/]io[\\/]capabilities[\\/]capabilities\.ts$/ }, () => ({
+      contents: 'export const { loadAverage, probeCapabilities } = skeinShared.capabilities;',
     }));
   },
 };
@@ -152,17 +170,31 @@ async function bundle() {
     plugins: [requiredBuiltins],
     metafile: true,
   });
+  /**
+   * Each of these files is one function, which `exportsOf` in src/cli/command-bundle.ts calls.
+   *
+   * @type {import('esbuild').BuildOptions}
+   */
+  const singleFile = {
+    ...options,
+    format: 'cjs',
+    supported: { 'dynamic-import': false },
+    define: { ...options.define, 'import.meta.url': 'skeinUrl' },
+    banner: {
+      js: "(function (module, require, skeinUrl, skeinImport, skeinShared) { 'use strict';",
+    },
+    footer: { js: '})' },
+  };
+  await build({
+    ...singleFile,
+    entryPoints: { 'node-bundle': 'src/io/start.ts' },
+    plugins: [ownEsbuild, importThroughLoader, sharedWithCli],
+  });
   for (const name of bundledCommands)
     await build({
-      ...options,
+      ...singleFile,
       entryPoints: { [`command-${name}`]: 'src/cli/process.ts' },
       plugins: [ownEsbuild, importThroughLoader, onlyCommand(name)],
-      // The file is one function, which `loadBundle` in src/cli/command-bundle.ts calls.
-      format: 'cjs',
-      supported: { 'dynamic-import': false },
-      define: { ...options.define, 'import.meta.url': 'skeinUrl' },
-      banner: { js: "(function (module, require, skeinUrl, skeinImport) { 'use strict';" },
-      footer: { js: '})' },
     });
   const { buildPage } = await import('./page.mjs');
   const inputs = [

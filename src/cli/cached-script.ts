@@ -14,28 +14,46 @@ const DIGEST_BYTES = 20;
 
 interface Entry {
   readonly code: Buffer;
-  /** Whether a short, successful process wrote the entry. Any other entry is written again. */
+  /** Whether the code is that of a typical, successful start. Any other entry is written again. */
   readonly isFinal: boolean;
 }
 
+export interface LoadedScript {
+  readonly value: unknown;
+  /** Saves the code that has been compiled so far. Absent if there is no need or no cache. */
+  readonly save?: (isFinal: boolean) => void;
+}
+
+/** Returns the value of the script, and saves its code when the process exits. */
+export function runCachedScript(file: string, directory?: string): unknown {
+  const { value, save } = loadCachedScript(file, directory);
+  if (save !== undefined)
+    process.once('exit', (code) => save(code === 0 && process.uptime() < TYPICAL_SECONDS_MAX));
+  return value;
+}
+
 /**
- * Returns the value of the script, and saves its code when the process exits.
+ * Runs the script, and leaves it to the caller to save its code.
  * @param directory Where the code is kept. Without it, nothing is cached.
  */
-export function runCachedScript(file: string, directory = module.getCompileCacheDir?.()): unknown {
+export function loadCachedScript(
+  file: string,
+  directory = module.getCompileCacheDir?.(),
+): LoadedScript {
   const { ctimeMs } = statSync(file);
   const source = readFileSync(file, 'utf8');
-  if (directory === undefined) return new Script(source, { filename: file }).runInThisContext();
+  if (directory === undefined)
+    return { value: new Script(source, { filename: file }).runInThisContext() };
   const path = join(directory, `${basename(file)}.code`);
   const version = `${file} ${ctimeMs}`;
   const entry = readEntry(path, version);
   const script = new Script(source, { filename: file, cachedData: entry?.code });
-  if (entry?.isFinal !== true || script.cachedDataRejected === true)
-    process.once('exit', (exitCode) => {
-      const isFinal = exitCode === 0 && process.uptime() < TYPICAL_SECONDS_MAX;
-      writeEntry(path, version, { code: script.createCachedData(), isFinal });
-    });
-  return script.runInThisContext();
+  const value: unknown = script.runInThisContext();
+  if (entry?.isFinal === true && script.cachedDataRejected !== true) return { value };
+  return {
+    value,
+    save: (isFinal) => writeEntry(path, version, { code: script.createCachedData(), isFinal }),
+  };
 }
 
 /** V8 compares only the length of the source, and may crash on damaged code. */

@@ -100,6 +100,8 @@ export interface StartExtras {
   readonly isPrivate?: boolean;
   /** The search for other nodes, if it began before this file was loaded. */
   readonly earlySearch?: EarlySearch;
+  /** Called before the node joins its cluster, while blocking the event loop is still harmless. */
+  readonly beforeJoin?: () => void;
   /** Handles `skein stop`. Without it, the node refuses such requests. */
   readonly onStopRequest?: (mode: StopMode) => void;
 }
@@ -231,6 +233,7 @@ async function assemble(
   const tracer =
     basis.traces &&
     new (await import('./tracing/tracer.ts')).Tracer(basis.traces, runtime, observer);
+  extras.beforeJoin?.();
   // Set the load before starting, so that the first beacon includes it.
   runtime.setLoad(loadAverage());
   runtime.start();
