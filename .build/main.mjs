@@ -76,8 +76,8 @@ const importThroughLoader = {
 };
 
 /**
- * Replaces two modules in the node's own file with the command line's instances, which
- * `src/cli/node-bundle.ts` passes to it. The build fails if the node imports a name that is missing.
+ * Replaces two modules in the node's single-file bundle with the command line's instances, which
+ * `src/cli/node-bundle.ts` passes to it. The build fails if the node imports any other name.
  *
  * @type {import('esbuild').Plugin}
  */

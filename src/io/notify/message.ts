@@ -63,7 +63,7 @@ function headline(notification: Notification): [string, ...string[]] {
       ];
     case 'unplaceable':
       return [
-        `${pipeline} needs something that no node has`,
+        `${pipeline} needs something that no online node has`,
         `skein module explain ${id} ${module}`,
       ];
     case 'offline':

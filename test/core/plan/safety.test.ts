@@ -58,7 +58,7 @@ test('no loss is called harmless while files have only one copy, or may have', (
 
 test('the advice for files with one copy depends on whether a second can be made', () => {
   const files = { singleCopyFiles: 1, singleCopyBytes: 2048, checking: false, outOfSpace: false };
-  assert.match(said({ voters: 3, files }), /\| keep the nodes running while Skein makes/);
+  assert.match(said({ voters: 3, files }), /\| Skein copies such files in the background/);
   assert.match(said({ voters: 3, files: { ...files, outOfSpace: true } }), /\| free disk space/);
-  assert.doesNotMatch(said({ files }), /second copies/);
+  assert.doesNotMatch(said({ files }), /Skein copies/);
 });

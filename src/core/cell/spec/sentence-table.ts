@@ -24,7 +24,7 @@ export const notes = {
   nodeLost: { stored: 'node {node} was lost' },
   nodeLossCounted: {
     stored: '{note} (loss {losses} of {max})',
-    shown: '{note} (interruption {losses}; the module fails after {max})',
+    shown: '{note} (node losses for this module: {losses}; it fails at {max})',
   },
   notRunning: {
     stored: 'node {node} does not execute it any more',

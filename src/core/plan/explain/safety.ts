@@ -75,7 +75,7 @@ export function safetyOf(seats: ClusterCounts): Safety {
     safer: files.outOfSpace
       ? 'free disk space, raise --blob-quota or add a node'
       : files.singleCopyFiles > 0
-        ? 'keep the nodes running while Skein makes the second copies'
+        ? 'Skein copies such files in the background, if another node can keep them'
         : '',
   };
 }
