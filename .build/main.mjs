@@ -171,7 +171,7 @@ async function bundle() {
     metafile: true,
   });
   /**
-   * Each of these files is one function, which `exportsOf` in src/cli/command-bundle.ts calls.
+   * Each of these files is one function, which src/cli/bundle-exports.ts calls.
    *
    * @type {import('esbuild').BuildOptions}
    */

@@ -18,42 +18,65 @@ interface Entry {
   readonly isFinal: boolean;
 }
 
-export interface LoadedScript {
-  readonly value: unknown;
-  /** Saves the code that has been compiled so far. Absent if there is no need or no cache. */
-  readonly save?: (isFinal: boolean) => void;
+export class CachedScript {
+  readonly #file: string;
+  readonly #version: string;
+  readonly #path: string | undefined;
+  /** The saved code, until the script is compiled. */
+  #entry: Entry | undefined;
+  #script: Script | undefined;
+  #isSaved = false;
+
+  /** @param directory Where the code is kept. Without it, nothing is cached. */
+  constructor(file: string, directory = module.getCompileCacheDir?.()) {
+    this.#file = file;
+    this.#version = `${file} ${statSync(file).ctimeMs}`;
+    if (directory === undefined) return;
+    this.#path = join(directory, `${basename(file)}.code`);
+    this.#entry = readEntry(this.#path, this.#version);
+  }
+
+  /** Whether `run` will find saved code. */
+  get hasCode(): boolean {
+    return this.#entry !== undefined;
+  }
+
+  /** Whether there is a cache, and the script has not been compiled from final code. */
+  get needsSaving(): boolean {
+    return this.#path !== undefined && !this.#isSaved;
+  }
+
+  /** Returns the value of the script. */
+  run(): unknown {
+    return this.#compiled().runInThisContext();
+  }
+
+  /** Saves the code of the script and of the functions that it has called, if that is needed. */
+  save(isFinal: boolean): void {
+    // If an upgrade has replaced the file, the entry has the old version and is never used.
+    if (!this.needsSaving) return;
+    writeEntry(this.#path!, this.#version, () => this.#compiled().createCachedData(), isFinal);
+  }
+
+  #compiled(): Script {
+    if (this.#script !== undefined) return this.#script;
+    const source = readFileSync(this.#file, 'utf8');
+    const script = new Script(source, { filename: this.#file, cachedData: this.#entry?.code });
+    this.#isSaved = this.#entry?.isFinal === true && script.cachedDataRejected !== true;
+    this.#entry = undefined;
+    return (this.#script = script);
+  }
 }
 
 /** Returns the value of the script, and saves its code when the process exits. */
 export function runCachedScript(file: string, directory?: string): unknown {
-  const { value, save } = loadCachedScript(file, directory);
-  if (save !== undefined)
-    process.once('exit', (code) => save(code === 0 && process.uptime() < TYPICAL_SECONDS_MAX));
+  const script = new CachedScript(file, directory);
+  const value = script.run();
+  if (script.needsSaving)
+    process.once('exit', (code) =>
+      script.save(code === 0 && process.uptime() < TYPICAL_SECONDS_MAX),
+    );
   return value;
-}
-
-/**
- * Runs the script, and leaves it to the caller to save its code.
- * @param directory Where the code is kept. Without it, nothing is cached.
- */
-export function loadCachedScript(
-  file: string,
-  directory = module.getCompileCacheDir?.(),
-): LoadedScript {
-  const { ctimeMs } = statSync(file);
-  const source = readFileSync(file, 'utf8');
-  if (directory === undefined)
-    return { value: new Script(source, { filename: file }).runInThisContext() };
-  const path = join(directory, `${basename(file)}.code`);
-  const version = `${file} ${ctimeMs}`;
-  const entry = readEntry(path, version);
-  const script = new Script(source, { filename: file, cachedData: entry?.code });
-  const value: unknown = script.runInThisContext();
-  if (entry?.isFinal === true && script.cachedDataRejected !== true) return { value };
-  return {
-    value,
-    save: (isFinal) => writeEntry(path, version, { code: script.createCachedData(), isFinal }),
-  };
 }
 
 /** V8 compares only the length of the source, and may crash on damaged code. */
@@ -73,11 +96,12 @@ function readEntry(path: string, version: string): Entry | undefined {
   }
 }
 
-function writeEntry(path: string, version: string, { code, isFinal }: Entry): void {
+function writeEntry(path: string, version: string, codeOf: () => Buffer, isFinal: boolean): void {
   const temporary = `${path}.${process.pid}`;
-  const bytes = Buffer.concat([code, digestOf(version, code), Buffer.of(Number(isFinal))]);
   try {
     try {
+      const code = codeOf();
+      const bytes = Buffer.concat([code, digestOf(version, code), Buffer.of(Number(isFinal))]);
       writeFileSync(temporary, bytes, { mode: 0o600, flag: 'wx' });
       renameSync(temporary, path);
     } finally {

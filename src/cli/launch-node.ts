@@ -12,11 +12,10 @@ export const launchNode: StartNode = async (options, extras) => {
   // The results are cached, so the node's own call returns them, or throws the same error.
   const probed = probeCapabilities(options).catch(() => undefined);
   try {
-    const { startNode, save } = await loadNode();
+    const { startNode, assembled } = await loadNode();
     const beforeJoin = (): void => {
-      // A node may be killed, so it saves its code now.
-      save?.(true);
-      // Node.js before 22.10 lacks this function.
+      assembled?.();
+      // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
       module.flushCompileCache?.();
       // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
       tuneGcForBuffers();

@@ -45,6 +45,7 @@ function packageWith(
     'node-version',
     'cli/reexecute',
     'cli/command-bundle',
+    'cli/bundle-exports',
     'cli/cached-script',
   ]) {
     const { code } = transformSync(readFileSync(join(root, 'src', `${file}.ts`), 'utf8'), {

@@ -1,41 +1,64 @@
-/** `skein up` loads the node from a single file, and keeps its compiled code between starts. */
+/** Once it has compiled code for it, `skein up` loads the node from a single file. */
 import assert from 'node:assert/strict';
-import { globSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { runCli } from './support/cli.ts';
+import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Script } from 'node:vm';
 import { scenario } from './support/scenario.ts';
+import { script, TestNode } from './support/test-node.ts';
+
+/** The digest and the flag that follow the code in its file. */
+const TRAILER_BYTES = 21;
 
 scenario('the cached code of a node', {}, async (cluster, step) => {
-  const cache = join(cluster.root, 'cache');
-  /** Restarts the node after a kill, and returns the file with its code. */
-  const restart = async (): Promise<{ path: string; inode: number }> => {
-    await cluster.kill(...cluster.alive);
-    await cluster.launch('n0', { bootstrap: [], env: { XDG_CACHE_HOME: cache } });
+  const env = { XDG_CACHE_HOME: join(cluster.root, 'cache') };
+  const start = async (): Promise<void> => {
+    await cluster.launch('n0', { bootstrap: [], env });
     await cluster.ready();
-    const paths = globSync('**/node-bundle.js.code', { cwd: cache });
-    assert.equal(paths.length, 1);
-    const path = join(cache, paths[0]!);
-    return { path, inode: statSync(path).ino };
   };
-  const first = await restart();
+  const stop = async (signal: NodeJS.Signals): Promise<void> => {
+    cluster.node('n0').kill(signal);
+    await cluster.node('n0').exited;
+  };
+  const codeFile = (): string => globSync(`${env.XDG_CACHE_HOME}/**/node-bundle.js.code`)[0]!;
 
-  await step('V8 accepts the code, so a restart does not save it again', async () => {
-    assert.deepEqual(await restart(), first);
+  await step('the first stop saves code that V8 accepts', async () => {
+    await start();
+    await stop('SIGTERM');
+    const source = readFileSync(join(dirname(script), 'node-bundle.js'), 'utf8');
+    const cachedData = readFileSync(codeFile()).subarray(0, -TRAILER_BYTES);
+    assert.equal(new Script(source, { cachedData }).cachedDataRejected, false);
+  });
+
+  await step(
+    'the next start adds the functions it called, and later ones save nothing',
+    async () => {
+      const { size } = statSync(codeFile());
+      await start();
+      await stop('SIGKILL');
+      const saved = statSync(codeFile());
+      assert.ok(saved.size > size);
+      await start();
+      assert.equal(statSync(codeFile()).ino, saved.ino);
+    },
+  );
+
+  await step("the command line recognises the file's errors", async () => {
+    const dataDir = cluster.dataDir('n0');
+    const second = new TestNode({
+      name: 'second',
+      dataDir,
+      mark: cluster.mark,
+      args: ['--no-mdns', '--data-dir', dataDir],
+      env: { ...cluster.env, ...env },
+    });
+    assert.equal((await second.exited).code, 6);
   });
 
   await step('damaged code is replaced', async () => {
-    writeFileSync(first.path, 'damaged');
-    assert.notEqual((await restart()).inode, first.inode);
-  });
-
-  await step("the command line recognises the node's errors", async () => {
-    const { code, stderr } = await runCli(cluster, [
-      'up',
-      '--no-mdns',
-      '--data-dir',
-      cluster.dataDir('n0'),
-    ]);
-    assert.match(stderr, /^error DATA_DIR_LOCKED: /);
-    assert.equal(code, 6);
+    await stop('SIGTERM');
+    writeFileSync(codeFile(), 'damaged');
+    await start();
+    await stop('SIGTERM');
+    assert.ok(statSync(codeFile()).size > 1_000_000);
   });
 });
