@@ -39,7 +39,7 @@ const entries = {
 };
 
 /** The commands that also get a file of their own; see `src/cli/command-bundle.ts`. */
-const bundledCommands = ['status', 'run'];
+const bundledCommands = ['status', 'run', 'up'];
 
 /**
  * Copies esbuild's JavaScript into `dist/`, because Skein needs it to bundle modules at submission.
@@ -62,7 +62,7 @@ const ownEsbuild = {
 };
 
 /**
- * Replaces `import` of a user's file in a single-file bundle, which is a script and cannot import.
+ * Replaces `import` of a user's file in a command's own file, which is a script and cannot import.
  *
  * @type {import('esbuild').Plugin}
  */
@@ -71,24 +71,6 @@ const importThroughLoader = {
   setup(build) {
     build.onLoad({ filter: /[\\/]src[\\/]pipeline[\\/]import-module\.ts$/ }, () => ({
       contents: 'export const importModule = skeinImport;',
-    }));
-  },
-};
-
-/**
- * Replaces two modules in the node's single-file bundle with the command line's instances, which
- * `src/cli/node-bundle.ts` passes to it. The build fails if the node imports any other name.
- *
- * @type {import('esbuild').Plugin}
- */
-const sharedWithCli = {
-  name: 'shared-with-cli',
-  setup(build) {
-    build.onLoad({ filter: /[\\/]src[\\/]errors\.ts$/ }, () => ({
-      contents: 'export const { SkeinError, errorCodes, isSkeinError } = skeinShared.errors;',
-    }));
-    build.onLoad({ filter: /[\\/]src[\\/]io[\\/]capabilities[\\/]capabilities\.ts$/ }, () => ({
-      contents: 'export const { loadAverage, probeCapabilities } = skeinShared.capabilities;',
     }));
   },
 };
@@ -170,31 +152,17 @@ async function bundle() {
     plugins: [requiredBuiltins],
     metafile: true,
   });
-  /**
-   * Each of these files is one function, which src/cli/bundle-exports.ts calls.
-   *
-   * @type {import('esbuild').BuildOptions}
-   */
-  const singleFile = {
-    ...options,
-    format: 'cjs',
-    supported: { 'dynamic-import': false },
-    define: { ...options.define, 'import.meta.url': 'skeinUrl' },
-    banner: {
-      js: "(function (module, require, skeinUrl, skeinImport, skeinShared) { 'use strict';",
-    },
-    footer: { js: '})' },
-  };
-  await build({
-    ...singleFile,
-    entryPoints: { 'node-bundle': 'src/io/start.ts' },
-    plugins: [ownEsbuild, importThroughLoader, sharedWithCli],
-  });
   for (const name of bundledCommands)
     await build({
-      ...singleFile,
+      ...options,
       entryPoints: { [`command-${name}`]: 'src/cli/process.ts' },
       plugins: [ownEsbuild, importThroughLoader, onlyCommand(name)],
+      // The file is one function, which `exportsOf` in src/cli/command-bundle.ts calls.
+      format: 'cjs',
+      supported: { 'dynamic-import': false },
+      define: { ...options.define, 'import.meta.url': 'skeinUrl' },
+      banner: { js: "(function (module, require, skeinUrl, skeinImport) { 'use strict';" },
+      footer: { js: '})' },
     });
   const { buildPage } = await import('./page.mjs');
   const inputs = [
@@ -212,7 +180,7 @@ async function bundle() {
 }
 
 /**
- * Leaves the node and all other commands out of a command's own file.
+ * Leaves all other commands out of a command's own file. Only `up` includes the node.
  *
  * @param {string} name
  * @returns {import('esbuild').Plugin}
@@ -221,8 +189,9 @@ function onlyCommand(name) {
   return {
     name: 'only-command',
     setup(build) {
+      const included = [`./commands/${name}.ts`, ...(name === 'up' ? ['./launch-node.ts'] : [])];
       build.onResolve({ filter: /^\.\/commands\/|^\.\/launch-node\.ts$/ }, (args) =>
-        args.kind === 'dynamic-import' && args.path !== `./commands/${name}.ts`
+        args.kind === 'dynamic-import' && !included.includes(args.path)
           ? { external: true }
           : undefined,
       );

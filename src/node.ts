@@ -11,11 +11,7 @@ const argv = process.argv.slice(2);
 const problem = nodeProblem();
 if (problem === '') {
   (await import('./cli/compile-cache.ts')).useCompileCache(script);
-  const { commandBundle, loadBundle } = await import('./cli/command-bundle.ts');
-  const bundle = commandBundle(argv);
-  const { runProcess } =
-    bundle === undefined ? await import('./cli/process.ts') : loadBundle(bundle);
-  await runProcess(argv);
+  await (await import('./cli/command-bundle.ts')).runCommand(argv);
 } else {
   const { reexecute } = await import('./cli/reexecute.ts');
   reexecute({ script, argv, problem });

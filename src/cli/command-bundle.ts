@@ -1,29 +1,54 @@
 /**
- * The build writes `status` and `run` once more, each as one file without the other commands. Loading
- * the many small files that they share with the rest of the program takes a third of their time.
+ * The build writes `status`, `run` and `up` once more, each as one file without the other commands.
+ * Loading the many small files that they share with the rest of the program takes a third of their
+ * time.
  */
 import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { exportsOf } from './bundle-exports.ts';
-import { runCachedScript } from './cached-script.ts';
+import { CachedScript, runCachedScript } from './cached-script.ts';
+import { withDefaultCommand } from './default-command.ts';
 import type * as Cli from './process.ts';
 
 /** The build defines this constant. */
 declare const SKEIN_BUILT: boolean | undefined;
 
-/** Returns the file in `dist/` that can run these arguments alone, if there is one. */
-export function commandBundle([name, next = '']: readonly string[]): string | undefined {
+/** Runs the command line, from the command's own file if that is possible. */
+export async function runCommand(argv: readonly string[]): Promise<void> {
+  const name = bundledCommand(withDefaultCommand(argv));
+  if (name === undefined) return (await import('./process.ts')).runProcess(argv);
+  const url = new URL(`./command-${name}.js`, import.meta.url);
+  const file = fileURLToPath(url);
+  if (name !== 'up') return exportsOf(runCachedScript(file), url).runProcess(argv);
+  const script = new CachedScript(file);
+  // A node may be killed, and V8 discards the code of its start, so it saves that code at once.
+  if (script.hasCode) return exportsOf(script.run(), url).runProcess(argv, () => script.save(true));
+  // Parsing so large a file takes 20 MB that the process never returns, so it waits until the exit.
+  const saveAtExit = (): void => void process.once('exit', () => script.save(false));
+  return (await import('./process.ts')).runProcess(argv, saveAtExit);
+}
+
+/** Returns the command whose own file can run these arguments, if there is one. */
+function bundledCommand([name, next = '']: readonly string[]): string | undefined {
   if (typeof SKEIN_BUILT === 'undefined') return undefined;
-  if (name === 'status') return './command-status.js';
+  if (name === 'status' || name === 'up') return name;
   // If the file is missing, as in `skein run list`, the error may suggest another command.
   const isSelfContained = next.startsWith('-')
     ? next !== '-h' && next !== '--help'
     : existsSync(next);
-  return name === 'run' && isSelfContained ? './command-run.js' : undefined;
+  return name === 'run' && isSelfContained ? name : undefined;
 }
 
-/** @param name The result of `commandBundle`. */
-export function loadBundle(name: string): typeof Cli {
-  const url = new URL(name, import.meta.url);
-  return exportsOf(runCachedScript(fileURLToPath(url)), url) as typeof Cli;
+/** The value of a command's own file. `.build/main.mjs` writes its parameter list. */
+type Bundle = (
+  module: object,
+  require: NodeJS.Require,
+  url: string,
+  importModule: (url: string) => Promise<unknown>,
+) => void;
+
+function exportsOf(bundle: unknown, url: URL): typeof Cli {
+  const module = { exports: {} };
+  (bundle as Bundle)(module, createRequire(url), url.href, (other) => import(other));
+  return module.exports as typeof Cli;
 }

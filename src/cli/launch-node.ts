@@ -4,26 +4,28 @@ import { probeCapabilities } from '../io/capabilities/capabilities.ts';
 import { tuneGcForBuffers } from '../io/gc-tuning.ts';
 import { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
 import type { StartNode } from '../io/running-node.ts';
-import { loadNode } from './node-bundle.ts';
 
-export const launchNode: StartNode = async (options, extras) => {
-  const earlySearch = new EarlySearch();
-  if (options.mdns) await earlySearch.query(options.clusterName);
-  // The results are cached, so the node's own call returns them, or throws the same error.
-  const probed = probeCapabilities(options).catch(() => undefined);
-  try {
-    const { startNode, assembled } = await loadNode();
-    const beforeJoin = (): void => {
-      assembled?.();
-      // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
-      module.flushCompileCache?.();
-      // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
-      tuneGcForBuffers();
-    };
-    return await startNode(options, { ...extras, earlySearch, beforeJoin });
-  } catch (error) {
-    // A tool that hangs must be killed before this process exits.
-    await Promise.all([probed, earlySearch.multicast.close()]);
-    throw error;
-  }
-};
+/** @param onAssembled Called when the node has run most of its start-up code. */
+export function nodeLauncher(onAssembled?: () => void): StartNode {
+  return async (options, extras) => {
+    const earlySearch = new EarlySearch();
+    if (options.mdns) await earlySearch.query(options.clusterName);
+    // The results are cached, so the node's own call returns them, or throws the same error.
+    const probed = probeCapabilities(options).catch(() => undefined);
+    try {
+      const { startNode } = await import('../io/start.ts');
+      const beforeJoin = (): void => {
+        onAssembled?.();
+        // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
+        module.flushCompileCache?.();
+        // This changes a V8 flag. Code that is saved afterwards would be rejected at the next start.
+        tuneGcForBuffers();
+      };
+      return await startNode(options, { ...extras, earlySearch, beforeJoin });
+    } catch (error) {
+      // A tool that hangs must be killed before this process exits.
+      await Promise.all([probed, earlySearch.multicast.close()]);
+      throw error;
+    }
+  };
+}

@@ -4,6 +4,7 @@ import { SkeinError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
 import { commandGroups } from './command-groups.ts';
+import { withDefaultCommand } from './default-command.ts';
 import type { UpContext } from './commands/up.ts';
 import { printError } from './errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from './exit-codes.ts';
@@ -73,16 +74,6 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
     // The other exit codes of `exec` belong to the command that it runs.
     return argv[0] === 'exec' && code !== exitCodes.ok ? EXEC_FAILED : code;
   }
-}
-
-/**
- * Inserts the default command `up` if the arguments name no command, except for `--help` and
- * `--version`.
- */
-export function withDefaultCommand(argv: readonly string[]): readonly string[] {
-  const [first] = argv;
-  const isAlone = first === '--help' || first === '-h' || first === '--version' || first === '-V';
-  return first === undefined || (first.startsWith('-') && !isAlone) ? ['up', ...argv] : argv;
 }
 
 /** Declares only the command that the arguments name, unless a suggestion may need the others. */

@@ -3,7 +3,8 @@ import { processIo } from './io.ts';
 import { main } from './main.ts';
 import { WRAPPED_VARIABLE } from './reexecute.ts';
 
-export async function runProcess(argv: readonly string[]): Promise<void> {
+/** @param onAssembled Called when a node is about to join its cluster. */
+export async function runProcess(argv: readonly string[], onAssembled?: () => void): Promise<void> {
   const isWrapped = followWrapper();
   let startsNode = false;
   let isHeard = true;
@@ -22,7 +23,7 @@ export async function runProcess(argv: readonly string[]): Promise<void> {
   process.stderr.on('error', onError);
   const startNode = async () => {
     startsNode = true;
-    return (await import('./launch-node.ts')).launchNode;
+    return (await import('./launch-node.ts')).nodeLauncher(onAssembled);
   };
   process.exitCode = await main({ argv, io: processIo(isWrapped), startNode });
   // Exit explicitly, because keep-alive sockets or watchers could keep the process running.

@@ -19,24 +19,20 @@ const BALLAST_BYTES_MAX = 640 * 1024 * 1024;
 const BALLAST_SHARE_MAX = 1 / 16;
 const ballast: ArrayBuffer[] = [];
 const FLAG = 'external-memory-accounted-in-global-limit';
-const hasFlag = process.versions.v8.startsWith('13.6.');
 
 /**
  * Tunes the garbage collector for the whole process, so do not call it for a node embedded in
  * another program. It has an effect only on Node.js 24, because other V8 versions reject the flag.
  */
 export function tuneGcForBuffers(): void {
-  if (!hasFlag || ballast.length > 0) return;
+  if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;
   setFlagsFromString(`--${FLAG}`);
+  // The next process accepts code that is saved at the exit only if the flags are its own.
+  process.prependOnceListener('exit', () => setFlagsFromString(`--no-${FLAG}`));
   const bytes = Math.min(BALLAST_BYTES_MAX, usableMemory() * BALLAST_SHARE_MAX);
   try {
     ballast.push(new ArrayBuffer(bytes));
   } catch {
     // The host limits virtual memory. Without the ballast, transfers only use more CPU.
   }
-}
-
-/** Resets the V8 flag, so that the next process accepts the code that is saved afterwards. */
-export function restoreGcFlags(): void {
-  if (hasFlag) setFlagsFromString(`--no-${FLAG}`);
 }

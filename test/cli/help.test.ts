@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { helpPageOf } from '../../src/cli/help/help-page.ts';
 import { helpText } from '../../src/cli/help/help-text.ts';
-import { withDefaultCommand } from '../../src/cli/main.ts';
+import { withDefaultCommand } from '../../src/cli/default-command.ts';
 import { commandTree, TestBed } from './harness.ts';
 
 const pages = commandTree().map(helpPageOf);

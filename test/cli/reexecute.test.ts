@@ -45,8 +45,8 @@ function packageWith(
     'node-version',
     'cli/reexecute',
     'cli/command-bundle',
-    'cli/bundle-exports',
     'cli/cached-script',
+    'cli/default-command',
   ]) {
     const { code } = transformSync(readFileSync(join(root, 'src', `${file}.ts`), 'utf8'), {
       loader: 'ts',

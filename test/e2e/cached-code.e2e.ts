@@ -1,10 +1,10 @@
-/** Once it has compiled code for it, `skein up` loads the node from a single file. */
+/** Once it has compiled code for it, `skein up` runs from a single file. */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { scenario } from './support/scenario.ts';
-import { script, TestNode } from './support/test-node.ts';
+import { script } from './support/test-node.ts';
 
 /** The digest and the flag that follow the code in its file. */
 const TRAILER_BYTES = 21;
@@ -19,12 +19,12 @@ scenario('the cached code of a node', {}, async (cluster, step) => {
     cluster.node('n0').kill(signal);
     await cluster.node('n0').exited;
   };
-  const codeFile = (): string => globSync(`${env.XDG_CACHE_HOME}/**/node-bundle.js.code`)[0]!;
+  const codeFile = (): string => globSync(`${env.XDG_CACHE_HOME}/**/command-up.js.code`)[0]!;
 
   await step('the first stop saves code that V8 accepts', async () => {
     await start();
     await stop('SIGTERM');
-    const source = readFileSync(join(dirname(script), 'node-bundle.js'), 'utf8');
+    const source = readFileSync(join(dirname(script), 'command-up.js'), 'utf8');
     const cachedData = readFileSync(codeFile()).subarray(0, -TRAILER_BYTES);
     assert.equal(new Script(source, { cachedData }).cachedDataRejected, false);
   });
@@ -41,18 +41,6 @@ scenario('the cached code of a node', {}, async (cluster, step) => {
       assert.equal(statSync(codeFile()).ino, saved.ino);
     },
   );
-
-  await step("the command line recognises the file's errors", async () => {
-    const dataDir = cluster.dataDir('n0');
-    const second = new TestNode({
-      name: 'second',
-      dataDir,
-      mark: cluster.mark,
-      args: ['--no-mdns', '--data-dir', dataDir],
-      env: { ...cluster.env, ...env },
-    });
-    assert.equal((await second.exited).code, 6);
-  });
 
   await step('damaged code is replaced', async () => {
     await stop('SIGTERM');
