@@ -21,9 +21,9 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
   const file = fileURLToPath(url);
   if (name !== 'up') return exportsOf(runCachedScript(file), url).runProcess(argv);
   const script = new CachedScript(file);
-  // A node may be killed, and V8 discards the code of its start, so it saves that code at once.
+  // Save the code right after start-up, because V8 later discards functions that are not called.
   if (script.hasCode) return exportsOf(script.run(), url).runProcess(argv, () => script.save(true));
-  // Parsing so large a file takes 20 MB that the process never returns, so it waits until the exit.
+  // Parsing this large file adds 20 MB to the process for good, so compile it only on exit.
   const saveAtExit = (): void => void process.once('exit', () => script.save(false));
   return (await import('./process.ts')).runProcess(argv, saveAtExit);
 }

@@ -27,7 +27,7 @@ const FLAG = 'external-memory-accounted-in-global-limit';
 export function tuneGcForBuffers(): void {
   if (!process.versions.v8.startsWith('13.6.') || ballast.length > 0) return;
   setFlagsFromString(`--${FLAG}`);
-  // The next process accepts code that is saved at the exit only if the flags are its own.
+  // Reset the flag before code is cached on exit, because V8 rejects code saved under other flags.
   process.prependOnceListener('exit', () => setFlagsFromString(`--no-${FLAG}`));
   const bytes = Math.min(BALLAST_BYTES_MAX, usableMemory() * BALLAST_SHARE_MAX);
   try {
