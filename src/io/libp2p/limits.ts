@@ -138,8 +138,13 @@ export const REDIAL_RETRY_MS = 5;
 export const STREAM_REOPEN_MS = 100;
 /** How long this node's own addresses are cached. */
 export const ADDRESS_CACHE_MS = 2000;
-/** Each connection is pinged at this interval, and closed if there is no response in time. */
-export const PING_INTERVAL_MS = 5000;
+/**
+ * A connection is pinged after this much silence, and closed if there is no response in time. The
+ * end that dialled pings first, so the other end normally does not have to.
+ */
+export const PING_AFTER_MS = { outbound: 4000, inbound: 5000 } as const;
+/** A socket is closed if nothing is sent or received for this long. */
+export const SOCKET_IDLE_MS = 20_000;
 /**
  * The maximum number of concurrent pings on a connection. With libp2p's default of one, a second
  * ping to a busy peer fails and the connection is treated as dead.

@@ -3,24 +3,34 @@
  * libp2p's connection monitor opens a stream for each ping, which takes about twenty packets.
  */
 import type { AbortOptions, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
-import { PING_INTERVAL_MS, PING_TIMEOUT_MS } from './limits.ts';
+import { PING_AFTER_MS, PING_TIMEOUT_MS } from './limits.ts';
 
 interface YamuxMuxer extends StreamMuxer {
   ping(options: AbortOptions): Promise<number>;
 }
 
-/** Pings each connection of a yamux factory, and aborts it if a ping is not answered in time. */
+const timers = new WeakMap<object, NodeJS.Timeout>();
+
+/** Postpones a connection's next ping, for data that arrived without a `message` event. */
+export function noteReceived(connection: object): void {
+  timers.get(connection)?.refresh();
+}
+
+/** Pings a connection on which nothing arrives, and aborts it if there is no answer in time. */
 export function withLivenessCheck(yamux: StreamMuxerFactory): StreamMuxerFactory {
   return {
     protocol: yamux.protocol,
     createStreamMuxer(connection) {
       const muxer = yamux.createStreamMuxer(connection) as YamuxMuxer;
-      const timer = setInterval(() => {
-        if (connection.status !== 'open') return clearInterval(timer);
+      const timer = setTimeout(() => {
+        if (connection.status !== 'open') return;
         muxer
           .ping({ signal: AbortSignal.timeout(PING_TIMEOUT_MS) })
           .catch((error: Error) => connection.abort(error));
-      }, PING_INTERVAL_MS).unref();
+      }, PING_AFTER_MS[connection.direction]).unref();
+      timers.set(connection, timer);
+      // This includes the peer's pings and its answers to ours.
+      connection.addEventListener('message', () => timer.refresh());
       return muxer;
     },
   };

@@ -31,8 +31,8 @@ import {
   INBOUND_CONNECTIONS_PER_SECOND_MAX,
   INBOUND_PENDING_MAX,
   PINGS_PARALLEL_MAX,
-  PING_INTERVAL_MS,
   PORT_TRIES_MAX,
+  SOCKET_IDLE_MS,
   STREAM_WINDOW_BYTES,
 } from './limits.ts';
 import { withLivenessCheck } from './liveness.ts';
@@ -138,8 +138,8 @@ async function createNode(
   const muxer = yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } });
   const encrypter = noise({ crypto: noiseCipher });
   const tcp = linkLocalTcp({
-    outboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
-    inboundSocketInactivityTimeout: 4 * PING_INTERVAL_MS,
+    outboundSocketInactivityTimeout: SOCKET_IDLE_MS,
+    inboundSocketInactivityTimeout: SOCKET_IDLE_MS,
   });
   const webSocket =
     init.listen.webSocket === true ? await import('./websocket/listen.ts') : undefined;

@@ -1,44 +1,12 @@
 /** A half-open connection is dropped once the peer has reconnected. */
 import assert from 'node:assert/strict';
-import { connect, createServer, type Socket } from 'node:net';
-import test, { type TestContext } from 'node:test';
+import test from 'node:test';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { realClock } from '../../../src/io/clock.ts';
-import { DIAL_TIMEOUT_MS, PING_INTERVAL_MS } from '../../../src/io/libp2p/limits.ts';
+import { DIAL_TIMEOUT_MS, PING_AFTER_MS } from '../../../src/io/libp2p/limits.ts';
 import { startLibp2p, type SkeinLibp2p } from '../../../src/io/libp2p/node.ts';
+import { router } from './router.ts';
 import { makeTransport, redialUntilReached, silence, stopAll, testPsk, until } from './support.ts';
-
-interface Router {
-  readonly port: number;
-  /** Drops the router's connections. The client gets a reset and the server gets nothing. */
-  forget(): void;
-  /** Silently discards traffic on existing connections. New connections still work. */
-  drop(): void;
-}
-
-/** Starts a TCP proxy to port `to`. */
-async function router(t: TestContext, to: number): Promise<Router> {
-  const pairs: { readonly client: Socket; readonly server: Socket }[] = [];
-  const dropped = new Set<Socket>();
-  const gate = createServer((client) => {
-    const server = connect(to, '127.0.0.1');
-    for (const socket of [client, server]) socket.on('error', () => undefined);
-    client.on('data', (bytes) => dropped.has(client) || server.write(bytes));
-    server.on('data', (bytes) => client.destroyed || dropped.has(client) || client.write(bytes));
-    pairs.push({ client, server });
-  });
-  await new Promise<void>((resolve) => gate.listen(0, '127.0.0.1', resolve));
-  t.after(() => {
-    gate.close();
-    for (const { client, server } of pairs) for (const socket of [client, server]) socket.destroy();
-  });
-  const { port } = gate.address() as { readonly port: number };
-  return {
-    port,
-    forget: () => pairs.forEach(({ client }) => client.resetAndDestroy()),
-    drop: () => pairs.forEach(({ client }) => dropped.add(client)),
-  };
-}
 
 test('a peer that lost its connection and comes back is answered on the new one, although the old one was never closed here', async (t) => {
   const clock = realClock();
@@ -94,7 +62,7 @@ test('who dials again because a connection does not answer speaks on the new one
   const since = performance.now();
   await until(() => heard.includes('42'), 'it is heard');
   assert.ok(
-    performance.now() - since < PING_INTERVAL_MS / 2,
+    performance.now() - since < PING_AFTER_MS.inbound / 2,
     'and not only when the old one is found to be silent',
   );
 });

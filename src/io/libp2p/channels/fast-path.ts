@@ -13,6 +13,7 @@ import type { Stream, StreamMuxerFactory } from '@libp2p/interface';
 import type { Uint8ArrayList } from 'uint8arraylist';
 import { readLength } from './frame.ts';
 import { FAST_PATH_BYTES_MAX } from '../limits.ts';
+import { noteReceived } from '../liveness.ts';
 
 /** A Noise record has a length prefix and a trailing authentication tag. */
 const RECORD_HEAD_BYTES = 2;
@@ -247,7 +248,8 @@ class FastPath {
     } catch (error) {
       return this.#noise.abort(error as Error);
     }
-    if (!this.#deliver(frames)) this.#noise.onData(frames);
+    if (this.#deliver(frames)) noteReceived(this.#noise);
+    else this.#noise.onData(frames);
   }
 
   /**
