@@ -89,7 +89,10 @@ export const CHANNEL_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
 /** Initial delay before a dropped frame is retransmitted. It doubles each time, as in TCP. */
 export const RETRANSMIT_MIN_MS = 200;
 export const RETRANSMIT_MAX_MS = 3200;
-/** Number of peers to which each node forwards a beacon. */
+/**
+ * Number of peers to which each node forwards a beacon. The real mesh is smaller, but it also floods
+ * and repairs, which the simulator does not.
+ */
 export const GOSSIP_FANOUT = 6;
 /** Number of hops after which a beacon is dropped. */
 export const GOSSIP_HOPS_MAX = 6;

@@ -10,7 +10,7 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { BEACON_BYTES_MAX } from '../../protocol/limits.ts';
 import type { TransportLog } from './transport-log.ts';
-import { GOSSIP_FLOOD_PEERS_MAX, WIRE_VERSION } from './limits.ts';
+import { GOSSIP_FLOOD_PEERS_MAX, GOSSIP_MESH, WIRE_VERSION } from './limits.ts';
 import { batchWindowUpdates } from './tuning.ts';
 
 /**
@@ -25,6 +25,7 @@ export function beaconTopic(clusterName: string): string {
 
 export function gossipService(clusterName: string): (components: GossipSubComponents) => GossipSub {
   return gossipsub({
+    ...GOSSIP_MESH,
     allowedTopics: [beaconTopic(clusterName)],
     allowPublishToZeroTopicPeers: true,
     // Flooding is off by default. `Gossip.publish` enables it per beacon while the cluster is

@@ -160,6 +160,19 @@ export const WARN_KEYS_MAX = 1024;
  * mesh is used.
  */
 export const GOSSIP_FLOOD_PEERS_MAX = 32;
+/**
+ * The size of gossipsub's mesh, which is half of the default. Each mesh peer sends a copy of every
+ * beacon, and nearly all nodes are connected to each other anyway. `Dhi` keeps its default, so that
+ * a node that is the only neighbour of several others can serve them all.
+ */
+export const GOSSIP_MESH = {
+  D: 3,
+  Dlo: 2,
+  Dscore: 2,
+  Dout: 1,
+  Dlazy: 3,
+  gossipFactor: 0.1,
+} as const;
 
 export const MDNS_PORT = 5353;
 /** The first interval between mDNS queries, after a start or a change of network interfaces. */
