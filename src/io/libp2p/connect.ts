@@ -3,6 +3,7 @@ import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { bareAddress } from './addresses.ts';
 import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS, PROMPT_NONCE_MS } from './limits.ts';
+import { SOCKET_OPEN } from './protector.ts';
 import type { TransportLog } from './transport-log.ts';
 import { dialFailure, type DialFailure } from './dial-failure.ts';
 
@@ -12,6 +13,8 @@ export interface DialOptions {
   readonly timeoutMs?: number;
   /** Open a new connection even if one already exists. */
   readonly force?: boolean;
+  /** Called when the host has accepted the connection, before the handshake. */
+  readonly accepted?: () => void;
 }
 
 export class Connector {
@@ -56,8 +59,9 @@ export class Connector {
         {
           signal: abort.signal,
           force: options.force ?? false,
-          onProgress: (event) => {
-            if (event.type === 'upgrader:encrypt-outbound-connection')
+          onProgress: ({ type }: { readonly type: string }) => {
+            if (type === SOCKET_OPEN) options.accepted?.();
+            else if (type === 'upgrader:encrypt-outbound-connection')
               nonceMs = performance.now() - startedAt;
           },
         },

@@ -216,7 +216,7 @@ export const CLONE_PROBE_INTERVAL_MS = 60_000;
 /** The maximum number of addresses that are checked for a clone per `CLONE_PROBE_INTERVAL_MS`. */
 export const CLONE_PROBES_MAX = 64;
 
-/** A peer is also sought through relays if dialling it takes longer than this. */
+/** A peer is also sought through relays if its host does not accept a connection in this time. */
 export const RELAY_AFTER_MS = 500;
 /** The maximum number of peers that one attempt asks to be the relay. */
 export const RELAYS_TRIED_MAX = 8;

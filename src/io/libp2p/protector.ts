@@ -18,6 +18,9 @@ interface BoxFields extends Ciphers {
   maxMessageSize?: number;
 }
 
+/** The type of the progress event that a dial reports when its socket has connected. */
+export const SOCKET_OPEN = 'skein:socket-open';
+
 /** @param psk The content of a swarm key file. */
 export function privateNetwork(
   psk: Uint8Array,
@@ -60,8 +63,9 @@ export class PrivateNetwork implements ConnectionProtector {
 
   async protect(
     connection: MultiaddrConnection,
-    options?: AbortOptions,
+    options?: AbortOptions & { onProgress?(event: { readonly type: string }): void },
   ): Promise<MultiaddrConnection> {
+    options?.onProgress?.({ type: SOCKET_OPEN });
     if (connection.status === 'open') this.#open.add(connection);
     connection.addEventListener('close', () => this.#open.delete(connection));
     const isInbound = connection.direction === 'inbound';

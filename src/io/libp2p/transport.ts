@@ -614,11 +614,16 @@ class TransportOnLibp2p implements Libp2pTransport {
     );
   }
 
-  /** Dials a peer. A firewall lets the dial time out, so relays are tried without waiting for it. */
+  /**
+   * Dials a peer. A firewall lets the dial time out, so relays are tried without waiting for it. A
+   * slow handshake is no reason to try them: a second handshake would only add to the peer's load.
+   */
   async #dialOrRelay(peer: NodeId, addresses: readonly string[]): Promise<DialResult> {
     const waitMs = this.#running?.dialer.wasRelayed(peer) === true ? 0 : RELAY_AFTER_MS;
     const timer = this.#init.clock.setTimer(waitMs, () => void this.relay.connect(peer));
-    const result = await this.#connector.dialAny(this.#order(peer, addresses), peer);
+    const result = await this.#connector.dialAny(this.#order(peer, addresses), peer, {
+      accepted: () => timer.cancel(),
+    });
     timer.cancel();
     if ('failure' in result) void this.relay.connect(peer);
     return result;

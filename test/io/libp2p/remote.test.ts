@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import test, { type TestContext } from 'node:test';
 import { bareAddress, joinAddresses } from '../../../src/io/libp2p/addresses.ts';
-import { CIPHER_CHUNK_BYTES } from '../../../src/io/libp2p/limits.ts';
+import { CIPHER_CHUNK_BYTES, RELAY_AFTER_MS } from '../../../src/io/libp2p/limits.ts';
 import type { Libp2pTransport, Libp2pTransportInit } from '../../../src/io/libp2p/transport.ts';
 import { parseAddress } from '../../../src/options/values.ts';
+import { router } from './router.ts';
 import { makeTransport, pskOf, redial, silence, stopAll, until } from './support.ts';
 
 const WEBSOCKET = { listen: { hosts: ['127.0.0.1'], port: 0, fixed: true, webSocket: true } };
@@ -92,4 +93,18 @@ test('a relayed peer is dialled directly as soon as its address is known [full]'
   a.learn(b.self, [`/ip4/127.0.0.1/tcp/${b.port}`]);
   // The periodic attempt would come after `until` has given up.
   await until(() => a.linkKindOf?.(b.self) === 'tcp', 'the connection is direct');
+});
+
+test('a peer that accepts a connection but answers late is not sought through a relay [full]', async (t) => {
+  const relay = await started(t, {});
+  const init = { announce: [await closedAddress()], bootstrap: relay.joinAddresses() };
+  const [a, b] = [await started(t, init), await started(t, init)];
+  await until(
+    () => [a, b].every((one) => one.isConnected(relay.self) && relay.isConnected(one.self)),
+    'both are connected to the relay',
+  );
+  const slow = await router(t, b.port, 2.5 * RELAY_AFTER_MS);
+  a.learn(b.self, [`/ip4/127.0.0.1/tcp/${slow.port}`]);
+  await until(() => a.isConnected(b.self), 'the peers are connected');
+  assert.equal(a.linkKindOf?.(b.self), 'tcp');
 });
