@@ -1,6 +1,6 @@
 /** Growth of cost (docs/internals/raft.md), pinned: 300 nodes, which take long, are in `npm run bench -- sim`. */
 import assert from 'node:assert/strict';
-import test from 'node:test';
+import test, { mock } from 'node:test';
 import { quietTraffic } from '../../sim/scenarios/traffic.ts';
 import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 
@@ -70,6 +70,32 @@ test('busy nodes gossip a third of their beacons, or all of them if a node is ou
   const [a, b] = stage.others(stage.leader);
   stage.cut(a!, b!);
   assert.equal(gossiped(), 10 * 2 + 2 * 6);
+});
+
+test('a node that is slow to connect causes more gossip only after some seconds [full]', () => {
+  const stage = new Stage({ seed: 'newcomer', mutants: new Set() }, { nodes: 12 });
+  stage.form();
+  const [newcomer, unreached] = stage.others(stage.leader);
+  stage.crash(newcomer!);
+  stage.submit(modulesOf(1, { kind: 'ok', durationMs: 600_000 }));
+  stage.cut(newcomer!, unreached!);
+  stage.run(30_000);
+  const { transport } = unreached!.runtime!.context.ports;
+  const publish = mock.method(transport, 'publish');
+  const { discovery } = unreached!.runtime!;
+  const known = () => discovery.node(newcomer!.id)!;
+  const { bootId } = known().beacon;
+  stage.boot(newcomer!);
+  stage.until('the first beacon', () => known().beacon.bootId !== bootId);
+  /** Counts the beacons that the unreached node gossips in three intervals. */
+  const gossiped = () => {
+    publish.mock.resetCalls();
+    stage.run(3 * stage.cluster.init.timing.beaconMs);
+    assert.ok(discovery.isFresh(known()));
+    assert.ok(newcomer!.runtime!.discovery.node(unreached!.id) !== undefined);
+    return publish.mock.callCount();
+  };
+  assert.deepEqual([gossiped(), gossiped()], [1, 3]);
 });
 
 test('a step in a chain of modules costs each follower one Append and its answer', () => {

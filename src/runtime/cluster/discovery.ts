@@ -47,6 +47,11 @@ const IDLE_BEACONS_PER_PUBLISHED = 15;
 const DIRECT_PEERS_MIN = 8;
 /** One of this many beacons is gossiped in any case, which alone keeps it fresh for `silentMs`. */
 const BEACONS_PER_GOSSIPED = 3;
+/**
+ * How long a node that has just started may take to connect before it counts as out of reach.
+ * Otherwise every join would triple the gossip of all nodes, just while they are busy with handshakes.
+ */
+const CONNECT_GRACE_MS = 6000;
 
 /** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
 const VOTERS_LISTED_MAX = 1000;
@@ -55,6 +60,8 @@ export interface KnownNode {
   readonly beacon: Beacon;
   /** When the beacon was received or confirmed by the leader, in monotonic ms. */
   seenAt: number;
+  /** When the first beacon of the node's current process was received. */
+  readonly firstSeenAt: number;
 }
 
 export interface DiscoveryHooks {
@@ -117,11 +124,18 @@ export class Discovery {
     );
   }
 
-  /** Whether this node is in a large cell, and is connected to every node that it hears from. */
+  /** Whether this node is in a large cell, and no node that it hears from is out of reach. */
   #maySendDirectly(): boolean {
     if (this.#nodes.size < DIRECT_PEERS_MIN || this.#hooks.self().seeking) return false;
-    for (const known of this.#nodes.values())
-      if (this.isFresh(known) && !this.#context.isThere(known.beacon.node)) return false;
+    // A node that has just started grants no grace, because the others find it through its gossip.
+    const newSince = Math.max(
+      this.#context.now() - CONNECT_GRACE_MS,
+      this.#context.startedAt + CONNECT_GRACE_MS,
+    );
+    for (const known of this.#nodes.values()) {
+      if (known.firstSeenAt > newSince || !this.isFresh(known)) continue;
+      if (!this.#context.isThere(known.beacon.node)) return false;
+    }
     return true;
   }
 
@@ -313,14 +327,11 @@ export class Discovery {
     if (beacon.node !== from || beacon.node === self || beacon.clusterName !== init.clusterName)
       return;
     const known = this.#nodes.get(beacon.node);
-    if (
-      known !== undefined &&
-      known.beacon.bootId === beacon.bootId &&
-      known.beacon.sequence >= beacon.sequence
-    )
-      return;
+    const isSameBoot = known?.beacon.bootId === beacon.bootId;
+    if (isSameBoot && known.beacon.sequence >= beacon.sequence) return;
     this.#nodes.delete(beacon.node);
-    const now: KnownNode = { beacon, seenAt: this.#context.now() };
+    const seenAt = this.#context.now();
+    const now: KnownNode = { beacon, seenAt, firstSeenAt: isSameBoot ? known.firstSeenAt : seenAt };
     this.#nodes.set(beacon.node, now);
     this.#remember(known, now);
     if (this.#nodes.size > NODES_MAX) this.#dropOldest();
