@@ -90,8 +90,8 @@ export const CHANNEL_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
 export const RETRANSMIT_MIN_MS = 200;
 export const RETRANSMIT_MAX_MS = 3200;
 /**
- * Number of peers to which each node forwards a beacon. The real mesh is smaller, but it also floods
- * and repairs, which the simulator does not.
+ * Number of peers to which each node forwards a beacon. The real mesh is smaller, but gossipsub
+ * repairs missed messages, and the simulator does not.
  */
 export const GOSSIP_FANOUT = 6;
 /** Number of hops after which a beacon is dropped. */

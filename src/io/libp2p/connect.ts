@@ -13,8 +13,10 @@ export interface DialOptions {
   readonly timeoutMs?: number;
   /** Open a new connection even if one already exists. */
   readonly force?: boolean;
-  /** Called when the host has accepted the connection, before the handshake. */
-  readonly accepted?: () => void;
+  /** Called when the socket has connected, before the handshake. */
+  readonly onSocketOpen?: () => void;
+  /** Called if the handshake on that socket fails. */
+  readonly onHandshakeFailed?: () => void;
 }
 
 export class Connector {
@@ -51,6 +53,7 @@ export class Connector {
   async dial(address: string, peer: string, options: DialOptions = {}): Promise<DialResult> {
     const startedAt = performance.now();
     let nonceMs = Infinity;
+    let isSocketOpen = false;
     const abort = new AbortController();
     const timer = setTimeout(() => abort.abort(), options.timeoutMs ?? DIAL_TIMEOUT_MS);
     try {
@@ -60,8 +63,10 @@ export class Connector {
           signal: abort.signal,
           force: options.force ?? false,
           onProgress: ({ type }: { readonly type: string }) => {
-            if (type === SOCKET_OPEN) options.accepted?.();
-            else if (type === 'upgrader:encrypt-outbound-connection')
+            if (type === SOCKET_OPEN) {
+              isSocketOpen = true;
+              options.onSocketOpen?.();
+            } else if (type === 'upgrader:encrypt-outbound-connection')
               nonceMs = performance.now() - startedAt;
           },
         },
@@ -69,6 +74,7 @@ export class Connector {
       this.#stuck.delete(address);
       return { connection };
     } catch (error) {
+      if (isSocketOpen) options.onHandshakeFailed?.();
       const failure = dialFailure(error, nonceMs < Infinity);
       this.#notes.limited(
         'debug',

@@ -143,7 +143,7 @@ export const ADDRESS_CACHE_MS = 2000;
  * end that dialled pings first, so the other end normally does not have to.
  */
 export const PING_AFTER_MS = { outbound: 4000, inbound: 5000 } as const;
-/** A socket is closed if nothing is sent or received for this long. */
+/** A TCP socket is closed if nothing is sent or received for this long. */
 export const SOCKET_IDLE_MS = 20_000;
 /**
  * The maximum number of concurrent pings on a connection. With libp2p's default of one, a second
@@ -162,17 +162,10 @@ export const WARN_KEYS_MAX = 1024;
 export const GOSSIP_FLOOD_PEERS_MAX = 32;
 /**
  * The size of gossipsub's mesh, which is half of the default. Each mesh peer sends a copy of every
- * beacon, and nearly all nodes are connected to each other anyway. `Dhi` keeps its default, so that
- * a node that is the only neighbour of several others can serve them all.
+ * beacon, and nearly all nodes are connected to each other anyway. The upper limit and the repair
+ * of missed beacons keep their defaults, for a node that is the only neighbour of many others.
  */
-export const GOSSIP_MESH = {
-  D: 3,
-  Dlo: 2,
-  Dscore: 2,
-  Dout: 1,
-  Dlazy: 3,
-  gossipFactor: 0.1,
-} as const;
+export const GOSSIP_MESH = { D: 3, Dlo: 2, Dscore: 2, Dout: 1 } as const;
 
 export const MDNS_PORT = 5353;
 /** The first interval between mDNS queries, after a start or a change of network interfaces. */
@@ -216,7 +209,7 @@ export const CLONE_PROBE_INTERVAL_MS = 60_000;
 /** The maximum number of addresses that are checked for a clone per `CLONE_PROBE_INTERVAL_MS`. */
 export const CLONE_PROBES_MAX = 64;
 
-/** A peer is also sought through relays if its host does not accept a connection in this time. */
+/** A peer is also sought through relays if no socket to it has connected within this time. */
 export const RELAY_AFTER_MS = 500;
 /** The maximum number of peers that one attempt asks to be the relay. */
 export const RELAYS_TRIED_MAX = 8;

@@ -29,7 +29,7 @@ export function withLivenessCheck(yamux: StreamMuxerFactory): StreamMuxerFactory
           .catch((error: Error) => connection.abort(error));
       }, PING_AFTER_MS[connection.direction]).unref();
       timers.set(connection, timer);
-      // This includes the peer's pings and its answers to ours.
+      // Pings and their answers are messages too, so an answer starts the timer again.
       connection.addEventListener('message', () => timer.refresh());
       return muxer;
     },

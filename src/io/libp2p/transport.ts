@@ -10,7 +10,7 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { parseAddress } from '../../options/values.ts';
-import type { Clock } from '../../ports/clock.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type {
   Channel,
@@ -620,9 +620,13 @@ class TransportOnLibp2p implements Libp2pTransport {
    */
   async #dialOrRelay(peer: NodeId, addresses: readonly string[]): Promise<DialResult> {
     const waitMs = this.#running?.dialer.wasRelayed(peer) === true ? 0 : RELAY_AFTER_MS;
-    const timer = this.#init.clock.setTimer(waitMs, () => void this.relay.connect(peer));
+    const relayLater = (): Timer =>
+      this.#init.clock.setTimer(waitMs, () => void this.relay.connect(peer));
+    let timer = relayLater();
     const result = await this.#connector.dialAny(this.#order(peer, addresses), peer, {
-      accepted: () => timer.cancel(),
+      onSocketOpen: () => timer.cancel(),
+      // The next address may be behind a firewall.
+      onHandshakeFailed: () => (timer = relayLater()),
     });
     timer.cancel();
     if ('failure' in result) void this.relay.connect(peer);

@@ -106,7 +106,7 @@ test('a silent connection is closed, and one that answers its pings stays open [
     await until(() => hub.isConnected(peer.self), 'connected');
   }
   way.drop();
-  // The socket's own inactivity timeout never fires, because each ping counts as activity.
+  // `until` gives up before the socket's own inactivity timeout.
   await until(() => lost.length > 0, 'the silent connection is closed');
   assert.deepEqual(lost, [silent.self]);
 });

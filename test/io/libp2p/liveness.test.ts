@@ -1,7 +1,11 @@
-/** Only silent connections are pinged. half-open.test.ts covers a ping that is not answered. */
+/**
+ * When the liveness check pings. These tests normally end before yamux's own ping after 30 s.
+ * half-open.test.ts covers a ping that is not answered.
+ */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { PING_AFTER_MS } from '../../../src/io/libp2p/limits.ts';
 import { router } from './router.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
@@ -33,12 +37,12 @@ test('a connection that carries messages is not pinged [full]', async (t) => {
 
 test('a silent connection is pinged repeatedly, but only from one end [full]', async (t) => {
   const { sizes } = await pair(t);
-  const pingsAt = [];
-  for (let round = 0; round < 3; round++) {
-    await until(() => sizes.length >= 2, 'a ping and its answer');
-    assert.deepEqual(sizes.splice(0, 2), [PING_BYTES, PING_BYTES]);
-    pingsAt.push(performance.now());
+  // A round may be spoilt by a stall of this process, after which both ends are due.
+  let single = 0;
+  for (let round = 0; round < 5 && single < 2; round++) {
+    await until(() => sizes.length > 0, 'a ping');
+    await sleep(PING_AFTER_MS.outbound / 2);
+    if (isDeepStrictEqual(sizes.splice(0), [PING_BYTES, PING_BYTES])) single += 1;
   }
-  // If both ends pinged, three pings would fit into little more than one interval.
-  assert.ok(pingsAt[2]! - pingsAt[0]! > 1.5 * PING_AFTER_MS.outbound);
+  assert.equal(single, 2);
 });

@@ -1,12 +1,13 @@
 /** WebSocket addresses, a port that serves both transports, and relayed connections. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
+import { realClock } from '../../../src/io/clock.ts';
 import { bareAddress, joinAddresses } from '../../../src/io/libp2p/addresses.ts';
 import { CIPHER_CHUNK_BYTES, RELAY_AFTER_MS } from '../../../src/io/libp2p/limits.ts';
 import type { Libp2pTransport, Libp2pTransportInit } from '../../../src/io/libp2p/transport.ts';
 import { parseAddress } from '../../../src/options/values.ts';
-import { router } from './router.ts';
 import { makeTransport, pskOf, redial, silence, stopAll, until } from './support.ts';
 
 const WEBSOCKET = { listen: { hosts: ['127.0.0.1'], port: 0, fixed: true, webSocket: true } };
@@ -95,16 +96,33 @@ test('a relayed peer is dialled directly as soon as its address is known [full]'
   await until(() => a.linkKindOf?.(b.self) === 'tcp', 'the connection is direct');
 });
 
-test('a peer that accepts a connection but answers late is not sought through a relay [full]', async (t) => {
-  const relay = await started(t, {});
-  const init = { announce: [await closedAddress()], bootstrap: relay.joinAddresses() };
-  const [a, b] = [await started(t, init), await started(t, init)];
-  await until(
-    () => [a, b].every((one) => one.isConnected(relay.self) && relay.isConnected(one.self)),
-    'both are connected to the relay',
-  );
-  const slow = await router(t, b.port, 2.5 * RELAY_AFTER_MS);
-  a.learn(b.self, [`/ip4/127.0.0.1/tcp/${slow.port}`]);
-  await until(() => a.isConnected(b.self), 'the peers are connected');
-  assert.equal(a.linkKindOf?.(b.self), 'tcp');
+test('the wait for a relay ends when a socket connects, and restarts if its handshake fails', async (t) => {
+  const clock = realClock();
+  const waits: { isCancelled: boolean }[] = [];
+  const setTimer: typeof clock.setTimer = (ms, callback) => {
+    if (ms !== RELAY_AFTER_MS) return clock.setTimer(ms, callback);
+    const wait = { isCancelled: false };
+    waits.push(wait);
+    return { cancel: () => void (wait.isCancelled = true) };
+  };
+  const [a, b] = [await started(t, { clock: { ...clock, setTimer } }), await started(t, {})];
+  // Each of the peer's two addresses accepts a connection, and never answers.
+  const sockets: Socket[] = [];
+  const addresses = [];
+  while (addresses.length < 2) {
+    const server = createServer((socket) => sockets.push(socket.on('error', () => undefined)));
+    t.after(() => server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    addresses.push(`/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`);
+  }
+  t.after(() => sockets.forEach((socket) => socket.destroy()));
+  a.learn(b.self, addresses);
+  for (const count of [1, 2]) {
+    await until(() => (sockets[count - 1]?.bytesRead ?? 0) > 0, 'a handshake begins');
+    assert.deepEqual(
+      waits.slice(0, count).map(({ isCancelled }) => isCancelled),
+      Array.from({ length: count }, () => true),
+    );
+    sockets[count - 1]!.resetAndDestroy();
+  }
 });

@@ -1,4 +1,4 @@
-/** A TCP proxy that can lose or delay traffic. */
+/** A TCP proxy that can lose traffic. */
 import { connect, createServer, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 
@@ -12,11 +12,8 @@ export interface Router {
   drop(): void;
 }
 
-/**
- * Starts a proxy to port `to`.
- * @param startsAfterMs How long a new connection is accepted but not served, as by a busy process.
- */
-export async function router(t: TestContext, to: number, startsAfterMs = 0): Promise<Router> {
+/** Starts a proxy to port `to`. */
+export async function router(t: TestContext, to: number): Promise<Router> {
   const pairs: { readonly client: Socket; readonly server: Socket }[] = [];
   const dropped = new Set<Socket>();
   const sizes: number[] = [];
@@ -27,12 +24,11 @@ export async function router(t: TestContext, to: number, startsAfterMs = 0): Pro
       [server, client],
     ] as const) {
       from.on('error', () => undefined);
-      const pass = (bytes: Buffer): void => {
+      from.on('data', (bytes) => {
         if (into.destroyed || dropped.has(client)) return;
         sizes.push(bytes.length);
         into.write(bytes);
-      };
-      setTimeout(() => from.on('data', pass), startsAfterMs);
+      });
     }
     pairs.push({ client, server });
   });
