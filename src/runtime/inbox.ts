@@ -112,7 +112,7 @@ export class Inbox {
     const parts = this.#parts;
     switch (message.type) {
       case 'beacon':
-        parts.discovery.receive(from, message.beacon);
+        parts.discovery.receive(from, message.beacon, 'direct');
         return;
       case 'sessionOpen':
       case 'keepalive':

@@ -389,7 +389,7 @@ export class NodeRuntime {
       peerUp: (peer, bootId) => this.#peerUp(peer, bootId),
       peerDown: (peer) => this.#peerDown(peer),
       incompatiblePeer: (peer, why) => this.#finder.incompatiblePeer(peer, why),
-      gossip: (from, bytes) => this.discovery.receive(from, bytes),
+      gossip: (from, bytes) => this.discovery.receive(from, bytes, 'gossip'),
     });
     this.#finder.start();
     this.host.start();

@@ -41,7 +41,7 @@ class Fixture {
     const own = decodeBeacon(this.fake.published.pop()!);
     for (let at = 0; at < others; at += 1) {
       const node = nodeId(`node-${at}`);
-      this.discovery.receive(node, encodeBeacon({ ...own, node }));
+      this.discovery.receive(node, encodeBeacon({ ...own, node }), 'gossip');
     }
   }
 

@@ -38,20 +38,21 @@ const SEEKING_BEACON_MS = 500;
  */
 const GREETING_KEPT_MS = 100;
 
-/** An idle node publishes only one of this many beacons, unless it has news. */
-const IDLE_BEACONS_PER_PUBLISHED = 15;
-/**
- * From this many peers on, gossip delivers so many duplicates that most beacons are sent directly
- * instead.
- */
+/** A node that is idle, or exchanges beacons directly with all others, gossips one of this many. */
+const BEACONS_PER_GOSSIPED = 15;
+/** While a link is in doubt, one of this many is gossiped, which keeps it fresh for `silentMs`. */
+const BEACONS_PER_GOSSIPED_IN_DOUBT = 3;
+/** From this many peers on, beacons are sent directly, because gossip delivers many duplicates. */
 const DIRECT_PEERS_MIN = 8;
-/** One of this many beacons is gossiped in any case, which alone keeps it fresh for `silentMs`. */
-const BEACONS_PER_GOSSIPED = 3;
+/** A link is in doubt if no beacon has arrived on it for this many intervals. */
+const DOUBT_INTERVALS = 1.5;
 /**
- * How long a node that has just started may take to connect before it counts as out of reach.
- * Otherwise every join would triple the gossip of all nodes, just while they are busy with handshakes.
+ * The time that a newly seen node has to connect. Without it, every join would make all nodes
+ * gossip while they are busy with handshakes.
  */
 const CONNECT_GRACE_MS = 6000;
+/** For this long after its start, a node may not know yet which nodes it cannot reach. */
+const STARTING_MS = 4 * CONNECT_GRACE_MS;
 
 /** The most nodes that `votersOf` lists, so that the list fits into one log entry. */
 const VOTERS_LISTED_MAX = 1000;
@@ -62,6 +63,8 @@ export interface KnownNode {
   seenAt: number;
   /** When the first beacon of the node's current process was received. */
   readonly firstSeenAt: number;
+  /** When a beacon last arrived on the connection to the node, instead of through gossip. */
+  directAt: number;
 }
 
 export interface DiscoveryHooks {
@@ -116,27 +119,29 @@ export class Discovery {
       () => {
         this.#intervals += 1;
         if (this.#context.idle.isIdle) {
-          if (this.#intervals >= IDLE_BEACONS_PER_PUBLISHED || this.#hasNews()) this.publish();
-        } else if (this.#intervals < BEACONS_PER_GOSSIPED && this.#maySendDirectly())
+          if (this.#intervals >= BEACONS_PER_GOSSIPED || this.#hasNews()) this.publish();
+        } else if (this.#nodes.size < DIRECT_PEERS_MIN || this.#hooks.self().seeking)
+          this.publish();
+        else {
           this.#sendDirectly();
-        else this.publish();
+          if (this.#intervals >= this.#beaconsPerGossiped()) this.publish();
+        }
       },
     );
   }
 
-  /** Whether this node is in a large cell, and no node that it hears from is out of reach. */
-  #maySendDirectly(): boolean {
-    if (this.#nodes.size < DIRECT_PEERS_MIN || this.#hooks.self().seeking) return false;
-    // A node that has just started grants no grace, because the others find it through its gossip.
-    const newSince = Math.max(
-      this.#context.now() - CONNECT_GRACE_MS,
-      this.#context.startedAt + CONNECT_GRACE_MS,
-    );
+  /** In a large cell, gossip is needed only for the nodes that direct beacons may not reach. */
+  #beaconsPerGossiped(): number {
+    const now = this.#context.now();
+    const newSince = now - CONNECT_GRACE_MS;
+    const overdueAt = now - DOUBT_INTERVALS * this.#intervalMs();
+    let isInDoubt = now - this.#context.startedAt < STARTING_MS;
     for (const known of this.#nodes.values()) {
-      if (known.firstSeenAt > newSince || !this.isFresh(known)) continue;
-      if (!this.#context.isThere(known.beacon.node)) return false;
+      if (known.firstSeenAt > newSince || known.beacon.stopping) continue;
+      if (this.isFresh(known) && !this.#context.isThere(known.beacon.node)) return 1;
+      isInDoubt ||= known.directAt < overdueAt;
     }
-    return true;
+    return isInDoubt ? BEACONS_PER_GOSSIPED_IN_DOUBT : BEACONS_PER_GOSSIPED;
   }
 
   #sendDirectly(): void {
@@ -309,7 +314,7 @@ export class Discovery {
    * @param from The authenticated sender or gossip author. A beacon is accepted only from the node
    * that it describes.
    */
-  receive(from: NodeId, bytes: Uint8Array): void {
+  receive(from: NodeId, bytes: Uint8Array, via: 'gossip' | 'direct'): void {
     let beacon: Beacon;
     try {
       beacon = (this.#context.init.readBeacon ?? decodeBeacon)(bytes);
@@ -327,11 +332,15 @@ export class Discovery {
     if (beacon.node !== from || beacon.node === self || beacon.clusterName !== init.clusterName)
       return;
     const known = this.#nodes.get(beacon.node);
-    const isSameBoot = known?.beacon.bootId === beacon.bootId;
-    if (isSameBoot && known.beacon.sequence >= beacon.sequence) return;
-    this.#nodes.delete(beacon.node);
     const seenAt = this.#context.now();
-    const now: KnownNode = { beacon, seenAt, firstSeenAt: isSameBoot ? known.firstSeenAt : seenAt };
+    const same = known?.beacon.bootId === beacon.bootId ? known : undefined;
+    const directAt = via === 'direct' ? seenAt : (same?.directAt ?? -Infinity);
+    if (same !== undefined && same.beacon.sequence >= beacon.sequence) {
+      same.directAt = directAt;
+      return;
+    }
+    this.#nodes.delete(beacon.node);
+    const now: KnownNode = { beacon, seenAt, directAt, firstSeenAt: same?.firstSeenAt ?? seenAt };
     this.#nodes.set(beacon.node, now);
     this.#remember(known, now);
     if (this.#nodes.size > NODES_MAX) this.#dropOldest();
