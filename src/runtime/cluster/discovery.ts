@@ -40,7 +40,10 @@ const GREETING_KEPT_MS = 100;
 
 /** A node that is idle, or exchanges beacons directly with all others, gossips one of this many. */
 const BEACONS_PER_GOSSIPED = 15;
-/** While a link is in doubt, one of this many is gossiped, which keeps it fresh for `silentMs`. */
+/**
+ * While a link is in doubt, one of this many is gossiped, which is just enough for `silentMs`.
+ * Overload puts links in doubt, so more gossip would keep an overloaded cluster from recovering.
+ */
 const BEACONS_PER_GOSSIPED_IN_DOUBT = 3;
 /** From this many peers on, beacons are sent directly, because gossip delivers many duplicates. */
 const DIRECT_PEERS_MIN = 8;
@@ -133,15 +136,12 @@ export class Discovery {
   /** In a large cell, gossip is needed only for the nodes that direct beacons may not reach. */
   #beaconsPerGossiped(): number {
     const now = this.#context.now();
-    const newSince = now - CONNECT_GRACE_MS;
+    if (now - this.#context.startedAt < STARTING_MS) return BEACONS_PER_GOSSIPED_IN_DOUBT;
     const overdueAt = now - DOUBT_INTERVALS * this.#intervalMs();
-    let isInDoubt = now - this.#context.startedAt < STARTING_MS;
-    for (const known of this.#nodes.values()) {
-      if (known.firstSeenAt > newSince || known.beacon.stopping) continue;
-      if (this.isFresh(known) && !this.#context.isThere(known.beacon.node)) return 1;
-      isInDoubt ||= known.directAt < overdueAt;
-    }
-    return isInDoubt ? BEACONS_PER_GOSSIPED_IN_DOUBT : BEACONS_PER_GOSSIPED;
+    for (const { beacon, directAt, firstSeenAt } of this.#nodes.values())
+      if (directAt < overdueAt && now - firstSeenAt >= CONNECT_GRACE_MS && !beacon.stopping)
+        return BEACONS_PER_GOSSIPED_IN_DOUBT;
+    return BEACONS_PER_GOSSIPED;
   }
 
   #sendDirectly(): void {
