@@ -6,12 +6,22 @@ import { modulesOf, Stage } from '../../sim/runner/stage.ts';
 const NODES = 12;
 const DAY_MS = 86_400_000;
 
-function busyCell(seed: string): Stage {
+function idleCell(seed: string): Stage {
   // The real transport notices a silent link only after beacons on it have become stale.
   const network = { cutNoticedMinMs: 9000, cutNoticedMaxMs: 10_000 };
   const stage = new Stage({ seed, mutants: new Set() }, { nodes: NODES, network });
   stage.form();
+  stage.run(60_000);
+  return stage;
+}
+
+function keepBusy(stage: Stage): void {
   stage.submit(modulesOf(1, { kind: 'ok', durationMs: DAY_MS }, { timeoutMs: DAY_MS }));
+}
+
+function busyCell(seed: string): Stage {
+  const stage = idleCell(seed);
+  keepBusy(stage);
   stage.run(30_000);
   return stage;
 }
@@ -20,7 +30,7 @@ test('nodes gossip rarely, unless another node is silent or unreachable [full]',
   const stage = busyCell('beacons');
   const { network, init } = stage.cluster;
   const { beaconMs } = init.timing;
-  /** Counts the gossiped beacons of 15 intervals, in each of which all nodes must see each other. */
+  /** Counts the gossiped beacons of 15 intervals, in which all nodes must see each other. */
   const gossiped = (nodes = stage.others()) => {
     stage.run(30_000);
     const before = network.figures.beacons;
@@ -29,7 +39,8 @@ test('nodes gossip rarely, unless another node is silent or unreachable [full]',
       for (const { runtime, id } of nodes)
         for (const other of nodes.filter((node) => node.id !== id)) {
           const ageMs = runtime!.context.now() - runtime!.discovery.node(other.id)!.seenAt;
-          assert.ok(ageMs < 1.1 * beaconMs);
+          const intervals = runtime!.context.isThere(other.id) ? 1 : 3;
+          assert.ok(ageMs < (intervals + 0.1) * beaconMs);
         }
     }
     return network.figures.beacons - before;
@@ -37,11 +48,27 @@ test('nodes gossip rarely, unless another node is silent or unreachable [full]',
   assert.equal(gossiped(), NODES);
   const [a, b] = stage.others(stage.leader);
   stage.cut(a!, b!);
-  assert.equal(gossiped(), NODES - 2 + 2 * 15);
+  assert.equal(gossiped(), NODES - 2 + 2 * 5);
   stage.heal(a!, b!);
   assert.equal(gossiped(), NODES);
   stage.crash(a!);
   assert.equal(gossiped(stage.others(a!)), (NODES - 1) * 5);
+});
+
+test('nodes do not all gossip when their cell wakes [full]', (t) => {
+  const stage = idleCell('wake');
+  const runtimes = stage.others().map(({ runtime }) => runtime!);
+  assert.ok(runtimes.every(({ context }) => context.idle.isIdle));
+  // The first run establishes the cell, which every node announces.
+  stage.submit(modulesOf(1, { kind: 'ok', durationMs: 1 }));
+  stage.run(45_000);
+  assert.ok(runtimes.every(({ context }) => context.idle.isIdle));
+  const publishes = runtimes.map(({ context }) =>
+    t.mock.method(context.ports.transport, 'publish'),
+  );
+  keepBusy(stage);
+  stage.run(8000);
+  assert.ok(publishes.filter(({ mock }) => mock.callCount() > 0).length <= NODES / 2);
 });
 
 // After a one-way cut, the sender has no reason for doubt until the connection closes.
@@ -87,7 +114,7 @@ test('a node that is slow to connect causes gossip only after some seconds [full
     assert.ok(discovery.isFresh(known()));
     return publish.mock.callCount();
   };
-  assert.deepEqual([gossiped(), gossiped()], [0, 3]);
+  assert.deepEqual([gossiped(), gossiped()], [0, 1]);
   assert.ok(!stage.comes(() => !discovery.isFresh(known()), 60_000, 50));
   assert.ok(newcomer!.runtime!.discovery.node(unreached!.id) !== undefined);
 });

@@ -66,7 +66,7 @@ export interface KnownNode {
   seenAt: number;
   /** When the first beacon of the node's current process was received. */
   readonly firstSeenAt: number;
-  /** When a beacon last arrived on the connection to the node, instead of through gossip. */
+  /** When a beacon last arrived directly, not through gossip. `confirm` moves it ahead. */
   directAt: number;
 }
 
@@ -138,9 +138,11 @@ export class Discovery {
     const now = this.#context.now();
     if (now - this.#context.startedAt < STARTING_MS) return BEACONS_PER_GOSSIPED_IN_DOUBT;
     const overdueAt = now - DOUBT_INTERVALS * this.#intervalMs();
-    for (const { beacon, directAt, firstSeenAt } of this.#nodes.values())
-      if (directAt < overdueAt && now - firstSeenAt >= CONNECT_GRACE_MS && !beacon.stopping)
+    for (const { beacon, directAt, firstSeenAt } of this.#nodes.values()) {
+      if (beacon.stopping || now - firstSeenAt < CONNECT_GRACE_MS) continue;
+      if (directAt < overdueAt || !this.#context.isThere(beacon.node))
         return BEACONS_PER_GOSSIPED_IN_DOUBT;
+    }
     return BEACONS_PER_GOSSIPED;
   }
 
@@ -174,6 +176,10 @@ export class Discovery {
       if (cell === undefined || known.beacon.cell?.id !== cell) continue;
       if (!this.isFresh(known) && !mutant(this.#context.init, 'stale-beacons-confirmed')) continue;
       known.seenAt = this.#context.now();
+      // Direct beacons resume up to two intervals after the cell wakes. Without this allowance,
+      // all nodes would gossip at once just as a run starts.
+      if (this.#context.isThere(known.beacon.node))
+        known.directAt = known.seenAt + 2 * this.#intervalMs();
       this.#hooks.confirmed(known.beacon);
     }
   }
