@@ -26,7 +26,7 @@ function busyCell(seed: string): Stage {
   return stage;
 }
 
-test('nodes gossip rarely, unless another node is silent or unreachable [full]', () => {
+test('nodes gossip rarely, unless another node is silent or unreachable [full]', (t) => {
   const stage = busyCell('beacons');
   const { network, init } = stage.cluster;
   const { beaconMs } = init.timing;
@@ -46,11 +46,21 @@ test('nodes gossip rarely, unless another node is silent or unreachable [full]',
     return network.figures.beacons - before;
   };
   assert.equal(gossiped(), NODES);
-  const [a, b] = stage.others(stage.leader);
-  stage.cut(a!, b!);
-  assert.equal(gossiped(), NODES - 2 + 2 * 5);
-  stage.heal(a!, b!);
+  const [a, b] = stage.others().filter(({ runtime }) => !runtime!.host.isMember);
+  const [c, d] = stage.others(stage.leader).filter(({ runtime }) => runtime!.host.isMember);
+  for (const [one, other, each] of [
+    [a!, b!, 5],
+    [a!, c!, 5],
+    [c!, d!, 15],
+  ] as const) {
+    stage.cut(one, other);
+    assert.equal(gossiped(), NODES - 2 + 2 * each);
+    stage.heal(one, other);
+  }
   assert.equal(gossiped(), NODES);
+  const backlog = t.mock.method(a!.runtime!.context.ports.transport, 'queued', () => 1);
+  assert.equal(gossiped(), NODES - 1 + 5);
+  backlog.mock.restore();
   stage.crash(a!);
   assert.equal(gossiped(stage.others(a!)), (NODES - 1) * 5);
 });
@@ -96,7 +106,7 @@ for (const [cut, afterMs] of [
 
 test('a node that is slow to connect causes gossip only after some seconds [full]', (t) => {
   const stage = busyCell('newcomer');
-  const [newcomer, unreached] = stage.others(stage.leader);
+  const [newcomer, unreached] = stage.others().filter(({ runtime }) => !runtime!.host.isMember);
   const { discovery, context } = unreached!.runtime!;
   const known = () => discovery.node(newcomer!.id)!;
   const { bootId } = known().beacon;

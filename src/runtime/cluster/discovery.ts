@@ -20,8 +20,8 @@ import type { NodeContext } from '../context.ts';
 /** The maximum number of known nodes. The least recently seen is dropped first. */
 const NODES_MAX = 10_000;
 /**
- * The target maximum rate of beacons that a node receives, at any cluster size. See
- * docs/internals/leases.md.
+ * The target maximum rate of beacons that a node receives, at any cluster size, not counting
+ * those that arrive both directly and through gossip. See docs/internals/leases.md.
  */
 const BEACONS_PER_SECOND_MAX = 25;
 /**
@@ -38,10 +38,10 @@ const SEEKING_BEACON_MS = 500;
  */
 const GREETING_KEPT_MS = 100;
 
-/** A node that is idle, or exchanges beacons directly with all others, gossips one of this many. */
+/** A node gossips one of this many beacons while it is idle, or reaches all others directly. */
 const BEACONS_PER_GOSSIPED = 15;
 /**
- * While a link is in doubt, one of this many is gossiped, which is just enough for `silentMs`.
+ * While a link is in doubt, one of this many beacons is gossiped: just enough for `silentMs`.
  * Overload puts links in doubt, so more gossip would keep an overloaded cluster from recovering.
  */
 const BEACONS_PER_GOSSIPED_IN_DOUBT = 3;
@@ -66,7 +66,7 @@ export interface KnownNode {
   seenAt: number;
   /** When the first beacon of the node's current process was received. */
   readonly firstSeenAt: number;
-  /** When a beacon last arrived directly, not through gossip. `confirm` moves it ahead. */
+  /** When a beacon last arrived directly, not through gossip. `confirm` sets a future time. */
   directAt: number;
 }
 
@@ -126,8 +126,8 @@ export class Discovery {
         } else if (this.#nodes.size < DIRECT_PEERS_MIN || this.#hooks.self().seeking)
           this.publish();
         else {
-          this.#sendDirectly();
           if (this.#intervals >= this.#beaconsPerGossiped()) this.publish();
+          this.#sendDirectly();
         }
       },
     );
@@ -135,15 +135,23 @@ export class Discovery {
 
   /** In a large cell, gossip is needed only for the nodes that direct beacons may not reach. */
   #beaconsPerGossiped(): number {
-    const now = this.#context.now();
-    if (now - this.#context.startedAt < STARTING_MS) return BEACONS_PER_GOSSIPED_IN_DOUBT;
+    const context = this.#context;
+    const now = context.now();
     const overdueAt = now - DOUBT_INTERVALS * this.#intervalMs();
-    for (const { beacon, directAt, firstSeenAt } of this.#nodes.values()) {
-      if (beacon.stopping || now - firstSeenAt < CONNECT_GRACE_MS) continue;
-      if (directAt < overdueAt || !this.#context.isThere(beacon.node))
-        return BEACONS_PER_GOSSIPED_IN_DOUBT;
+    const isMember = storesLog(this.#hooks.self().cell);
+    let isInDoubt = now - context.startedAt < STARTING_MS;
+    for (const known of this.#nodes.values()) {
+      const { node, cell } = known.beacon;
+      const isConnected = context.isThere(node);
+      // A single lost beacon between two members must not cause a takeover.
+      if (!isConnected && isMember && storesLog(cell) && this.isFresh(known)) return 1;
+      if (now - known.firstSeenAt < CONNECT_GRACE_MS) continue;
+      isInDoubt ||=
+        !isConnected ||
+        known.directAt < overdueAt ||
+        context.ports.transport.queued(node, 'work') > 0;
     }
-    return BEACONS_PER_GOSSIPED;
+    return isInDoubt ? BEACONS_PER_GOSSIPED_IN_DOUBT : BEACONS_PER_GOSSIPED;
   }
 
   #sendDirectly(): void {
@@ -492,6 +500,11 @@ export class Discovery {
 
 function tells({ beacon: { cell } }: KnownNode, id: CellId): boolean {
   return cell !== null && cell.id === id && cell.leader !== '';
+}
+
+/** Only a node that stores the log reports a term. */
+function storesLog(cell: CellSighting | null): boolean {
+  return cell !== null && cell.term > 0;
 }
 
 function termOf({ beacon }: KnownNode): number {

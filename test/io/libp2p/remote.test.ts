@@ -96,7 +96,7 @@ test('a relayed peer is dialled directly as soon as its address is known [full]'
   await until(() => a.linkKindOf?.(b.self) === 'tcp', 'the connection is direct');
 });
 
-test('the wait for a relay ends when a socket connects, and restarts if its handshake fails', async (t) => {
+test('the wait for a relay ends when a socket connects, and restarts if its handshake fails [full]', async (t) => {
   const clock = realClock();
   const waits: { isCancelled: boolean }[] = [];
   const setTimer: typeof clock.setTimer = (ms, callback) => {
