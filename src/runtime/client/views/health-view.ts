@@ -25,7 +25,7 @@ export function healthView(
     offline,
     takeover: coming,
     apart: apart && { names: apart.nodes.map(({ name }) => name), yields: apart.yields },
-    problems: [...problemsOf(status), ...triggerConflicts(runtime.host.replica?.state)],
+    problems: [...problemsOf(status), ...triggerConflicts(runtime.current?.state)],
   });
   const asleep = nodes.filter((one) => one.asleep).map(({ name }) => name);
   const { init, timing } = runtime.context;

@@ -140,7 +140,7 @@ function compare(a: string, b: string): number {
 function selfView(runtime: NodeRuntime, told: Told): NodeView {
   const { context, worker } = runtime;
   const { name, version } = context.init;
-  const drained = runtime.replica?.state.drained.has(context.self) === true;
+  const drained = runtime.current?.state.drained.has(context.self) === true;
   return {
     nodeId: context.self,
     name,
@@ -203,14 +203,14 @@ function stateOf(
   const { silentMs } = runtime.discovery;
   const connected = runtime.context.ports.transport.isConnected(node);
   if (lastSeenMs > 2 * silentMs || (stopping && !connected)) return 'dead';
-  if (stopping || runtime.replica?.state.drained.has(node) === true) return 'draining';
+  if (stopping || runtime.current?.state.drained.has(node) === true) return 'draining';
   if (!connected && runtime.host.isMember) return lastSeenMs > silentMs ? 'dead' : 'suspect';
   return lastSeenMs > silentMs ? 'suspect' : 'alive';
 }
 
 function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
   if (runtime.leaderHint().node === node) return 'leader';
-  const config = runtime.replica?.config;
+  const config = runtime.current?.config;
   if (config === undefined) {
     const { leaderReport: told, cell } = runtime;
     if (told.voters(cell).includes(node)) return 'voter';
@@ -223,7 +223,7 @@ function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
 }
 
 function slotsUsed(runtime: NodeRuntime, node: NodeId): number | undefined {
-  const state = runtime.replica?.state;
+  const state = runtime.current?.state;
   const session = state?.sessions.get(state.sessionOfNode.get(node) ?? 0);
   return session === undefined ? undefined : session.milliCpuUsed / 1000;
 }
