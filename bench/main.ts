@@ -19,6 +19,7 @@ import { describeLan, measureLan } from './lan.bench.ts';
 import { describeLatency, measureLatency } from './latency.bench.ts';
 import { describeLoop, measureLoop } from './loop.bench.ts';
 import { describeMakespan, measureMakespan } from './makespan.bench.ts';
+import { describeMdns, measureMdns } from './mdns.bench.ts';
 import { describeMemory, measureMemory } from './memory.bench.ts';
 import { describePage, measurePage } from './page.bench.ts';
 import { PeerMissing } from './peers/bullmq-api.ts';
@@ -84,6 +85,7 @@ const alone: readonly Bench[] = [
     (full) => measureLan(full ? [10, 15, 20, 25, 30, 40, 50, 75, 100] : [10]),
     describeLan,
   ),
+  bench('mdns', (full) => (full ? measureMdns(10, 120_000) : measureMdns(3, 10_000)), describeMdns),
   bench('failover', (full) => measureFailover(full ? 200 : 2, full ? 20 : 2), describeFailover),
   bench(
     'idle',

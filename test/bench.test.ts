@@ -9,6 +9,7 @@ import { describeLoop, measureLoop, type LoopFigures } from '../bench/loop.bench
 import { planAll } from '../bench/makespan.bench.ts';
 import { describeFiles, syntheticWorkloads, planFiles } from '../bench/makespan-files.ts';
 import { workloads } from '../bench/makespan-workloads.ts';
+import { describeMdns, measureMdns } from '../bench/mdns.bench.ts';
 import { describeMemory, measureMemory } from '../bench/memory.bench.ts';
 import { describePage, measurePage, type PageFigures } from '../bench/page.bench.ts';
 import { describePlan, measurePlan } from '../bench/plan.bench.ts';
@@ -72,6 +73,13 @@ test('bench idle: observes three nodes from outside [full]', async (t) => {
   assert.ok(figures.nodes.some(({ cpuPercent }) => cpuPercent > 0));
   assert.ok(figures.nodes.some(({ traffic }) => traffic?.packetsPerSecond !== 0));
   assert.match(describeIdle(figures), /^ {2}leader +CPU [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
+});
+
+test('bench mdns: records the responses to its queries on a private LAN [full]', async (t) => {
+  const figures = await measureMdns(1, 4000);
+  if (typeof figures === 'string') return t.skip(figures);
+  assert.ok(figures.floodResponses > 0 && figures.floodResponses < 2, `${figures.floodResponses}`);
+  assert.match(describeMdns(figures), /^ {2}with 20 queries a second: [\d.]+ responses /m);
 });
 
 test('bench memory: completes every kind of run, and samples the nodes [full]', async (t) => {
