@@ -844,7 +844,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   status(): ClusterStatus {
-    const { context, current: replica, phase } = this.#runtime;
+    const { context, current: replica, phase: logPhase, isReplaced } = this.#runtime;
+    const phase = isReplaced && logPhase === 'member' ? 'worker' : logPhase;
     const nodes = this.nodes();
     const nameOf = (id: NodeId): string =>
       nodes.find((node) => node.nodeId === id)?.name ?? id.slice(-8);

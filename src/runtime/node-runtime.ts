@@ -466,6 +466,18 @@ export class NodeRuntime {
   }
 
   /**
+   * Whether this node is a member only in its outdated log: a leader has responded recently, and
+   * lists it neither as a voter nor as a standby.
+   */
+  get isReplaced(): boolean {
+    const { context, leaderReport: report, host } = this;
+    if (this.current !== undefined || !host.isMember) return false;
+    if (report.silentMs(context.now()) > context.timing.sessionTtlMs) return false;
+    const members = [...report.voters(host.cell), ...report.standbys(host.cell)];
+    return members.length > 0 && !members.includes(context.self);
+  }
+
+  /**
    * Whether this node is in contact with a leader that has a quorum. A member knows this from Raft,
    * and a node without a log from keepalive replies.
    */
@@ -650,6 +662,8 @@ export class NodeRuntime {
     this.#finder.tick();
     this.discovery.forgetOld();
     this.host.tick();
+    // A replaced voter would otherwise request pre-votes forever. The hold expires by itself.
+    if (this.isReplaced) this.replica?.stepDown('replaced');
     this.#idle.tick();
     this.notifications.tick();
     this.#elastic.tick();
