@@ -377,6 +377,15 @@ test('status tells leader, voters and how many losses can be taken', async (t) =
   assert.equal(lost.stderr, 'This data is 12s old: the node cannot reach a quorum.\n');
 });
 
+test('status shows no term or log indexes on a node without a log', async (t) => {
+  const bed = new TestBed(t);
+  const { api } = await bed.serve();
+  api.cluster = { ...api.cluster, term: 0, commitIndex: 0, appliedIndex: 0 };
+  const { stdout } = await bed.run(['status']);
+  assert.match(stdout, /^Leader: {4}node1 \(NodeAAAA\)$/m);
+  assert.match(stdout, /^Log: {7}not replicated to this node$/m);
+});
+
 test('pipeline verbs need no node', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'four.yaml'), fourModulesYaml);

@@ -118,6 +118,8 @@ function describeStatus(
   now: number,
   paint: Paint,
 ): string {
+  // A node that does not receive the log reports 0 for its term and indexes.
+  const hasLog = status.term > 0;
   const rows: [string, string][] = [
     ...healthRows(status, paint),
     [
@@ -132,14 +134,19 @@ function describeStatus(
       'Leader',
       status.leader === ''
         ? paint('red', 'none known')
-        : `${nodeLabel(oneLine(status.leader), status.leaderId)}, term ${status.term}`,
+        : `${nodeLabel(oneLine(status.leader), status.leaderId)}${hasLog ? `, term ${status.term}` : ''}`,
     ],
     ['Voters', membersText(status.voters, paint)],
     ['Standbys', membersText(status.standbys, paint)],
     ['Tolerance', losses(status, paint)],
     ['Nodes', nodesText(status)],
     ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
-    ['Log', `${status.appliedIndex} of ${status.commitIndex} committed entries applied`],
+    [
+      'Log',
+      hasLog
+        ? `${status.appliedIndex} of ${status.commitIndex} committed entries applied`
+        : 'not replicated to this node',
+    ],
   ];
   if (workers.length > 0) rows.push(['Workers', workersText(workers)]);
   if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
