@@ -355,11 +355,14 @@ export class CellHost {
     yield* this.#disk.joinCell(cellId);
     log.stop();
     yield* this.#untilQuiet(log);
-    const names = Array.from(absent, (node) => state.nodeNames.get(node) ?? node.slice(-8));
+    const names = [...absent]
+      .filter((node) => !this.#context.isThere(node))
+      .map((node) => state.nodeNames.get(node) ?? node.slice(-8));
+    const unreachable = names.length === 0 ? '' : `, and ${names.join(', ')} cannot be reached`;
     this.#continueAs(
       cellId,
       before,
-      `no leader, and ${names.join(', ')} cannot be reached; this node is taking over and ${takeoverText(yields)}`,
+      `no leader${unreachable}; this node is taking over and ${takeoverText(yields)}`,
     );
   }
 

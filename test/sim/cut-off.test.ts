@@ -51,6 +51,23 @@ test('a leader that is cut off names no leader, instead of the one before it', (
   assert.equal(apiOf(second).status().leaderId, '');
 });
 
+test('a takeover names only the nodes that cannot be reached', () => {
+  const stage = new Stage({ seed: 'cut off', mutants: new Set() }, { nodes: 5, takeover: 'two' });
+  stage.form();
+  const minority = stage.others(stage.leader).slice(0, 2);
+  const majority = stage.others(...minority);
+  let message = '';
+  stage.cluster.onNote = (_, note) => {
+    if (note.event === 'cell-succeeded') message ||= note.message;
+  };
+  for (const node of minority) stage.cut(node, ...majority);
+  stage.until('a takeover', () => message !== '', 60_000, 100);
+  assert.deepEqual(
+    /^no leader, and (.*) cannot be reached;/.exec(message)?.[1]?.split(', ').sort(),
+    majority.map(({ name }) => name).sort(),
+  );
+});
+
 test('a voter that is cut off shows what it last knew, and how old that is', () => {
   const stage = withOneRun(3);
   const [voter] = stage.others(stage.leader) as [SimNode];
