@@ -88,7 +88,7 @@ export function describeMdns(figures: MdnsFigures | string): string {
   const { nodes, queryIntervals, atRest, floodResponses } = figures;
   return [
     'mdns: IPv4 packets on a private LAN',
-    `  one new node: intervals of ${queryIntervals.join(', ')} s between queries`,
+    `  one new node: intervals of ${queryIntervals.join(', ')} s between queries; it sends the first four queries at start-up`,
     `  ${nodes} nodes at rest: ${atRest.queries.toFixed(1)} queries and ${atRest.responses.toFixed(1)} responses a minute in all`,
     `  with ${FLOOD_PER_SECOND} queries a second: ${floodResponses.toFixed(2)} responses a second from the busiest node`,
   ].join('\n');
