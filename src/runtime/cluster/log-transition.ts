@@ -108,13 +108,17 @@ export class LogTransition {
     // The merge target may itself have been replaced by a takeover or merge. If another cell is
     // visible, restore the previous log and merge into that cell, which is the only way to be sure
     // that it has these runs.
-    const canMerge = discovery.bestCell(cell)?.established === true;
+    const other = discovery.bestCell(cell);
+    const canMerge = other?.established === true;
     // Do not restore if no node of the merge target is known. The new cell would have no node to
     // wait for, so it would start effectful modules that may still be running there.
     if (!canMerge && (init.takeover === 'never' || nodes.length === 0)) return;
     const isSecondOfTwo =
       this.#isFresh && nodes.length === 1 && previous.target !== previous.cell && !canMerge;
-    this.restore(init.takeover !== 'always' && !isSecondOfTwo);
+    // Never outrank the cell that the target's nodes have joined. All of them would have to move
+    // again, which would leave other workers in this node's position, without end.
+    const hasMoved = canMerge && discovery.votersOf(other.id).some((node) => nodes.includes(node));
+    this.restore(hasMoved || (init.takeover !== 'always' && !isSecondOfTwo));
   }
 
   restore(yields: boolean): void {
