@@ -75,6 +75,11 @@ export class ClockRecord {
     return fastest <= RATIO_MAX * slowest;
   }
 
+  /** Returns the most time that can have passed on the node's clock from `sinceMs` until `now`. */
+  elapsedMsMax(node: NodeId, sinceMs: number, now: number): number {
+    return (now - sinceMs) * Math.max(...this.#ratesSince(node, sinceMs));
+  }
+
   #ratesSince(node: NodeId, sinceMs: number): readonly number[] {
     const list = this.#rates.get(node);
     if (list === undefined) return EXACT;

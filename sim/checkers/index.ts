@@ -103,7 +103,7 @@ export class Checkers {
     this.housekeeping = new HousekeepingChecker(report);
     this.conditions = new ConditionChecker(report);
     this.policies = new PolicyChecker(report, ledger, conditions);
-    this.logRetention = new LogRetentionChecker(report, () => conditions.now());
+    this.logRetention = new LogRetentionChecker(report, conditions);
     this.leases = new LeaseChecker(report, conditions);
     this.quorums = new QuorumChecker(report, this.logs, nodeOf);
     this.levels = new LevelChecker(report, nodeOf);

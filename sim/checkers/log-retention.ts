@@ -1,14 +1,14 @@
 /**
  * S37: no node discards a log with accepted runs unless another disk has all of them. A node whose
  * cell was merged keeps its log until its disk holds the import, or until it has been a worker
- * without a log for a minute.
+ * without a log for a minute by its own clock.
  */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { CellId, LogIndex, RunId, Term } from '../../src/core/lib/ids.ts';
 import { PREVIOUS_LOG_KEPT_MS } from '../../src/runtime/cluster/log-transition.ts';
-import { DRIFT_MAX } from '../faults/faults.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
+import type { Conditions } from './clocks.ts';
 
 export class LogRetentionChecker implements Checker {
   readonly #report: Report;
@@ -46,11 +46,11 @@ export class LogRetentionChecker implements Checker {
   /** The predecessors of each cell: the earlier cells whose log it continues. */
   readonly #ancestors = new Map<CellId | '', readonly CellId[]>();
   readonly #chunks = new Set<string>();
-  readonly #now: () => number;
+  readonly #conditions: Conditions;
 
-  constructor(report: Report, now: () => number = () => 0) {
+  constructor(report: Report, conditions: Conditions) {
     this.#report = report;
-    this.#now = now;
+    this.#conditions = conditions;
   }
 
   applied({ node, cell, entry: { index, term }, command, events, first }: Applied): void {
@@ -122,7 +122,7 @@ export class LogRetentionChecker implements Checker {
   /** Called when the node sets its log aside as the previous log. */
   settingAside(node: NodeView): void {
     this.#merged.delete(node);
-    this.#previous.set(node, { cell: this.#cells.get(node) ?? '', since: this.#now() });
+    this.#previous.set(node, { cell: this.#cells.get(node) ?? '', since: this.#conditions.now() });
   }
 
   /** Called when the node deletes its previous log. */
@@ -130,7 +130,12 @@ export class LogRetentionChecker implements Checker {
     const previous = this.#previous.get(node);
     this.#previous.delete(node);
     if (previous === undefined) return;
-    if (this.#now() - previous.since >= PREVIOUS_LOG_KEPT_MS * (1 - DRIFT_MAX)) return;
+    const keptMs = this.#conditions.clocks.elapsedMsMax(
+      node.id,
+      previous.since,
+      this.#conditions.now(),
+    );
+    if (keptMs >= PREVIOUS_LOG_KEPT_MS) return;
     const log = node.synced(previous.cell as CellId);
     const imported = this.#imports.get(log.cell as CellId)?.get(previous.cell as CellId);
     if (imported === undefined ? log.lastIndex === 0 : !log.holds(imported.index, imported.term))

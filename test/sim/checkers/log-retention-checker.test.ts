@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
 import { LogRetentionChecker } from '../../../sim/checkers/log-retention.ts';
-import { CELL, entry, FakeNode, Reports } from './fakes.ts';
+import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 function accepted(): { reports: Reports; checker: LogRetentionChecker; a: FakeNode; b: FakeNode } {
   const reports = new Reports();
-  const checker = new LogRetentionChecker(reports.report);
+  const checker = new LogRetentionChecker(reports.report, new FakeWorld());
   const [a, b] = [new FakeNode('a'), new FakeNode('b')];
   const submit = entry(1, 1);
   for (const node of [a, b]) {
@@ -61,4 +61,22 @@ test('S37: a disk is judged by the log that was copied to it, and an empty one b
   reports.none();
   checker.dropping(b);
   reports.only('S37');
+});
+
+test('S37: a worker keeps its previous log for a minute by its own clock', () => {
+  for (const [rate, keptMs, isEarly] of [
+    [1, 59_000, true],
+    [1, 60_000, false],
+    [1.25, 47_000, true],
+    [1.25, 48_000, false],
+  ] as const) {
+    const [reports, world, node] = [new Reports(), new FakeWorld(), new FakeNode('a')];
+    const checker = new LogRetentionChecker(reports.report, world);
+    world.clocks.rateChanged(node.id, rate, world.now());
+    checker.settingAside(node);
+    world.at += keptMs;
+    checker.releasing(node);
+    if (isEarly) reports.only('S37');
+    else reports.none();
+  }
 });
