@@ -471,8 +471,10 @@ export class NodeRuntime {
    */
   get isReplaced(): boolean {
     const { context, leaderReport: report, host } = this;
-    if (this.current !== undefined || !host.isMember) return false;
+    if (this.current !== undefined || !host.isMember || host.hasLiveLeader()) return false;
     if (report.silentMs(context.now()) > context.timing.sessionTtlMs) return false;
+    const { node: leader } = this.#finder.target();
+    if (leader === '' || !context.isThere(leader)) return false;
     const members = [...report.voters(host.cell), ...report.standbys(host.cell)];
     return members.length > 0 && !members.includes(context.self);
   }

@@ -27,16 +27,16 @@ test('a voter that was replaced while offline lists the same roles as the leader
   assert.equal(new RuntimeNodeApi(voter.runtime!).status().node.phase, 'worker');
 });
 
-test('a replaced voter requests no pre-votes while the leader responds [full]', () => {
-  const { stage } = withReplacedVoter();
+test('a replaced voter requests pre-votes only if the leader stops responding [full]', () => {
+  const { stage, voter } = withReplacedVoter();
   let requests = 0;
-  stage.cluster.onNote = (_, { event }) => {
-    if (event === 'pre-vote-requested') requests += 1;
+  stage.cluster.onNote = (_, { event, data }) => {
+    if (event === 'pre-vote-requested' && data?.['peer'] === voter.id) requests += 1;
   };
   stage.run(60_000);
   assert.equal(requests, 0);
-  stage.crash(stage.leader);
-  stage.run(1000);
+  stage.cut(voter, stage.leader);
+  stage.run(10_000);
   assert.ok(requests > 0);
 });
 
