@@ -383,7 +383,9 @@ test('status shows no term or log indexes on a node without a log', async (t) =>
   api.cluster = { ...api.cluster, term: 0, commitIndex: 0, appliedIndex: 0 };
   const { stdout } = await bed.run(['status']);
   assert.match(stdout, /^Leader: {4}node1 \(NodeAAAA\)$/m);
-  assert.match(stdout, /^Log: {7}not replicated to this node$/m);
+  assert.match(stdout, /^Log: {7}no entries applied yet$/m);
+  api.cluster = { ...api.cluster, node: { ...api.cluster.node, phase: 'worker' } };
+  assert.match((await bed.run(['status'])).stdout, /^Log: {7}not replicated to workers$/m);
 });
 
 test('pipeline verbs need no node', async (t) => {

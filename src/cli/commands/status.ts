@@ -112,14 +112,18 @@ function nodesText({ nodes, slots, health }: StatusJson): string {
     : `${health.online} of ${health.online + health.offline.length} online, ${usage}`;
 }
 
+/** A worker, or a member that has not applied its log yet, reports 0 for its term and indexes. */
+function logText({ term, appliedIndex, commitIndex, node }: StatusJson): string {
+  if (term > 0) return `${appliedIndex} of ${commitIndex} committed entries applied`;
+  return node.phase === 'worker' ? 'not replicated to workers' : 'no entries applied yet';
+}
+
 function describeStatus(
   status: StatusJson,
   workers: readonly WorkerJson[],
   now: number,
   paint: Paint,
 ): string {
-  // A node that does not receive the log reports 0 for its term and indexes.
-  const hasLog = status.term > 0;
   const rows: [string, string][] = [
     ...healthRows(status, paint),
     [
@@ -134,19 +138,14 @@ function describeStatus(
       'Leader',
       status.leader === ''
         ? paint('red', 'none known')
-        : `${nodeLabel(oneLine(status.leader), status.leaderId)}${hasLog ? `, term ${status.term}` : ''}`,
+        : `${nodeLabel(oneLine(status.leader), status.leaderId)}${status.term > 0 ? `, term ${status.term}` : ''}`,
     ],
     ['Voters', membersText(status.voters, paint)],
     ['Standbys', membersText(status.standbys, paint)],
     ['Tolerance', losses(status, paint)],
     ['Nodes', nodesText(status)],
     ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
-    [
-      'Log',
-      hasLog
-        ? `${status.appliedIndex} of ${status.commitIndex} committed entries applied`
-        : 'not replicated to this node',
-    ],
+    ['Log', logText(status)],
   ];
   if (workers.length > 0) rows.push(['Workers', workersText(workers)]);
   if (status.replication !== undefined) rows.push(['Files', files(status.replication, paint)]);
