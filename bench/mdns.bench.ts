@@ -1,4 +1,4 @@
-/** Measures the mDNS traffic of real nodes, from a further host on a LAN of network namespaces. */
+/** Measures the mDNS traffic of real nodes, from a separate host on a LAN of network namespaces. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -88,8 +88,8 @@ export function describeMdns(figures: MdnsFigures | string): string {
   const { nodes, queryIntervals, atRest, floodResponses } = figures;
   return [
     'mdns: IPv4 packets on a private LAN',
-    `  one new node: intervals of ${queryIntervals.join(', ')} s between queries; it sends the first four queries at start-up`,
-    `  ${nodes} nodes at rest: ${atRest.queries.toFixed(1)} queries and ${atRest.responses.toFixed(1)} responses a minute in all`,
+    `  one new node: intervals of ${queryIntervals.join(', ')} s between queries, including those during start-up`,
+    `  ${nodes} nodes after a pause: ${atRest.queries.toFixed(1)} queries and ${atRest.responses.toFixed(1)} responses a minute in all`,
     `  with ${FLOOD_PER_SECOND} queries a second: ${floodResponses.toFixed(2)} responses a second from the busiest node`,
   ].join('\n');
 }
