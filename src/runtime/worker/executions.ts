@@ -208,6 +208,15 @@ export class Executions {
     this.#waitingForSpec.clear();
   }
 
+  /**
+   * Drops the cached specifications and the claims that wait for one. After a takeover, the numbers
+   * of runs that never reached the new cell's log are given to other runs.
+   */
+  forgetSpecs(): void {
+    this.#specs.clear();
+    this.forgetWaiting();
+  }
+
   /** Returns the results that no cell has recorded yet. */
   unrecorded(): ResultItem[] {
     return [...this.#init.results.items(), ...this.#carried.results()];

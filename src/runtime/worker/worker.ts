@@ -186,6 +186,7 @@ export class Worker {
 
   /** Switches to the cell's new ID after a takeover. Running executions continue. */
   renamed(cell: CellId): void {
+    this.#executions.forgetSpecs();
     this.#cell = cell;
     this.#leader = '';
     this.#session = { state: 'none' };
