@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { placeClaims } from '../../../src/core/cell/rules/carried-claims.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
@@ -76,6 +77,38 @@ for (const [mine, theirs] of [
     assert.deepEqual(keys.sort(), ['mine', 'theirs']);
     assert.equal(findRun(again.state, toldId)?.requestKey, 'theirs');
   });
+
+test("an imported run's old ID never hides the run that has that ID, even on a second import", () => {
+  const there = new TestCell();
+  there.apply({ type: 'level', level: LEVEL });
+  there.open('a');
+  const [here, agreed] = [copyOf(there), there.index];
+  here.submit([module('x')], 'mine');
+  const { runId } = there.state.runs.get(there.submit([module('x')], 'theirs'))!;
+  goOn(here, ['a'], { agreed });
+  handOver(copyOf(here).state, there);
+  goOn(here, ['a'], { name: stranger });
+  handOver(here.state, there);
+  assert.equal(findRun(there.state, runId)?.requestKey, 'theirs');
+  isWhole(there);
+});
+
+test("an imported run's old ID never hides a later run that gets that ID", () => {
+  const there = new TestCell();
+  there.apply({ type: 'level', level: LEVEL });
+  there.open('a');
+  const [here, agreed] = [copyOf(there), there.index];
+  const pad = (cell: TestCell): unknown =>
+    cell.apply({ type: 'nodeDrain', node: nodeId('a'), on: false });
+  while (here.index < agreed + 30) pad(here);
+  const number = here.submit([module('x')], 'mine');
+  goOn(here, ['a'], { agreed });
+  handOver(here.state, there);
+  while (there.index < number - 1) pad(there);
+  assert.equal(there.submit([module('x')], 'theirs'), number);
+  assert.equal(findRun(there.state, there.state.runs.get(number)!.runId)?.requestKey, 'theirs');
+  isWhole(there);
+});
 
 test('a run that was committed, though its successor did not know, stays one on the way back', () => {
   const there = new TestCell();

@@ -398,7 +398,7 @@ function takeRun(
     if (!isForgottenDuplicate(state, homes, run.requestKey))
       (isLegacy ? importLegacyRun : importRun)(state, homes.filter(isFree), run, events);
   } else if (own !== undefined) {
-    const all = [...originsOf(state, known), ...homes];
+    const all = [...originsOf(state, known), ...(isLegacy ? homes : homes.filter(isFree))];
     const each = all.filter((one, at) => all.findIndex((other) => isSameOrigin(one, other)) === at);
     if (isLegacy) mergeLegacyRun(state, each, own, run, pause, events);
     else mergeRun(state, each, own, run, events);

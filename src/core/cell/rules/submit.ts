@@ -13,6 +13,7 @@ import { joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts
 import { touchPipeline } from '../state/duration-history.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';
+import { reclaimId } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import {
@@ -162,6 +163,7 @@ export function submit(
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
   state.runs.set(run.number, run);
+  if (state.level >= TABLES_LEVEL) reclaimId(state, run.number);
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);
   if (legacyKeys === true && state.level >= TABLES_LEVEL) writable.legacyKeyPrefix = run.runId;

@@ -113,6 +113,20 @@ export function renameUncertain(state: CellState, successor: CellId, agreed: Log
       setOrigins(state, number, [{ cell: successor, number }, originOf(state, number)]);
 }
 
+/**
+ * Takes a new run's id away from an imported run that has it as an alias. That run was submitted at
+ * the same index of this cell's log, but its entry was never committed here.
+ */
+export function reclaimId(state: CellState, number: RunNumber): void {
+  const { origins, byOrigin } = state.lineage;
+  if (byOrigin.size === 0 || origins.has(number)) return;
+  const home = originOf(state, number);
+  const other = byOrigin.get(keyOf(home));
+  if (other === undefined) return;
+  const rest = origins.get(other)!.filter((one, at) => at === 0 || !isSameOrigin(one, home));
+  setOrigins(state, other, rest);
+}
+
 /** Deletes the origins of a run once both the run and its request key have been removed. */
 export function forgetOrigin(state: CellState, number: RunNumber, key: string): void {
   if (!state.runs.has(number) && state.requests.get(key)?.run !== number)
