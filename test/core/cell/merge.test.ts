@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { answeredRun } from '../../../src/core/cell/state/requests.ts';
 import { placeClaims } from '../../../src/core/cell/rules/carried-claims.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
@@ -108,6 +109,19 @@ test("an imported run's old ID never hides a later run that gets that ID", () =>
   assert.equal(there.submit([module('x')], 'theirs'), number);
   assert.equal(findRun(there.state, there.state.runs.get(number)!.runId)?.requestKey, 'theirs');
   isWhole(there);
+});
+
+test("a run's old ID does not attract the request key of the imported run that has that ID", () => {
+  const there = new TestCell();
+  there.apply({ type: 'level', level: LEVEL });
+  there.open('a');
+  const [here, agreed] = [copyOf(there), there.index];
+  here.submit([module('x')], 'mine');
+  there.submit([module('x')], 'theirs');
+  goOn(here, ['a'], { agreed });
+  handOver(there.state, here);
+  for (const key of ['mine', 'theirs']) assert.equal(answeredRun(here.state, key)?.requestKey, key);
+  isWhole(here);
 });
 
 test('a run that was committed, though its successor did not know, stays one on the way back', () => {

@@ -10,6 +10,7 @@
 import { uuidV7Time } from '../../lib/uuid-v7.ts';
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
 import {
   LARGE_MERGE_LEVEL,
   MERGE_CHUNK_BYTES_MAX,
@@ -23,7 +24,7 @@ import {
   UNFINISHED_BYTES_MAX,
   UNFINISHED_SUBMITS_MAX,
 } from '../spec/limits.ts';
-import { forgetOrigin, numberOf, publicIdOf } from './lineage.ts';
+import { forgetOrigin, isSameOrigin, numberOf, originOf, publicIdOf } from './lineage.ts';
 import type { Origin } from './lineage-state.ts';
 import { refuse } from '../spec/reply.ts';
 import { runIdOf } from '../spec/run-id.ts';
@@ -83,14 +84,23 @@ export function rememberForeignKeys(
 ): void {
   for (const { key, cell, number, at, isKept } of requests) {
     const home = { cell, number };
-    const run = numberOf(state, home);
     if (state.requests.has(key) || key.length > REQUEST_KEY_LENGTH_MAX) continue;
+    const run = runOfForeignKey(state, key, home);
     if (run === undefined && isKept) continue;
     const entry = run === undefined ? { key, run: 0, at, home } : { key, run, at };
     state.requests.set(key, requestEntry(state, entry));
   }
   state.requestHorizon = Math.max(state.requestHorizon, horizon);
   forgetKeys(state);
+}
+
+/** Returns the local number of the run of another cell's request, if this cell knows that run. */
+function runOfForeignKey(state: CellState, key: string, home: Origin): RunNumber | undefined {
+  const run = numberOf(state, home);
+  if (run === undefined || state.level < TABLES_LEVEL) return run;
+  // An alias may be the id of a different run in the other cell.
+  const isAlias = !isSameOrigin(originOf(state, run), home);
+  return isAlias && state.runs.get(run)?.requestKey !== key ? undefined : run;
 }
 
 /** Points an imported run's request key at that run. */
