@@ -372,14 +372,15 @@ export class CellHost {
    * member, so no commit depends on it.
    * @param yields Whether to leave the unfinished runs to the merge target.
    * @param targetNodes The nodes that could still lead the merge target.
+   * @param ranksLower Whether the new cell must not outrank the merge target.
    */
-  restore(yields: boolean, targetNodes: readonly NodeId[]): void {
+  restore(yields: boolean, targetNodes: readonly NodeId[], ranksLower: boolean): void {
     const previous = this.restorable;
     if (!this.busy && previous !== undefined)
-      run(this.#restore({ ...previous, targetNodes }, yields));
+      run(this.#restore({ ...previous, targetNodes }, yields, ranksLower));
   }
 
-  *#restore(previous: PreviousLog, yields: boolean): Flow {
+  *#restore(previous: PreviousLog, yields: boolean, ranksLower: boolean): Flow {
     const { self, level, ports } = this.#context;
     const { cell: before, agreed, target, targetNodes } = previous;
     this.#task = 'succeeding';
@@ -408,6 +409,7 @@ export class CellHost {
       agreed,
       absent: [...nodesThatCouldLead(config, state)].filter((node) => node !== self),
       yields,
+      ranksLower,
       level,
       mergedInto: { cell: target, absent: targetNodes },
     }));

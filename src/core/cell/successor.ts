@@ -21,6 +21,11 @@ export interface Succession {
   readonly absent: readonly NodeId[];
   /** Whether the successor leaves the existing runs to the old cell instead of running them. */
   readonly yields: boolean;
+  /**
+   * Whether the successor ranks below the old cell, and so merges into it.
+   * @default yields
+   */
+  readonly ranksLower?: boolean;
   /** The level of the founding node, which is the only member. */
   readonly level: number;
   /**
@@ -46,8 +51,8 @@ export function succeed(state: CellState, succession: Succession): void {
   leapFences(state);
   advanceEvents(state, 0);
   // Decide which cell will be the target of a later merge. If the successor leaves the runs to the
-  // old cell, it must rank lower and merge into that cell. Otherwise it must rank higher.
-  if (succession.yields) state.createdAt = state.now + 1;
+  // old cell, it must rank lower and merge into that cell. Otherwise it normally ranks higher.
+  if (succession.ranksLower ?? succession.yields) state.createdAt = state.now + 1;
   else lineage.generation += 1;
   lineage.divergedCells.set(before, {
     cell: before,

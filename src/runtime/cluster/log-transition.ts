@@ -117,13 +117,16 @@ export class LogTransition {
       this.#isFresh && nodes.length === 1 && previous.target !== previous.cell && !canMerge;
     // Never outrank the cell that the target's nodes have joined. All of them would have to move
     // again, which would leave other workers in this node's position, without end.
-    const hasMoved = canMerge && discovery.votersOf(other.id).some((node) => nodes.includes(node));
-    this.restore(hasMoved || (init.takeover !== 'always' && !isSecondOfTwo));
+    const isSuperseded =
+      canMerge && discovery.votersOf(other.id).some((node) => nodes.includes(node));
+    const yields = init.takeover !== 'always' && !isSecondOfTwo;
+    this.restore(yields, yields || isSuperseded);
   }
 
-  restore(yields: boolean): void {
+  restore(yields: boolean, ranksLower = yields): void {
     const { host } = this.#parts();
-    if (host.previous !== undefined) host.restore(yields, this.#targetNodes(host.previous));
+    if (host.previous !== undefined)
+      host.restore(yields, this.#targetNodes(host.previous), ranksLower);
   }
 
   #targetNodes({ target, targetNodes }: PreviousLog): NodeId[] {
