@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import { cellId, type SessionId } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole } from './halves.ts';
@@ -27,14 +27,35 @@ function living({ state }: TestCell): [string[], string | undefined] {
 }
 
 /** Each has made a run of the request. */
-function twoParts(level = LEVEL): [TestCell, TestCell] {
+function twoParts(level = LEVEL, modules = mail): [TestCell, TestCell] {
   const first = new TestCell();
   first.apply({ type: 'level', level });
   first.open('a');
   const second = copyOf(first);
   goOn(second, ['a']);
-  for (const cell of [first, second]) cell.submit(mail, key);
+  for (const cell of [first, second]) cell.submit(modules, key);
   return [first, second];
+}
+
+/** Merges two cells in both directions at once, so that each cancels the other's run. */
+function disagree(first: TestCell, second: TestCell): void {
+  const before = copyOf(second);
+  handOver(first.state, second);
+  handOver(before.state, first);
+}
+
+/** Splits a cell's state into one state for each run, as a merge sends them. */
+function chunksOf({ state }: TestCell): CellState[] {
+  return [...state.runs].map((entry) => ({
+    ...state,
+    runs: new Map([entry]),
+    requests: new Map(),
+  }));
+}
+
+function orders<T>(items: readonly T[]): T[][] {
+  if (items.length === 0) return [[]];
+  return items.flatMap((item, at) => orders(items.toSpliced(at, 1)).map((rest) => [item, ...rest]));
 }
 
 function cutOffFrom(cell: TestCell): TestCell {
@@ -101,9 +122,7 @@ test('a twin that comes first does not end the run that it was cancelled for', (
 test('two parts that have each cancelled the run of the other one keep one of them', () => {
   for (const isRemoved of [false, true]) {
     const [first, second] = twoParts();
-    const before = copyOf(second);
-    handOver(first.state, second);
-    handOver(before.state, first);
+    disagree(first, second);
     if (isRemoved)
       for (const cell of [first, second])
         cell.apply({ type: 'remove', run: [...cell.state.finished.keys()][0]! });
@@ -112,6 +131,59 @@ test('two parts that have each cancelled the run of the other one keep one of th
     assert.deepEqual(living(first), own);
     isWhole(first);
   }
+});
+
+test('one run continues when two cells that disagree merge into a third, in any order', () => {
+  const [first, second] = twoParts();
+  disagree(first, second);
+  for (const order of orders([...chunksOf(first), ...chunksOf(second)])) {
+    const third = stranger();
+    for (const chunk of [...order, ...order]) handOver(chunk, third);
+    const [live, answered] = living(third);
+    assert.deepEqual(live, [answered]);
+    assert.equal(third.state.runs.size, 2);
+    isWhole(third);
+  }
+});
+
+test('a reopened run keeps the results of its cancelled record', () => {
+  const [first, second] = twoParts(LEVEL, [module('build'), module('ship', [0])]);
+  const [{ number, runId }] = [...first.state.runs.values()] as [RunRecord];
+  const late = cutOffFrom(first);
+  handOver(second.state, late);
+  const [session] = [...first.state.sessions.keys()] as [SessionId];
+  first.result(number, 0, first.claim(number, 0, session), succeeded());
+  second.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  const [{ number: rival }] = [...second.state.runs.values()] as [RunRecord];
+  second.claim(rival, 0, [...second.state.sessions.keys()][0]!);
+  handOver(first.state, second);
+  const third = stranger();
+  for (const chunk of [chunksOf(second)[1]!, chunksOf(late)[1]!]) handOver(chunk, third);
+  assert.deepEqual(living(third)[0], []);
+  handOver(late.state, third);
+  assert.deepEqual(living(third), [[runId], runId]);
+  assert.deepEqual(
+    findRun(third.state, runId)?.modules.map(({ phase }) => phase),
+    ['succeeded', 'ready'],
+  );
+  isWhole(third);
+});
+
+test('cells that disagree keep one run even if the request key points to a failed one', () => {
+  const modules = [module('build')];
+  const [first, second] = twoParts(LEVEL, modules);
+  disagree(first, second);
+  const third = stranger();
+  third.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  const session = third.open('c');
+  const number = third.submit(modules, key);
+  third.result(number, 0, third.claim(number, 0, session), failed());
+  handOver(first.state, third);
+  handOver(second.state, third);
+  assert.deepEqual(
+    [...third.state.runs.values()].map(({ phase }) => phase),
+    ['failed', 'queued', 'cancelled'],
+  );
 });
 
 test('a twin whose success takes the place of its failure is not forgotten', () => {

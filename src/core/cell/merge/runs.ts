@@ -21,7 +21,7 @@ import { insertRun } from '../snapshot/restore.ts';
 import { dropRecord } from '../rules/retention.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { isCancelledAsDuplicate, isPreferred } from '../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate, isPreferred, lostTo } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { pairs, sameResults, noteModuleRanTwice, takeResults } from './shared-run.ts';
 import { passOnCancel, settleDuplicates } from './duplicates.ts';
@@ -85,6 +85,11 @@ export function mergeRun(
     dropRecord(state, own);
     return importRun(state, homes, other, events, own.reason);
   }
+  if (mustReopen(state, own, other)) {
+    dropRecord(state, own);
+    importRun(state, homes, other, events);
+    return combine(state, other, own, events);
+  }
   if (homes.length > 1) setOrigins(state, own.number, homes);
   raiseFences(state, other);
   passOnCancel(state, own, other, events);
@@ -105,6 +110,16 @@ function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolea
   if (own.phase !== 'cancelled' || own.startedAt !== 0 || isCancelledAsDuplicate(state, own))
     return false;
   return other.flow !== null && other.startedAt !== 0;
+}
+
+/**
+ * Whether the run and its duplicates have all cancelled each other in this cell, while the other
+ * cell continued the run. This happens when two cells chose different winners and this cell
+ * imported both losers first. A run that succeeded is left to `replace`.
+ */
+function mustReopen(state: CellState, own: RunRecord, other: RunRecord): boolean {
+  if (other.phase === 'succeeded' || isCancelledAsDuplicate(state, other)) return false;
+  return isRunFinal(own.phase) && lostTo(state, own, own);
 }
 
 /**
@@ -160,7 +175,8 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   mergePins(state, own, other, events);
   if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
   const gaveWay = isCancelledAsDuplicate(state, other);
-  const reason = gaveWay && isPreferred(state, own) ? undefined : cancelledFor(other);
+  const continues = gaveWay && (isPreferred(state, own) || lostTo(state, other, own));
+  const reason = continues ? undefined : cancelledFor(other);
   // If both sides cancelled the run, cancel it only once. A second cancel would stop its clean-up
   // modules.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {

@@ -5,12 +5,13 @@
  * request keys.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor } from '../state/accessors.ts';
+import { cancelledFor, findRun } from '../state/accessors.ts';
 import { originsOf, isSameOrigin } from '../state/lineage.ts';
 import type { Origin } from '../state/lineage-state.ts';
 import { forgetKeys, requestEntry, type ForeignRequest } from '../state/requests.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { beginsAs } from '../spec/sentences.ts';
+import { TABLES_LEVEL } from '../spec/level.ts';
+import { beginsAs, valuesIn } from '../spec/sentences.ts';
 
 const DUPLICATES_LEVEL = 4;
 
@@ -63,6 +64,23 @@ export function isForgottenDuplicate(
 export function isCancelledAsDuplicate({ level, hooks }: CellState, run: RunRecord): boolean {
   if (level < DUPLICATES_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
   return beginsAs(cancelledFor(run) ?? '', 'duplicate');
+}
+
+/**
+ * Whether `loser` was cancelled in favour of `winner`, directly or through a chain of duplicates in
+ * this cell. If they are the same run, the duplicates have all cancelled each other.
+ */
+export function lostTo(state: CellState, loser: RunRecord, winner: RunRecord): boolean {
+  if (state.level < TABLES_LEVEL) return false;
+  const seen = new Set<RunRecord>();
+  let run: RunRecord | undefined = loser;
+  while (run?.requestKey === winner.requestKey && !seen.has(run)) {
+    if (!isCancelledAsDuplicate(state, run)) return false;
+    seen.add(run);
+    run = findRun(state, valuesIn(cancelledFor(run)!, 'duplicate')?.['run'] ?? '');
+    if (run === winner) return true;
+  }
+  return false;
 }
 
 /**
