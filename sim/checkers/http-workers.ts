@@ -143,7 +143,7 @@ export class HttpWorkerChecker implements Checker {
     if ((command?.type === 'put' || command?.type === 'delete') && command.table === 'workers')
       this.#changes.set(command.key, (this.#changes.get(command.key) ?? 0) + 1);
     for (const module of inherited.flatMap(({ modules }) => modules))
-      if (isWorkerHolder(module.nodeId)) this.#latest.set(placeOf(cell, module), module.fence);
+      if (isWorkerHolder(module.nodeId)) this.#inherited(cell, module);
     for (const event of events) {
       if (event.type !== 'module' || command === undefined) continue;
       const module = state.runs.get(event.run)?.modules[event.module];
@@ -159,6 +159,15 @@ export class HttpWorkerChecker implements Checker {
     if (command?.type === 'results' && reply?.type === 'results')
       for (const [at, item] of command.items.entries())
         if (reply.verdicts[at] === 'accepted') this.#accepted(state, cell, item);
+  }
+
+  /** A takeover also commits claims from the end of the old log, which no replica had applied. */
+  #inherited(cell: CellId, module: ModuleRecord): void {
+    const { nodeId, fence, phase, workerClaim } = module;
+    this.#latest.set(placeOf(cell, module), fence);
+    const claim = claimName(nodeId, moduleName(module), fence);
+    if (phase === 'claimed' && workerClaim !== null && !this.#issued.has(claim))
+      this.#issued.set(claim, new Set([workerClaim.key]));
   }
 
   #claimed(state: CellState, cell: CellId, command: Command, module: ModuleRecord): void {
