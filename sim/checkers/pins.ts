@@ -14,7 +14,7 @@ type Images = Readonly<Record<string, string>>;
 
 export class PinChecker implements Checker {
   readonly #report: Report;
-  /** The images that executions got, by node, fence and module. */
+  /** The images that executions got, by `executionName`. */
   readonly #given = new Map<string, Images>();
   /** The images with which each cached result was made, by cache key. */
   readonly #madeWith = new Map<string, Images>();
@@ -24,8 +24,9 @@ export class PinChecker implements Checker {
     const others = ledger.onExecution;
     ledger.onExecution = (execution, node) => {
       others?.(execution, node);
-      const { spec, images, fence } = execution;
-      if (images !== undefined) this.#given.set(`${node} ${fence} ${spec.name}`, images);
+      const { runId, spec, images, fence } = execution;
+      if (images !== undefined)
+        this.#given.set(executionName(runId, spec.name, node, fence), images);
       else if (spec.container !== undefined) report('S85', `${spec.name} started without a pin`);
     };
   }
@@ -70,7 +71,8 @@ export class PinChecker implements Checker {
   }
 
   #executedWith(module: ModuleRecord): Images | undefined {
-    return this.#given.get(`${module.nodeId} ${module.acceptedFence} ${moduleName(module)}`);
+    const { run, nodeId, acceptedFence } = module;
+    return this.#given.get(executionName(run.runId, moduleName(module), nodeId, acceptedFence));
   }
 
   /** Returns the images of a result that a rerun took from the run that it repeats. */
@@ -81,6 +83,11 @@ export class PinChecker implements Checker {
     const source = state.runs.get(reusedFrom)?.modules.find((one) => moduleName(one) === name);
     return (source && this.#executedWith(source)) ?? {};
   }
+}
+
+/** Identifies an execution. The run ID is needed because unrelated cells use the same fences. */
+function executionName(runId: string, module: string, node: string, fence: number): string {
+  return `${runId} ${module} ${node} ${fence}`;
 }
 
 function unlisted(run: RunRecord, images: Images): string | undefined {
