@@ -12,6 +12,8 @@ const SEED_RATE = 0.2;
 const COMMAND_MS = 3000;
 /** A node is certain to notice a suspension of this length. */
 const NOTICED_MS = 2000;
+/** A node that is still awake this long after the command takes work again, by its own clock. */
+const REOPENS_MS = 60_000;
 
 export class Sleeping {
   /** The nodes that were asked to sleep, in order. */
@@ -91,7 +93,8 @@ export class Sleeping {
     const sleptMs = incarnation!.process.slept();
     const isUndisturbed = (): boolean =>
       node.incarnation === incarnation && incarnation!.process.slept() === sleptMs;
-    this.#checker.told(node, isUndisturbed);
+    const reopensAt = incarnation!.process.now() + REOPENS_MS;
+    this.#checker.told(node, () => isUndisturbed() && incarnation!.process.now() < reopensAt);
     this.#isStillWaiting.set(
       node,
       () => node.incarnation === incarnation && incarnation!.process.slept() < sleptMs + NOTICED_MS,
