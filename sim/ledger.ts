@@ -91,6 +91,11 @@ export class Ledger {
     this.#succeeded.add(this.#workKey(work));
   }
 
+  /** Returns the ID by which all cells' records of a run are tracked. */
+  canonicalId(runId: RunId): string {
+    return this.#names.get(runId) ?? runId;
+  }
+
   knows(runId: RunId): boolean {
     return this.#names.has(runId);
   }
@@ -172,11 +177,11 @@ export class Ledger {
    * partition may give `foreach` items different indexes.
    */
   #workKey({ runId, name }: Work): string {
-    return `${this.#names.get(runId) ?? runId}/${name}`;
+    return `${this.canonicalId(runId)}/${name}`;
   }
 
   #fenceKey(runId: RunId, fence: Fence): string {
-    return `${this.#names.get(runId) ?? runId}/${fence}`;
+    return `${this.canonicalId(runId)}/${fence}`;
   }
 
   /**

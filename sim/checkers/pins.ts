@@ -6,6 +6,7 @@
 import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { moduleName } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
+import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 
@@ -14,19 +15,21 @@ type Images = Readonly<Record<string, string>>;
 
 export class PinChecker implements Checker {
   readonly #report: Report;
-  /** The images that executions got, by `executionName`. */
+  readonly #ledger: Ledger;
+  /** The images that executions got, by `#executionName`. */
   readonly #given = new Map<string, Images>();
   /** The images with which each cached result was made, by cache key. */
   readonly #madeWith = new Map<string, Images>();
 
   constructor(report: Report, ledger: Ledger) {
     this.#report = report;
+    this.#ledger = ledger;
     const others = ledger.onExecution;
     ledger.onExecution = (execution, node) => {
       others?.(execution, node);
       const { runId, spec, images, fence } = execution;
       if (images !== undefined)
-        this.#given.set(executionName(runId, spec.name, node, fence), images);
+        this.#given.set(this.#executionName(runId, spec.name, node, fence), images);
       else if (spec.container !== undefined) report('S85', `${spec.name} started without a pin`);
     };
   }
@@ -70,9 +73,16 @@ export class PinChecker implements Checker {
     }
   }
 
+  /** Identifies an execution. The run is needed because unrelated cells use the same fences. */
+  #executionName(runId: RunId, module: string, node: string, fence: number): string {
+    return `${this.#ledger.canonicalId(runId)} ${module} ${node} ${fence}`;
+  }
+
   #executedWith(module: ModuleRecord): Images | undefined {
     const { run, nodeId, acceptedFence } = module;
-    return this.#given.get(executionName(run.runId, moduleName(module), nodeId, acceptedFence));
+    return this.#given.get(
+      this.#executionName(run.runId, moduleName(module), nodeId, acceptedFence),
+    );
   }
 
   /** Returns the images of a result that a rerun took from the run that it repeats. */
@@ -83,11 +93,6 @@ export class PinChecker implements Checker {
     const source = state.runs.get(reusedFrom)?.modules.find((one) => moduleName(one) === name);
     return (source && this.#executedWith(source)) ?? {};
   }
-}
-
-/** Identifies an execution. The run ID is needed because unrelated cells use the same fences. */
-function executionName(runId: string, module: string, node: string, fence: number): string {
-  return `${runId} ${module} ${node} ${fence}`;
 }
 
 function unlisted(run: RunRecord, images: Images): string | undefined {

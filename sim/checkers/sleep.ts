@@ -2,7 +2,7 @@
  * Checks each node at the moment at which it is asked to sleep.
  * - S98: it has no vote in the committed configuration of its cell.
  * - S99: it does not hold the only copy of a file that a run refers to, unless the file has expired.
- * - S100: it has no work, and starts none until it has slept or stayed awake for a minute.
+ * - S100: it has no work, and starts none until it has slept or the command has evidently failed.
  */
 import { nodeOfMember, type CellId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
@@ -36,7 +36,7 @@ export class SleepChecker implements Checker {
       this.#cluster.report('S100', `${node.name} started a module after it was asked to sleep`);
   }
 
-  /** @param applies Returns false once the machine has woken, restarted or reopened. */
+  /** @param applies Returns false once the machine has woken or restarted, or failed to sleep. */
   told(node: SimNode, applies: () => boolean): void {
     const cluster = this.#cluster;
     this.#told.set(node, applies);

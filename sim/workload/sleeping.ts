@@ -12,8 +12,8 @@ const SEED_RATE = 0.2;
 const COMMAND_MS = 3000;
 /** A node is certain to notice a suspension of this length. */
 const NOTICED_MS = 2000;
-/** A node that is still awake this long after the command takes work again, by its own clock. */
-const REOPENS_MS = 60_000;
+/** A node that has not slept after this many times `stalledMs` takes work again. */
+const SETTLE = 4;
 
 export class Sleeping {
   /** The nodes that were asked to sleep, in order. */
@@ -93,8 +93,8 @@ export class Sleeping {
     const sleptMs = incarnation!.process.slept();
     const isUndisturbed = (): boolean =>
       node.incarnation === incarnation && incarnation!.process.slept() === sleptMs;
-    const reopensAt = incarnation!.process.now() + REOPENS_MS;
-    this.#checker.told(node, () => isUndisturbed() && incarnation!.process.now() < reopensAt);
+    const closedUntil = incarnation!.process.now() + SETTLE * cluster.init.timing.stalledMs;
+    this.#checker.told(node, () => isUndisturbed() && incarnation!.process.now() < closedUntil);
     this.#isStillWaiting.set(
       node,
       () => node.incarnation === incarnation && incarnation!.process.slept() < sleptMs + NOTICED_MS,
