@@ -53,6 +53,10 @@ function chunksOf({ state }: TestCell): CellState[] {
   }));
 }
 
+function firstRun({ state }: TestCell): RunRecord {
+  return [...state.runs.values()][0]!;
+}
+
 function orders<T>(items: readonly T[]): T[][] {
   if (items.length === 0) return [[]];
   return items.flatMap((item, at) => orders(items.toSpliced(at, 1)).map((rest) => [item, ...rest]));
@@ -146,27 +150,59 @@ test('one run continues when two cells that disagree merge into a third, in any 
   }
 });
 
-test('a reopened run keeps the results of its cancelled record', () => {
-  const [first, second] = twoParts(LEVEL, [module('build'), module('ship', [0])]);
-  const [{ number, runId }] = [...first.state.runs.values()] as [RunRecord];
+/** A third cell has imported both cancelled runs. `late` still has the first run, unstarted. */
+function cycle(modules: typeof mail): { third: TestCell; late: TestCell; runId: string } {
+  const [first, second] = twoParts(LEVEL, modules);
   const late = cutOffFrom(first);
   handOver(second.state, late);
-  const [session] = [...first.state.sessions.keys()] as [SessionId];
-  first.result(number, 0, first.claim(number, 0, session), succeeded());
   second.apply({ type: 'rival', cell: cellName, to: 'gone' });
-  const [{ number: rival }] = [...second.state.runs.values()] as [RunRecord];
-  second.claim(rival, 0, [...second.state.sessions.keys()][0]!);
+  for (const cell of [first, second]) {
+    const { number } = firstRun(cell);
+    cell.result(number, 0, cell.claim(number, 0, cell.open('b')), succeeded());
+  }
   handOver(first.state, second);
   const third = stranger();
   for (const chunk of [chunksOf(second)[1]!, chunksOf(late)[1]!]) handOver(chunk, third);
   assert.deepEqual(living(third)[0], []);
+  return { third, late, runId: firstRun(first).runId };
+}
+
+test('a reopened run keeps the results of its cancelled record, but does not build on them', () => {
+  const { third, late, runId } = cycle([module('build'), module('ship', [0])]);
   handOver(late.state, third);
   assert.deepEqual(living(third), [[runId], runId]);
-  assert.deepEqual(
-    findRun(third.state, runId)?.modules.map(({ phase }) => phase),
-    ['succeeded', 'ready'],
-  );
+  const run = findRun(third.state, runId)!;
+  const phases = (): string => run.modules.map(({ phase }) => phase).join();
+  assert.equal(phases(), 'ready,waiting');
+  third.apply({ type: 'cancel', run: run.number, reason: 'enough' });
+  assert.equal(phases(), 'succeeded,cancelled');
   isWhole(third);
+});
+
+test('a run is not reopened if that could repeat an effect', () => {
+  const { third, late } = cycle([...mail, module('archive', [0])]);
+  handOver(late.state, third);
+  assert.deepEqual(living(third)[0], []);
+});
+
+test('a run is not reopened once a user has rerun it', () => {
+  const { third, late } = cycle([module('build'), module('ship', [0])]);
+  const run = firstRun(third).number;
+  third.apply({ type: 'rerun', run, requestKey: 'again', modules: [], failedOnly: false });
+  handOver(late.state, third);
+  assert.deepEqual(living(third)[0], [third.state.requests.get('again')?.runId]);
+});
+
+test("a user's cancel applies to all duplicates, in whatever order they are imported", () => {
+  const [first, second] = twoParts();
+  disagree(first, second);
+  first.apply({ type: 'cancel', run: firstRun(first).number, reason: 'enough' });
+  for (const order of orders([...chunksOf(first), ...chunksOf(second)])) {
+    const third = stranger();
+    for (const chunk of order) handOver(chunk, third);
+    assert.deepEqual(living(third)[0], []);
+    isWhole(third);
+  }
 });
 
 test('cells that disagree keep one run even if the request key points to a failed one', () => {

@@ -24,7 +24,7 @@ import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/st
 import { isCancelledAsDuplicate, isPreferred, lostTo } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { pairs, sameResults, noteModuleRanTwice, takeResults } from './shared-run.ts';
-import { passOnCancel, settleDuplicates } from './duplicates.ts';
+import { mustReopen, passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
@@ -88,7 +88,7 @@ export function mergeRun(
   if (mustReopen(state, own, other)) {
     dropRecord(state, own);
     importRun(state, homes, other, events);
-    return combine(state, other, own, events);
+    return keepResults(state, other, own, events);
   }
   if (homes.length > 1) setOrigins(state, own.number, homes);
   raiseFences(state, other);
@@ -110,16 +110,6 @@ function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolea
   if (own.phase !== 'cancelled' || own.startedAt !== 0 || isCancelledAsDuplicate(state, own))
     return false;
   return other.flow !== null && other.startedAt !== 0;
-}
-
-/**
- * Whether the run and its duplicates have all cancelled each other in this cell, while the other
- * cell continued the run. This happens when two cells chose different winners and this cell
- * imported both losers first. A run that succeeded is left to `replace`.
- */
-function mustReopen(state: CellState, own: RunRecord, other: RunRecord): boolean {
-  if (other.phase === 'succeeded' || isCancelledAsDuplicate(state, other)) return false;
-  return isRunFinal(own.phase) && lostTo(state, own, own);
 }
 
 /**
