@@ -89,7 +89,7 @@ export const errorCodes = {
   INPUT_MISSING:
     'No reachable node has an input file of the module. The module is requeued, and the module that produced the file may run again.',
   OUTPUT_LOST:
-    'All copies of an artifact that the run needs are lost, and the module that produced it will not run again.',
+    'An output that the run needs is lost, such as every copy of an artifact, and the module that produced it will not run again.',
   RESULT_SUPERSEDED:
     'The execution succeeded during a partition, but the run uses the result of another execution.',
   IMAGE_NOT_FOUND:

@@ -8,6 +8,7 @@ import {
 } from '../../../src/core/cell/merge/import.ts';
 import { originOf, originsOf } from '../../../src/core/cell/state/lineage.ts';
 import { TABLES_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { PART_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
@@ -80,15 +81,13 @@ export function handOver(from: CellState, to: TestCell, cell = from.cellId as Ce
     ),
   ];
   for (const [number, parcel] of parcels.entries()) {
-    const reply = to.apply({
-      type: 'adopt',
-      cell,
-      key: String(number),
-      part: 0,
-      parts: 1,
-      bytes: encodeSnapshotValue(parcel),
-    });
-    assert.deepEqual(reply, { type: 'ok' });
+    const whole = encodeSnapshotValue(parcel);
+    const parts = Math.ceil(whole.length / PART_BYTES_MAX);
+    for (let part = 0; part < parts; part++) {
+      const bytes = whole.subarray(part * PART_BYTES_MAX, (part + 1) * PART_BYTES_MAX);
+      const reply = to.apply({ type: 'adopt', cell, key: String(number), part, parts, bytes });
+      assert.deepEqual(reply, { type: 'ok' });
+    }
   }
 }
 

@@ -5,11 +5,11 @@ import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
+import { ALL_STATUSES_MASK, SUMMARY_VALUES_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import { executionsOf } from '../../../src/core/cell/state/execution-history.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
-import { nodeId, type Cid } from '../../../src/core/lib/ids.ts';
+import { cellId, nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
 
@@ -113,6 +113,45 @@ test('a result from other inputs does not stand in for the work, but is kept', (
   const { number: run } = runOf(restored);
   restored.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
   assert.equal(phases(runOf(restored, 'again')), 'queued: succeeded ready waiting');
+});
+
+test('a result from other inputs does not stand in for the work after a second merge', () => {
+  const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
+  const third = copyOf(here);
+  goOn(third, [], { agreed: here.index, name: cellId('3'.repeat(32)) });
+  third.apply({ type: 'rival', cell: successor, to: 'gone' });
+  execute(there, 0, succeeded({ built: 'there' }));
+  execute(there, 1, succeeded({ tested: 'there' }));
+  for (const cell of [here, third]) execute(cell, 0, succeeded({ built: 'here' }));
+  execute(here, 1, failed());
+  merge(there, here);
+  execute(here, 3);
+  assert.equal(phases(runOf(here)), 'failed: succeeded succeeded skipped succeeded');
+
+  merge(here, third);
+  assert.equal(phases(runOf(third)), 'running: succeeded ready waiting succeeded');
+  cancel(third);
+  const { number: run } = runOf(third);
+  third.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
+  assert.equal(phases(runOf(third, 'again')), 'queued: succeeded ready waiting succeeded');
+});
+
+test('a run fails if a module needs output values that the other side has dropped', () => {
+  const value = 'x'.repeat(4000);
+  const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
+  const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
+  for (const [need, phase, reason] of [
+    [0, 'running', /^$/],
+    [count - 1, 'failed', /^OUTPUT_LOST: report needs output values of upload\d+ /],
+  ] as const) {
+    const modules = [...uploads, module('report', [need])];
+    const { there, here } = parted((cell) => cell.submit(modules, 'k'));
+    for (const at of uploads.keys()) execute(there, at, succeeded({ value }));
+    execute(there, count, failed());
+    merge(there, here);
+    assert.equal(runOf(here).phase, phase);
+    assert.match(runOf(here).reason, reason);
+  }
 });
 
 test('a success there does not turn a failure here into a run that succeeds without its work', () => {

@@ -23,10 +23,16 @@ import { dropSource } from '../state/stored-specs.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { isCancelledAsDuplicate, isPreferred, lostTo } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
-import { pairs, sameResults, noteModuleRanTwice, takeResults } from './shared-run.ts';
+import {
+  failIfValuesDropped,
+  pairs,
+  sameResults,
+  noteModuleRanTwice,
+  takeResults,
+} from './shared-run.ts';
 import { mustReopen, passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
-import { keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
+import { isOutdated, keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { failIfOverruled, overrules } from './waits.ts';
 
@@ -175,6 +181,7 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   }
   if (!isRunFinal(own.phase)) mergeRunPauses(state, own, other, events);
   keepResults(state, own, other, events);
+  if (other.summary) failIfValuesDropped(state, own, events);
   maybeEndRun(state, own, events);
 }
 
@@ -195,7 +202,7 @@ function keepResults(
     const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[template]!)];
     const sameInputs = inputs.every((need) => same[need] === 1);
     for (const theirs of new Set([...producersOf(other, template), other.modules[template]!])) {
-      const result = resultOf(theirs, sameInputs);
+      const result = resultOf(theirs, sameInputs && !isOutdated(theirs));
       const changed = result === undefined ? undefined : keepResult(state, own, result);
       if (changed !== undefined) keepPinsOf(state, changed, other);
       if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));

@@ -6,11 +6,12 @@
 import { jsonText } from '../../lib/json-text.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { liveFences, specOf } from '../state/accessors.ts';
+import { childrenOf, liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { giveKey } from '../rules/cache.ts';
 import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
 import { keepHolders } from '../state/copies.ts';
-import { endModule, expandAs, failList, moduleEvent } from '../rules/finish.ts';
+import { endModule, expandAs, failList, failRun, moduleEvent } from '../rules/finish.ts';
+import { isOutdated } from '../rules/foreign-results.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
@@ -70,6 +71,21 @@ export function takeResults(
     same.delete(template);
   }
   for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);
+}
+
+/**
+ * Fails a run in which an unfinished module depends on a result whose output values the other cell
+ * dropped when the run ended there. Such a result is imported only because it must not be repeated.
+ */
+export function failIfValuesDropped(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  if (isRunFinal(run.phase) || (run.flow?.ending ?? null) !== null) return;
+  for (const position of run.spec.modules.keys()) {
+    const dropped = producersOf(run, position).find(({ outcome }) => outcome?.valuesCut === true);
+    const child = dropped && childrenOf(run, position).find(({ phase }) => !isFinal(phase));
+    if (dropped === undefined || child === undefined) continue;
+    const names = { module: moduleName(child), input: moduleName(dropped) };
+    return failRun(state, run, sentence('valuesDroppedElsewhere', names), events);
+  }
 }
 
 /**
@@ -204,6 +220,8 @@ function take(
   const { outcome } = theirs;
   const isWhole = outcome !== null && outcome.valuesCut !== true;
   if (isSettled ? !hasEnded(theirs) : theirs.phase !== 'succeeded' || !isWhole) return;
+  // An earlier merge may have recorded a result there that was computed from other inputs.
+  if (!isSettled && state.level >= TABLES_LEVEL && isOutdated(theirs)) return;
   for (const fence of liveFences(module)) {
     const session = dropClaim(state, module, fence, false);
     keepPast(state, module, fence, 'stopped');

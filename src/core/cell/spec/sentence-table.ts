@@ -151,6 +151,10 @@ export const reasons = {
   approvedElsewhere: {
     stored: 'OUTPUT_LOST: {module} was approved for a result of {input} that a merge has discarded',
   },
+  valuesDroppedElsewhere: {
+    stored:
+      'OUTPUT_LOST: {module} needs output values of {input} that were dropped when the run ended on the other side of a partition',
+  },
   imagesDiffer: {
     stored:
       'IMAGE_CONFLICT: {image} changed during a partition, and the two sides used different images',
