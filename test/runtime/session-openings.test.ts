@@ -11,6 +11,7 @@ import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import { SessionOpenings } from '../../src/runtime/leader/session-openings.ts';
 import { capabilities, cellName, TestCell } from '../core/cell/cells.ts';
+import { goOn } from '../core/cell/halves.ts';
 import { FakeContext } from './fake-context.ts';
 
 const node = nodeId('worker');
@@ -101,6 +102,24 @@ test('asked three times, opened once, answered each time', () => {
   fixture.ask(3);
   assert.deepEqual(fixture.answers, [`1 ${session}`, `2 ${session}`, `3 ${session}`]);
   assert.equal(fixture.proposed.length, 1);
+});
+
+test('a node that the cell waits for gets a new session, even if its old one is still open', () => {
+  for (const isConfirmedOff of [false, true]) {
+    const fixture = new Fixture();
+    const { cell } = fixture;
+    fixture.ask(1);
+    fixture.commit(0);
+    goOn(cell, [node]);
+    if (isConfirmedOff) cell.apply({ type: 'vouch', node, by: 'an operator' });
+    fixture.ask(2);
+    assert.equal(fixture.proposed.length, 2);
+    fixture.commit(1);
+    const { absent, vouched } = cell.state.lineage.divergedCells.get(cellName)!;
+    assert.deepEqual([...absent, ...vouched.keys()], []);
+    fixture.ask(3);
+    assert.equal(fixture.proposed.length, 2);
+  }
 });
 
 test('another process or another disk is another session, also while the first is on its way', () => {

@@ -5,6 +5,7 @@
 import { nodeOfMember, type MemberId, type NodeId, type SessionId } from '../../core/lib/ids.ts';
 import { nodeCapabilities } from '../../records/capabilities.ts';
 import { atLevel } from '../../records/level.ts';
+import { isAwaited } from '../../core/cell/rules/diverged-cells.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
@@ -63,6 +64,8 @@ export class SessionOpenings {
       record === undefined ||
       record.bootId !== bootId ||
       record.member !== member ||
+      // The session may predate a takeover. Only a new one records that the node has joined.
+      isAwaited(replica.state, from) ||
       !isSame(record.capabilities.tools, capabilities.tools) ||
       (capabilities.gpuDevices !== undefined && omitsGpus(replica.state, present.id))
     )

@@ -17,6 +17,15 @@ export function absentNodes({ lineage }: CellState): NodeId[] {
   return [...new Set([...lineage.divergedCells.values()].flatMap(({ absent }) => absent))];
 }
 
+/** Whether a diverged cell lists the node, either as absent or as confirmed to be off. */
+export function isAwaited({ lineage }: CellState, node: NodeId): boolean {
+  return [...lineage.divergedCells.values()].some((rival) => lists(rival, node));
+}
+
+function lists({ absent, vouched }: DivergedCell, node: NodeId): boolean {
+  return absent.includes(node) || vouched.has(node);
+}
+
 /**
  * Adds or replaces a diverged cell.
  * @returns An event that makes the planner reconsider waiting modules.
@@ -55,7 +64,7 @@ function changed(state: CellState): CellEvent {
 export function nodeJoined(state: CellState, node: NodeId): CellEvent[] {
   const events: CellEvent[] = [];
   for (const rival of state.lineage.divergedCells.values()) {
-    if (!rival.absent.includes(node) && !rival.vouched.has(node)) continue;
+    if (!lists(rival, node)) continue;
     const vouched = new Map(rival.vouched);
     vouched.delete(node);
     const absent = rival.absent.filter((one) => one !== node);
