@@ -142,7 +142,7 @@ test('a run fails if a module needs output values that the other side has droppe
   const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
   for (const [need, phase, reason] of [
     [0, 'running', /^$/],
-    [count - 1, 'failed', /^OUTPUT_LOST: report needs output values of upload\d+ /],
+    [count - 1, 'failed', /^OUTPUT_LOST: report depends on upload\d+, /],
   ] as const) {
     const modules = [...uploads, module('report', [need])];
     const { there, here } = parted((cell) => cell.submit(modules, 'k'));

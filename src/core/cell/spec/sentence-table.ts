@@ -153,7 +153,7 @@ export const reasons = {
   },
   valuesDroppedElsewhere: {
     stored:
-      'OUTPUT_LOST: {module} needs output values of {input} that were dropped when the run ended on the other side of a partition',
+      'OUTPUT_LOST: {module} depends on {input}, whose output values were dropped when the run ended on the other side of a partition',
   },
   imagesDiffer: {
     stored:
