@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { cellId, type SessionId } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole } from './halves.ts';
@@ -42,24 +42,6 @@ function disagree(first: TestCell, second: TestCell): void {
   const before = copyOf(second);
   handOver(first.state, second);
   handOver(before.state, first);
-}
-
-/** Splits a cell's state into one state for each run, as a merge sends them. */
-function chunksOf({ state }: TestCell): CellState[] {
-  return [...state.runs].map((entry) => ({
-    ...state,
-    runs: new Map([entry]),
-    requests: new Map(),
-  }));
-}
-
-function firstRun({ state }: TestCell): RunRecord {
-  return [...state.runs.values()][0]!;
-}
-
-function orders<T>(items: readonly T[]): T[][] {
-  if (items.length === 0) return [[]];
-  return items.flatMap((item, at) => orders(items.toSpliced(at, 1)).map((rest) => [item, ...rest]));
 }
 
 function cutOffFrom(cell: TestCell): TestCell {
@@ -134,74 +116,6 @@ test('two parts that have each cancelled the run of the other one keep one of th
     handOver(second.state, first);
     assert.deepEqual(living(first), own);
     isWhole(first);
-  }
-});
-
-test('one run continues when two cells that disagree merge into a third, in any order', () => {
-  const [first, second] = twoParts();
-  disagree(first, second);
-  for (const order of orders([...chunksOf(first), ...chunksOf(second)])) {
-    const third = stranger();
-    for (const chunk of [...order, ...order]) handOver(chunk, third);
-    const [live, answered] = living(third);
-    assert.deepEqual(live, [answered]);
-    assert.equal(third.state.runs.size, 2);
-    isWhole(third);
-  }
-});
-
-/** A third cell has imported both cancelled runs. `late` still has the first run, unstarted. */
-function cycle(modules: typeof mail): { third: TestCell; late: TestCell; runId: string } {
-  const [first, second] = twoParts(LEVEL, modules);
-  const late = cutOffFrom(first);
-  handOver(second.state, late);
-  second.apply({ type: 'rival', cell: cellName, to: 'gone' });
-  for (const cell of [first, second]) {
-    const { number } = firstRun(cell);
-    cell.result(number, 0, cell.claim(number, 0, cell.open('b')), succeeded());
-  }
-  handOver(first.state, second);
-  const third = stranger();
-  for (const chunk of [chunksOf(second)[1]!, chunksOf(late)[1]!]) handOver(chunk, third);
-  assert.deepEqual(living(third)[0], []);
-  return { third, late, runId: firstRun(first).runId };
-}
-
-test('a reopened run keeps the results of its cancelled record, but does not build on them', () => {
-  const { third, late, runId } = cycle([module('build'), module('ship', [0])]);
-  handOver(late.state, third);
-  assert.deepEqual(living(third), [[runId], runId]);
-  const run = findRun(third.state, runId)!;
-  const phases = (): string => run.modules.map(({ phase }) => phase).join();
-  assert.equal(phases(), 'ready,waiting');
-  third.apply({ type: 'cancel', run: run.number, reason: 'enough' });
-  assert.equal(phases(), 'succeeded,cancelled');
-  isWhole(third);
-});
-
-test('a run is not reopened if that could repeat an effect', () => {
-  const { third, late } = cycle([...mail, module('archive', [0])]);
-  handOver(late.state, third);
-  assert.deepEqual(living(third)[0], []);
-});
-
-test('a run is not reopened once a user has rerun it', () => {
-  const { third, late } = cycle([module('build'), module('ship', [0])]);
-  const run = firstRun(third).number;
-  third.apply({ type: 'rerun', run, requestKey: 'again', modules: [], failedOnly: false });
-  handOver(late.state, third);
-  assert.deepEqual(living(third)[0], [third.state.requests.get('again')?.runId]);
-});
-
-test("a user's cancel applies to all duplicates, in whatever order they are imported", () => {
-  const [first, second] = twoParts();
-  disagree(first, second);
-  first.apply({ type: 'cancel', run: firstRun(first).number, reason: 'enough' });
-  for (const order of orders([...chunksOf(first), ...chunksOf(second)])) {
-    const third = stranger();
-    for (const chunk of order) handOver(chunk, third);
-    assert.deepEqual(living(third)[0], []);
-    isWhole(third);
   }
 });
 

@@ -6,11 +6,9 @@ import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { mergeRunPauses } from '../rules/pause.ts';
-import { editRun } from '../state/mutate.ts';
 import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { isCancelledAsDuplicate, lostTo } from '../rules/duplicate-runs.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { isCancelledAsDuplicate } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
@@ -67,22 +65,6 @@ export function settleDuplicates(state: CellState, run: RunRecord, events: CellE
 }
 
 /**
- * Whether the other cell's record must replace `own`, because the runs of its request have all
- * cancelled each other here. That happens when two cells chose different winners, and this cell
- * imported both losers first. The runs stay cancelled if continuing could repeat an effect, or if a
- * user has already rerun one of them.
- */
-export function mustReopen(state: CellState, own: RunRecord, other: RunRecord): boolean {
-  if (other.phase === 'succeeded' || cancelledFor(other) !== undefined) return false;
-  if (!isRunFinal(own.phase) || !lostTo(state, own, own)) return false;
-  for (const run of state.runs.values()) {
-    if (run.requestKey === own.requestKey && hasEffects(run, other.spec)) return false;
-    if (state.runs.get(run.rerunOf)?.requestKey === own.requestKey) return false;
-  }
-  return true;
-}
-
-/**
  * Passes a user's cancel on to the surviving duplicate. After an interrupted merge, a run that this
  * cell cancelled as a duplicate is still live in the other cell, where a user may cancel it.
  */
@@ -99,7 +81,4 @@ export function passOnCancel(
     if (isLive && run.requestKey === own.requestKey)
       cancelRun(state, run, reason, events, run.startedAt !== 0);
   }
-  // Record the cancel for duplicates that have not been imported yet.
-  if (state.level >= TABLES_LEVEL && isRunFinal(own.phase))
-    editRun(state, own).reason = cancelledFor(other)!;
 }

@@ -30,7 +30,7 @@ import {
   noteModuleRanTwice,
   takeResults,
 } from './shared-run.ts';
-import { mustReopen, passOnCancel, settleDuplicates } from './duplicates.ts';
+import { passOnCancel, settleDuplicates } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { isOutdated, keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
@@ -90,11 +90,6 @@ export function mergeRun(
   if (owesCleanUp(state, own, other)) {
     dropRecord(state, own);
     return importRun(state, homes, other, events, own.reason);
-  }
-  if (mustReopen(state, own, other)) {
-    dropRecord(state, own);
-    importRun(state, homes, other, events);
-    return keepResults(state, other, own, events);
   }
   if (homes.length > 1) setOrigins(state, own.number, homes);
   raiseFences(state, other);

@@ -68,7 +68,7 @@ export function isCancelledAsDuplicate({ level, hooks }: CellState, run: RunReco
 
 /**
  * Whether `loser` was cancelled in favour of `winner`, directly or through a chain of duplicates in
- * this cell. `lostTo(state, run, run)` detects a cycle.
+ * this cell.
  */
 export function lostTo(state: CellState, loser: RunRecord, winner: RunRecord): boolean {
   if (state.level < TABLES_LEVEL) return false;
