@@ -98,6 +98,6 @@ function keyOf({ kind, id, since, time }: Occasion): string {
 /** Decides between two accounts of one occasion. A run outranks a skip, and an open outcome is last. */
 function outranks(a: Occasion, b: Occasion): boolean {
   const rank = ({ outcome, time, run, detail }: Occasion): string =>
-    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${time} ${outcome} ${run} ${detail}`;
+    `${outcome === 'fired' ? 2 : Number(outcome !== 'elsewhere' && outcome !== 'fetching')} ${String(time).padStart(16, '0')} ${outcome} ${run} ${detail}`;
   return rank(a) > rank(b);
 }
