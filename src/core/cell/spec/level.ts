@@ -23,7 +23,7 @@
  *    - Raft messages identify members by their disks alone.
  * 4: Commit 97e97275. A cell remembers removed duplicate runs, and offsets its fences by an amount
  *    derived from its id.
- * 5: The current version.
+ * 5: Commit e8a103da.
  *    - Drains and pauses are rows of replicated tables, and commands have write ids.
  *    - A merge keeps every success, orders concurrency groups and carries runs of any size.
  *    - Idempotency keys are derived from the request.
@@ -40,11 +40,15 @@
  *    - Modules have `wait`, and the log may contain `waits` and `answer`.
  *    - Nodes sleep and wake: the tables `sleepers` and `backlogs`, and the messages `backlog` and
  *      `wake`.
+ * 6: Version 0.3.0.
  */
-export const LEVEL = 5;
+export const LEVEL = 6;
 
 /** The level that introduced replicated tables, write ids and the merge rules in `merge/`. */
 export const TABLES_LEVEL = 5;
 
 /** The level from which a cell keeps the logs of services. */
 export const SERVICE_LOGS_LEVEL = 5;
+
+/** The last level that added a kind of action. */
+export const NEWEST_ACTIONS_LEVEL = 5;
