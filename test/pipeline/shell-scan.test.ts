@@ -5,6 +5,8 @@ import { existsSync } from 'node:fs';
 import test from 'node:test';
 import { unexpandedExpressions } from '../../src/pipeline/expressions/shell-scan.ts';
 import { withExpandableExpressions } from '../../src/pipeline/import/shell-text.ts';
+import { compileRun } from '../../src/pipeline/compile/compile.ts';
+import { temporaryFolder } from '../io/executor/harness.ts';
 import { load, problemsOf } from './helpers.ts';
 
 const skip = existsSync('/bin/bash') ? false : 'bash is not installed';
@@ -137,6 +139,52 @@ test('commands and services are checked, and a script with `#!` never gets expre
   ] as const)
     assert.match((await problemsOf(file(module)))[0]!.message, message);
   await load(file({ run: document.replaceAll("'", '') }));
+});
+
+const pipelineOf = (module: object): string =>
+  JSON.stringify({ modules: { a: module } }).replaceAll('@', '${{ run.id }}');
+
+test('an expression that a later shell expands compiles with a warning', { skip }, async (t) => {
+  for (const run of [
+    "cat > s <<'END'\necho @\nEND\nsh s",
+    "tee test > /dev/null <<'END'\necho @\nEND\nchmod +x test; ./test",
+    'cat > s <<END\necho \\@\nEND\n. ./s',
+    'sh -c "echo \\@"',
+    'code=$(echo \'echo @\'); eval "$code"',
+    "$BASH <<'END'\necho @\nEND",
+    'echo "$(awk \'BEGIN { system("echo @") }\')"',
+    ": <<'COMMENT'\n@\nCOMMENT\necho @",
+  ]) {
+    const warnings: string[] = [];
+    const onDoubt = (warning: string): void => void warnings.push(warning);
+    const { modules } = await compileRun(await load(pipelineOf({ run })), {}, { onDoubt });
+    assert.match(warnings.join(), /unless another shell of this module expands it/, run);
+    const { action } = modules[0]!;
+    assert.ok(action.type === 'run');
+    const env = { PATH: process.env['PATH'], SKEIN_EXPR_1: 'value' };
+    const options = { env, cwd: temporaryFolder(t), encoding: 'utf8' } as const;
+    assert.equal(
+      execFileSync('/bin/bash', ['--norc', '-ec', action.command], options),
+      'value\n',
+      run,
+    );
+  }
+});
+
+test('a service may write a script for the command', async () => {
+  const module = { services: { a: { run: "echo 'echo @' > s" } }, run: 'sh s' };
+  assert.equal((await load(pipelineOf(module))).origin.doubts.length, 1);
+});
+
+test('an expression that no later shell can expand is an error', async () => {
+  for (const module of [
+    { run: "mkdir out; cat > out/a.json <<'END'\n@\nEND\ncat out/a.json" },
+    { run: 'make PRICE=$@' },
+    { run: `make ${'\\@ '.repeat(30)} $@` },
+    { run: "awk '{ print @ }'" },
+    { steps: [{ run: "cat > s <<'END'\necho @\nEND" }, { run: 'sh s' }] },
+  ])
+    assert.match((await problemsOf(pipelineOf(module)))[0]!.message, /would not be expanded/);
 });
 
 test('an unquoted expression in a flow collection is one problem', async () => {

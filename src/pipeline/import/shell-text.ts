@@ -1,9 +1,6 @@
 /** Quotes text and expressions for the shell. */
-import {
-  unexpandedExpressions,
-  type QuotedDocument,
-  type TextRange,
-} from '../expressions/shell-scan.ts';
+import { unexpandedExpressions } from '../expressions/shell-scan.ts';
+import type { QuotedDocument, TextRange } from '../expressions/shell-scanner.ts';
 import { parseTemplate } from '../expressions/syntax.ts';
 
 /** Quotes arbitrary text as a single shell word. */
