@@ -38,6 +38,7 @@ const releases = (
     ['9f9b8b6', 2],
     ['d70089f', 3],
     ['97e97275', 4],
+    ['e8a103da', 5],
   ] as const
 ).map(([commit, level]) => {
   const text = readFileSync(new URL(`./released/${commit}.json`, import.meta.url), 'utf8');
@@ -81,7 +82,7 @@ for (const { commit, level, said } of releases) {
     // These concern only the claims of containers, which an older node neither grants nor holds.
     const aboutImages = ['pin', 'pinReply'];
     // These are sent only to nodes of level 5.
-    const newer = [...aboutImages, 'backlog', 'wake'];
+    const newer = level < 5 ? [...aboutImages, 'backlog', 'wake'] : [];
     for (const message of workMessages.filter(({ type }) => !newer.includes(type))) {
       const [type, ...fields] = decode(encodeWork(message, level)) as unknown[];
       assert.ok(fields.length <= (known.get(type) ?? -1), message.type);
