@@ -2,7 +2,7 @@
  * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
  * log entry when the first replica applies that entry.
  */
-import { hasConditions, isMet } from '../../src/core/cell/state/conditions.ts';
+import { SUCCESS, hasConditions, isMet } from '../../src/core/cell/state/conditions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import {
   isFinal,
@@ -525,14 +525,9 @@ export class ClaimChecker implements Checker {
   /**
    * Returns the indexes of the modules that supply a dependency's outputs: its items if it has
    * `foreach`, otherwise the dependency itself. In a run with `if` conditions, only those that
-   * succeeded are returned, and for values also those that set one before they failed.
+   * succeeded are returned, and with `withFailed` also those that set a value before they failed.
    */
-  #givers(
-    cell: CellId,
-    run: RunRecord,
-    module: number,
-    of: 'values' | 'files' = 'values',
-  ): number[] {
+  #givers(cell: CellId, run: RunRecord, module: number, withFailed: boolean): number[] {
     const expansion = run.expansions.get(module);
     const all =
       expansion === undefined
@@ -544,28 +539,42 @@ export class ClaimChecker implements Checker {
     const hasGiven = ({ phase, generation, index }: ModuleRecord): boolean =>
       phase === 'succeeded' ||
       (generation > 1 && !isFinal(phase)) ||
-      (of === 'values' &&
+      (withFailed &&
         (phase === 'failed' || phase === 'cancelled') &&
         'sum' in this.#values(cell, run, index));
     return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
+  }
+
+  /** Whether a module should get the values that a dependency had set before it failed. */
+  #getsFailed(cell: CellId, run: RunRecord, need: number, reader: ModuleSpec): boolean {
+    const { failedValues, condition, foreach, files } = reader;
+    if (failedValues !== undefined) return failedValues === 'include';
+    const { alignsValues } = this.#specs.get(`${cell} ${run.number}`) ?? run.spec;
+    if (alignsValues !== true || (condition?.under ?? SUCCESS) > SUCCESS) return true;
+    const list = foreach?.source;
+    if (list?.type === 'value' && list.module === need) return !run.expansions.has(need);
+    return ![list ?? {}, ...(files?.inputs ?? [])].some(
+      (one) => 'module' in one && one.module === need,
+    );
   }
 
   /**
    * Returns the values that a module receives from a dependency. A `foreach` dependency yields the
    * list of its items' outputs. The list that the module itself iterates over is omitted.
    */
-  #seen(cell: CellId, run: RunRecord, need: number, { foreach }: ModuleSpec): Followed['values'] {
-    const expansion = run.expansions.get(need);
-    if (expansion === undefined) return this.#values(cell, run, need);
+  #seen(cell: CellId, run: RunRecord, need: number, reader: ModuleSpec): Followed['values'] {
+    const { foreach } = reader;
+    const withFailed = this.#getsFailed(cell, run, need, reader);
+    const givers = this.#givers(cell, run, need, withFailed);
+    if (!run.expansions.has(need))
+      return withFailed || givers.length > 0 ? this.#values(cell, run, need) : {};
     if (
       foreach?.source.type === 'value' &&
       foreach.source.module === need &&
       foreach.source.output === 'sum'
     )
       return {};
-    const sums = this.#givers(cell, run, need).map(
-      (item) => this.#values(cell, run, item)['sum'] ?? null,
-    );
+    const sums = givers.map((item) => this.#values(cell, run, item)['sum'] ?? null);
     // An empty `foreach` has no items, so its output names are unknown.
     return sums.length === 0 ? {} : { sum: sums };
   }
@@ -574,8 +583,8 @@ export class ClaimChecker implements Checker {
    * Returns the value or CID of a `foreach` item, derived from the recorded result of the list's
    * producer.
    */
-  #item(cell: CellId, run: RunRecord, { foreach }: ModuleSpec, item: number): Json {
-    const source = foreach?.source;
+  #item(cell: CellId, run: RunRecord, reader: ModuleSpec, item: number): Json {
+    const source = reader.foreach?.source;
     if (source === undefined || source.type === 'param') return null;
     if (source.type === 'list') return source.values[item] ?? null;
     const expansion = run.expansions.get(source.module);
@@ -583,7 +592,7 @@ export class ClaimChecker implements Checker {
       cell,
       run,
       source.module,
-      source.type === 'files' ? 'files' : 'values',
+      source.type === 'value' && this.#getsFailed(cell, run, source.module, reader),
     );
     if (source.type === 'files')
       return (

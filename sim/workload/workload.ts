@@ -30,6 +30,7 @@ import { withSteps } from './steps.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
 import { Answering } from './waits.ts';
+import { withFailedValues } from './failed-values.ts';
 
 export interface WorkloadMix {
   /** Mean interval in ms between two new runs, across all clients. */
@@ -133,6 +134,7 @@ export class Workload {
   readonly #checkpoints: Prng;
   readonly #steps: Prng;
   readonly #affinities: Prng;
+  readonly #failedValues: Prng;
   readonly #answering: Answering;
   readonly #containers: Containers | undefined;
   readonly #gpus: Prng;
@@ -171,6 +173,7 @@ export class Workload {
     this.#checkpoints = random.fork('checkpoints');
     this.#steps = random.fork('steps');
     this.#affinities = random.fork('affinities');
+    this.#failedValues = random.fork('failed-values');
     this.#answering = new Answering(cluster, random.fork('waits'));
     this.#containers =
       mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
@@ -301,8 +304,9 @@ export class Workload {
     const isUpgraded = this.#cluster.nodes.every(
       ({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL,
     );
+    const chosen = withFailedValues(this.#failedValues, checkpointed);
     const kept = isUpgraded
-      ? this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, checkpointed)))
+      ? this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, chosen)))
       : checkpointed;
     const spec =
       policies === undefined

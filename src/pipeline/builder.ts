@@ -517,6 +517,13 @@ export interface ModuleDefinition extends PassthroughFields {
    */
   readonly 'continue-on-error'?: boolean | ItemExpression;
   /**
+   * Whether the module gets the output values that a dependency, or an item of one, had set before
+   * it failed or was cancelled.
+   * @default `omit` for a dependency whose items or artifacts the module processes, unless it is a
+   * cleanup module; otherwise `include`
+   */
+  readonly 'failed-values'?: 'include' | 'omit';
+  /**
    * `DIRECTORY` or `DIRECTORY every DURATION`. The directory is saved periodically, by default
    * every `30s`, and restored for the module's next execution.
    */

@@ -457,6 +457,11 @@ export const moduleTemplate = struct({
    * it (`core/plan/affinity.ts`). It is only a hint, so a cell of an older level drops it.
    */
   affinity: added(5, struct({ module: position, waitMs: whole(0, limits.AFFINITY_WAIT_MS_MAX) })),
+  /**
+   * Whether the module gets the output values of dependencies and items that did not succeed. For
+   * the default, see `core/cell/state/failed-values/rule.ts`.
+   */
+  failedValues: added(6, choice('include', 'omit')),
 });
 
 export type ModuleAction = Infer<typeof action>;

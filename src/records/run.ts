@@ -156,6 +156,11 @@ export const runRest = struct({
   unplaceable: added(5, list(unplaceable, limits.UNPLACEABLE_MAX)),
   /** The request of the job queue API that the run stands for. It does not affect how the run executes. */
   job: added(5, runJob),
+  /**
+   * Whether modules without `failedValues` get values in step with artifacts. The reducer sets it
+   * (`core/cell/state/failed-values/rule.ts`).
+   */
+  alignsValues: added(6, flag),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -25,6 +25,7 @@ import {
 } from './stall-reason.ts';
 import { RunTracker } from './tracker.ts';
 import { sendWrite } from './write.ts';
+import { warningLines } from '../output/module-warnings.ts';
 
 export interface FollowOptions {
   readonly format: Format;
@@ -402,6 +403,8 @@ class Follower {
     if (format === 'json' || format === 'yaml') printData(io, format, final);
     else if (format === 'name') line(io.stdout, final.runId);
     else if (format !== 'jsonl') await this.#tellPeople(final);
+    for (const warning of warningLines(final, painter(hasColour(io, io.stderr))))
+      line(io.stderr, warning);
     return final.phase === 'succeeded' ? exitCodes.ok : exitCodes.runFailed;
   }
 

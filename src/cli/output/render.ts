@@ -14,6 +14,7 @@ import { clock, estimate, oneLine, pausedText, timeOf, type Colour } from './for
 import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
+import { beginsAs, warningIn } from '../../core/cell/spec/sentences.ts';
 
 export type Paint = (colour: Colour, text: string) => string;
 
@@ -68,7 +69,9 @@ function transitionWords(
 ): string | undefined {
   const on = module.node === '' ? '' : ` on ${oneLine(module.node)}`;
   const attempt = module.attempt > 1 ? ` (attempt ${module.attempt})` : '';
-  const why = module.note === '' ? '' : `: ${oneLine(module.note)}`;
+  // A warning is reported once, at the end of the run.
+  const isWarning = beginsAs(module.note, 'warning') && warningIn(module.note) !== undefined;
+  const why = module.note === '' || isWarning ? '' : `: ${oneLine(module.note)}`;
   if (module.isWaitOpen === true) return paint('yellow', oneLine(module.note));
   switch (module.phase) {
     case 'claimed':

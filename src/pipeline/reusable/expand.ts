@@ -237,6 +237,7 @@ class Assembly {
     const rewritten = rewrittenModule({ ...inner, env: { ...pipeline.env, ...inner.env } }, rename);
     return this.#withNeeds(
       {
+        ...(user.failedValues && { failedValues: user.failedValues }),
         ...rewritten,
         condition: expandedCondition({
           outer: condition === null ? null : renamed(condition, this.#outside),

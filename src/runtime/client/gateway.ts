@@ -24,7 +24,12 @@ import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
 import { requestAtLevel } from './request-commands.ts';
-import { levelOf, RequestHandler, tooOld, type RequestHandlerHooks } from './request-handler.ts';
+import {
+  isSupportedAt,
+  RequestHandler,
+  tooOld,
+  type RequestHandlerHooks,
+} from './request-handler.ts';
 import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
 
@@ -189,7 +194,7 @@ export class Gateway {
           timer.sending(transfer);
           return transfer.state !== 'lost';
         };
-        if (level < levelOf(request)) {
+        if (!isSupportedAt(level, request)) {
           this.#context.defer(() => void (this.#attempts.delete(id) && finish(tooOld)));
           return true;
         }

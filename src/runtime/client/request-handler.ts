@@ -3,7 +3,7 @@
  * answers reads.
  */
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { LEVEL, TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { ok } from '../../core/cell/spec/reply.ts';
 import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
@@ -20,6 +20,8 @@ import { PartQueue } from './part-queue.ts';
 import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
+import { isStoredRunKnownAt } from '../../core/cell/triggers/stored-run.ts';
+import { decodeValue } from '../../core/cell/tables/values.ts';
 
 const encoder = new TextEncoder();
 
@@ -126,7 +128,7 @@ export class RequestHandler {
       this.#context.defer(() => done(undefined));
       return;
     }
-    if (request.type !== 'removeRun' && leader.level < levelOf(request)) {
+    if (request.type !== 'removeRun' && !isSupportedAt(leader.level, request)) {
       this.#context.defer(() => done(tooOld));
       return;
     }
@@ -213,8 +215,20 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
   return parts;
 }
 
-/** Returns the lowest protocol level that supports this request. */
-export function levelOf(request: ClientRequest): number {
+/** Whether a protocol level supports a request, including the run that it brings for a trigger. */
+export function isSupportedAt(level: number, request: ClientRequest): boolean {
+  if (level >= LEVEL) return true;
+  return level >= levelOf(request) && isStoredRunKnownAt(level, storedRunOf(request));
+}
+
+function storedRunOf(request: ClientRequest): string {
+  if (request.type === 'fire') return request.spec;
+  if (request.type !== 'trigger' || request.action !== 'put') return '';
+  return decodeValue('triggers', request.value)?.spec ?? '';
+}
+
+/** Returns the lowest protocol level that supports this kind of request. */
+function levelOf(request: ClientRequest): number {
   if (request.type === 'answer') return TABLES_LEVEL;
   if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
     return TABLES_LEVEL;

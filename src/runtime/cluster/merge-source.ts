@@ -97,9 +97,9 @@ export class MergeSource {
     if (level === undefined) return this.#attempts.unconnected();
     if (Math.min(state.level, level) < MERGE_LEVEL)
       return this.#attempts.tooOld(level < MERGE_LEVEL);
-    // Do not merge into a cell whose level lacks replicated tables. The merge would lose row
-    // deletions and change the idempotency keys of unfinished runs.
-    if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < TABLES_LEVEL) {
+    // Do not merge into a cell of a lower level. Its members may not be able to decode this cell's
+    // runs, and would continue them by other rules.
+    if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < state.level) {
       if (state.lineage.mergingInto !== '') this.#takeBack(leader, () => undefined);
       return this.#attempts.targetIsOlder();
     }

@@ -12,8 +12,8 @@ import {
   itemSource,
   listedFile,
   producersOf,
+  valuesFor,
   valuesForItem,
-  valuesOfNeed,
 } from '../../core/cell/state/foreach.ts';
 import { moduleTitle } from '../../core/cell/state/item-names.ts';
 import { HOLDERS_MAX, NEED_FAILURES_MAX } from '../../core/cell/spec/limits.ts';
@@ -212,7 +212,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
   const spec = specOf(module);
   const needs = spec.needs.map((need) => {
     if (spec.after?.includes(need) === true) return {};
-    return module.item === -1 ? valuesOfNeed(run, need) : valuesForItem(module, need);
+    return module.item === -1 ? valuesFor(run, spec, need) : valuesForItem(module, need);
   });
   const lost = lostSources(state, module);
   const inputs = inputsOf(module, lost);

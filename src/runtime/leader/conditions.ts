@@ -4,7 +4,7 @@
  * delays the others for long.
  */
 import { specOf } from '../../core/cell/state/accessors.ts';
-import { isFiles, itemsAhead, pathsOfFiles, valuesOfNeed } from '../../core/cell/state/foreach.ts';
+import { isFiles, itemsAhead, pathsOfFiles, valuesFor } from '../../core/cell/state/foreach.ts';
 import { inputsHashOfModule } from '../../core/cell/state/inputs.ts';
 import { itemBase } from '../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../core/lib/paths/item-file.ts';
@@ -176,7 +176,10 @@ export class Conditions {
     for (const need of specOf(module).needs) {
       const { name } = run.spec.modules[need]!;
       const start = neverStarted(run, need) ? { neverStarted: true } : {};
-      needs.push([name, { outputs: valuesOfNeed(run, need), ...needEnd(run, need), ...start }]);
+      needs.push([
+        name,
+        { outputs: valuesFor(run, specOf(module), need), ...needEnd(run, need), ...start },
+      ]);
       if (this.#slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0)))
         yield undefined;
     }
@@ -193,7 +196,7 @@ export class Conditions {
 function itemsOf(module: ModuleRecord): readonly ConditionItem[] {
   const { foreach } = specOf(module);
   if (foreach === undefined) return [];
-  if (!isFiles(foreach.source)) return itemsAhead(module.run, foreach);
+  if (!isFiles(foreach.source)) return itemsAhead(module.run, specOf(module));
   const paths = pathsOfFiles(module.run, foreach.source);
   if (paths === undefined)
     throw new Error(

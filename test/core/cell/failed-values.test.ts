@@ -7,8 +7,14 @@ import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { itemSource, valuesOfNeed } from '../../../src/core/cell/state/foreach.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { awaitsStop } from '../../../src/core/cell/state/permits.ts';
+import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
+import { itemName } from '../../../src/core/cell/state/item-names.ts';
+import type { RunNumber } from '../../../src/core/lib/ids.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
+import { runResults } from '../../../src/runtime/client/views/results.ts';
+import { assignItemOf } from '../../../src/runtime/leader/assigner.ts';
 import { failed, module, succeeded, TestCell } from './cells.ts';
-import { over } from './foreach-cells.ts';
+import { cids, end as endWith, list, over, valueOf } from './foreach-cells.ts';
 import { copyOf } from './halves.ts';
 
 const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
@@ -125,4 +131,121 @@ test('the repeated result of an earlier attempt gives a cancelled module no valu
   cell.apply({ type: 'cancel', run, reason: '' });
   cell.result(run, 0, fence, failedWith({ a: 1 }));
   assert.deepEqual([values(), awaitsStop(cell.state, cell.module(run, 1))], [{}, false]);
+});
+
+const check = module('check', [], {
+  ...once,
+  ...over(list('harbour', 'broken', 'lake'), { failFast: false }),
+  continueOnError: true,
+  files: { inputs: [], outputs: [{ name: 'small', pattern: 'small' }] },
+});
+const readsNames = { env: { NAMES: '${{ join(needs.check.outputs.name) }}' } };
+const takesFiles = {
+  files: { inputs: [{ variable: 'F', module: 0, output: 'small' }], outputs: [] },
+};
+const eachName = over(valueOf(0, 'name'));
+const GOOD = ['harbour', 'lake'];
+const ALL = ['harbour', 'broken', 'lake'];
+
+/** Runs the items of `check`, of which the second fails after it has set its name. */
+function checkAll(cell: TestCell, run: RunNumber, session: number): void {
+  for (const [at, name] of ALL.entries()) {
+    const small = { kind: 'file', cid: cids[0]!, name: 'small', size: 1, count: 1 } as const;
+    const success = { ...succeeded({ name }), files: { small } };
+    endWith(cell, run, 2 + at, session, name === 'broken' ? failedWith({ name }) : success);
+  }
+}
+
+/** Runs the module after `check`, and returns the names that it was given and its note. */
+function read(cell: TestCell, run: RunNumber, session: number) {
+  const { modules, expansions } = cell.state.runs.get(run)!;
+  const readers = expansions.has(1) ? modules.slice(5) : [modules[1]!];
+  const names = readers.flatMap((reader) => {
+    const { item, needs } = assignItemOf(cell.state, reader, reader.fence);
+    return item?.source.type === 'value' ? [item.source.value] : needs[0]!['name'];
+  });
+  for (const { index } of readers) endWith(cell, run, index, session);
+  return { names, note: cell.module(run, 1).note };
+}
+
+const omitted = /^warning: it did not get the values of the failed items of check \(1 of 3\); /;
+const included = /^warning: it got the values of the failed items of check \(1 of 3\); /;
+
+for (const [title, reader, names, note] of [
+  ['a foreach over values gets the successes', eachName, GOOD, omitted],
+  [
+    'a module that also takes files gets the successes',
+    { ...readsNames, ...takesFiles },
+    GOOD,
+    omitted,
+  ],
+  ['a module that only takes files is not warned', takesFiles, GOOD, /^$/],
+  ['another reader gets all values', readsNames, ALL, included],
+  ['a cleanup gets all values', { ...eachName, ...always }, ALL, included],
+  ['`include` gives a foreach all values', { ...eachName, failedValues: 'include' }, ALL, /^$/],
+  [
+    '`omit` gives a cleanup the successes',
+    { ...readsNames, ...always, failedValues: 'omit' },
+    GOOD,
+    /^$/,
+  ],
+] as const)
+  test(`after continue-on-error, ${title}`, () => {
+    const { cell, run, session } = started([check, module('read', [0], reader)]);
+    checkAll(cell, run, session);
+    for (const each of [copyOf(cell), cell]) {
+      const seen = read(each, run, session);
+      assert.deepEqual(seen.names, names);
+      assert.match(seen.note, note);
+    }
+  });
+
+test('a run that began at level 5 keeps its lists after an upgrade', () => {
+  const { cell, run, session } = started([check, module('read', [0], eachName)], 5);
+  checkAll(cell, run, session);
+  assert.deepEqual(read(copyOf(cell), run, session), { names: ALL, note: '' });
+  cell.apply({ type: 'level', level: LEVEL });
+  assert.deepEqual(read(cell, run, session).names, ALL);
+});
+
+test('a finished run names its items after the list that they ran with', () => {
+  const { cell, run, session } = started([check, module('read', [0], eachName)]);
+  const record = cell.state.runs.get(run)!;
+  const { spec } = record;
+  checkAll(cell, run, session);
+  read(cell, run, session);
+  assert.deepEqual([record.summary, record.modules.slice(5).map(itemName)], [true, GOOD]);
+  const { rows } = runToCompletion((slice) => runResults(record, spec, slice));
+  assert.deepEqual(
+    rows.slice(3).flatMap(({ item }) => Object.values(item ?? {})),
+    GOOD,
+  );
+});
+
+test('a cached result is reused only for the same list', () => {
+  const keys = (['include', 'omit', 'omit'] as const).map((failedValues) => {
+    const reader = module('read', [0], { ...readsNames, cache: true, failedValues });
+    const { cell, run, session } = started([check, reader]);
+    checkAll(cell, run, session);
+    read(cell, run, session);
+    return [...cell.state.cache.keys()].join();
+  });
+  assert.deepEqual([keys[0] === keys[1], keys[1] === keys[2]], [false, true]);
+});
+
+test('the partial values of a single module come with a warning, or not at all with `omit`', () => {
+  const single = module('check', [], { ...once, continueOnError: true });
+  const seen = [{}, { failedValues: 'omit' } as const].map((choice) => {
+    const { cell, run, session, end } = started([
+      single,
+      module('read', [0], { ...readsNames, ...choice }),
+    ]);
+    end(0, failedWith({ name: 'partial' }));
+    const { names, note } = read(cell, run, session);
+    return [names[0], warningIn(note)?.split(';')[0]];
+  });
+  assert.deepEqual(seen, [
+    ['partial', 'it got the values of the failed module check'],
+    [undefined, undefined],
+  ]);
 });

@@ -18,7 +18,7 @@ import {
   isOnlyList,
   itemSource,
   producersOf,
-  valuesOfNeed,
+  valuesFor,
 } from '../state/foreach.ts';
 import { valuesDigestOf } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
@@ -180,7 +180,7 @@ function dependencyPart(
   const isWhole = module.foreach === undefined || !listModules(run.spec).has(need);
   if (isWhole) for (const word of valuesDigestOf(state, record)) hasher.word(word);
   if (!isWhole || record.phase !== 'succeeded')
-    for (const [name, value] of sorted(valuesOfNeed(run, need)))
+    for (const [name, value] of sorted(valuesFor(run, module, need)))
       if (isWhole || (scope.usesValue(name) && !isOnlyList(module, need, name)))
         hasher.text(name).text(jsonText(value));
   if (record.phase !== 'succeeded') {

@@ -32,6 +32,8 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   'requires',
   // The key has the module's own item and its base directory instead.
   'foreach',
+  // The key has the values that the module gets instead.
+  'failedValues',
   // These describe what else the key must cover.
   'cache',
   'cacheHints',
@@ -67,6 +69,8 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'keepFailed',
   'job',
   'unplaceable',
+  // The key has the values that a module gets instead.
+  'alignsValues',
   // The compiler writes the facts that a module uses into its expressions.
   'git',
   // The key has it only for a module that names it (`visibleTrigger`).

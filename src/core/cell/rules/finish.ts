@@ -50,6 +50,7 @@ import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';
+import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -106,7 +107,7 @@ function closeModule(
 ): void {
   assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
   assert(module.session === 0, 'a final module must not have a live claim');
-  setPhase(state, module, phase, note);
+  setPhase(state, module, phase, withFailedValuesWarning(state, module, phase, note));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
   writable.notBefore = 0;
@@ -319,7 +320,7 @@ function expand(
   // (`mutants.ts`).
   if (template.waitingOn > 0) return false;
   const { run } = template;
-  const count = countItems(run, specOf(template).foreach!);
+  const count = countItems(run, specOf(template));
   const problem = typeof count !== 'number' ? count.problem : capacityProblem(state, run, count);
   if (typeof count !== 'number' || problem !== '') {
     setOutcome(state, template, ownFailure('MODULE_FOREACH', problem), 0);
@@ -486,7 +487,7 @@ function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent
   if (restPhase(template) === 'waiting') return;
   const { run } = template;
   const expansion = run.expansions.get(template.index)!;
-  const count = countItems(run, specOf(template).foreach!);
+  const count = countItems(run, specOf(template));
   if (count !== expansion.count) {
     const before = expansion.count;
     const message =

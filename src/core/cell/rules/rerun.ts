@@ -30,6 +30,7 @@ import {
 import type { Command, ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { beginsAs } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
+import { withAlignedValues } from '../state/failed-values/rule.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
 
@@ -65,7 +66,7 @@ export function* prepareRerun(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec: specOfRerun(spec, before, command),
+      spec: withAlignedValues(specOfRerun(spec, before, command), state.level),
       requestKey: command.requestKey,
       at: timeAfter(state, command.now),
       revision: index,
@@ -223,7 +224,7 @@ function takeItems(
 ): 'all' | 'some' {
   const old = before.expansions.get(template);
   if (old === undefined) return 'all';
-  if (countItems(run, run.spec.modules[template]!.foreach!) !== old.count) return 'some';
+  if (countItems(run, run.spec.modules[template]!) !== old.count) return 'some';
   const expansion = appendItems(run, run.modules[template]!, old.count);
   run.counts[phaseOrdinal.ready]! += old.count;
   // Copy the condition's result from the previous run, because the leader does not evaluate the
@@ -256,7 +257,8 @@ function take(
   const { outcome } = source;
   setPhase(run, module, 'succeeded');
   Object.assign(module, {
-    outcome,
+    // The items of a `foreach` module are memoised by its outcome, so two runs must not share one.
+    outcome: outcome !== null && run.expansions.has(module.index) ? { ...outcome } : outcome,
     finishedAt: run.submittedAt,
     note: cachedNote(state, source),
     ...reused(source, run.submittedAt),

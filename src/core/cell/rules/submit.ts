@@ -32,6 +32,7 @@ import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../notifications/causes.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
+import { withAlignedValues } from '../state/failed-values/rule.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -95,7 +96,7 @@ function* prepareSpec(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
-      spec,
+      spec: withAlignedValues(spec, state.level),
       requestKey,
       at: timeAfter(state, now),
       revision: index,

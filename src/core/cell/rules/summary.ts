@@ -10,6 +10,8 @@ import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
 import { keepSource } from '../state/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';
+import { ALIGNED_VALUES_LEVEL } from '../state/failed-values/rule.ts';
+import { withLists } from '../state/conditions.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
@@ -27,9 +29,10 @@ export function valuesBytes(outcome: Outcome | null): number {
 export function summarise(state: CellState, run: RunRecord): void {
   keepSource(state, run);
   const writable = editRun(state, run);
+  const listed = state.level < ALIGNED_VALUES_LEVEL ? run : withLists(run, run.spec);
   writable.spec = summarySpec(
     run.spec,
-    state.level < 2 ? undefined : keptItemNames(run, state.level),
+    state.level < 2 ? undefined : keptItemNames(listed, state.level),
     state.level < 3 ? undefined : keptConditions(run.spec),
   );
   writable.summary = true;

@@ -41,6 +41,7 @@
  *    - Nodes sleep and wake: the tables `sleepers` and `backlogs`, and the messages `backlog` and
  *      `wake`.
  * 6: Version 0.3.0.
+ *    - Modules have `failedValues`, runs have `alignsValues`, and notes warn about failed values.
  */
 export const LEVEL = 6;
 

@@ -163,3 +163,9 @@ export function shownError(error: ModuleError | null | undefined): ModuleError |
   if (error == null || !translatedCodes.has(error.code)) return error ?? null;
   return { ...error, message: translate(error.message, 'error') };
 }
+
+/** Returns the warning about failed values that the reducer has added to a module's note. */
+export function warningIn(note: string): string | undefined {
+  const warning = (valuesIn(note, 'warning') ?? valuesIn(note, 'withWarning'))?.['warning'] ?? '';
+  return valuesIn(warning, 'failedValuesUnset') === undefined ? undefined : warning;
+}

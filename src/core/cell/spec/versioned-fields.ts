@@ -156,6 +156,7 @@ const features: readonly VersionedFeature[] = [
     name: '`worker`',
     usage: ofModules(({ action }) => (action.type === 'worker' ? true : undefined)),
   },
+  { since: 6, name: '`failed-values`', usage: ofModules(({ failedValues }) => failedValues) },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */

@@ -60,6 +60,15 @@ export function newFlow(modules: readonly ModuleSpec[]): Flow | null {
     : null;
 }
 
+/**
+ * Returns a finished run in a form from which its `foreach` lists can be read again. Without a
+ * `Flow`, the items that failed or were skipped would count as entries.
+ * @param spec The run's full spec.
+ */
+export function withLists(run: RunRecord, spec: RunSpec): RunRecord {
+  return { ...run, spec, flow: run.flow ?? newFlow(spec.modules) };
+}
+
 /** Returns a module's `if` as written in the pipeline file, or '' if it has none. */
 export function conditionText({ condition }: Pick<ModuleSpec, 'condition'>): string {
   return condition?.written ?? condition?.text ?? '';

@@ -22,6 +22,7 @@ import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/f
 import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 import { ownKey } from '../spec/policy.ts';
 import { sentence } from '../spec/sentences.ts';
+import { omitsFailedValues } from './failed-values/rule.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
@@ -97,9 +98,14 @@ const settersByOutcome = new WeakMap<Outcome, Map<string, readonly ModuleRecord[
 
 /**
  * Returns the items of a `foreach` dependency that supply a list of values: those that succeeded,
- * and those that set the output before they failed.
+ * and, unless `reader` omits them, those that set the output before they failed.
  */
-function settersOf(run: RunRecord, { module, output }: ValueSource): readonly ModuleRecord[] {
+function settersOf(
+  run: RunRecord,
+  reader: ModuleSpec,
+  { module, output }: ValueSource,
+): readonly ModuleRecord[] {
+  if (omitsFailedValues(run.spec, reader, module)) return contributorsOf(run, module);
   const { outcome } = run.modules[module]!;
   const known = outcome === null ? undefined : settersByOutcome.get(outcome);
   const setters =
@@ -128,20 +134,28 @@ export function filesOfNeed(run: RunRecord, position: number, output: string): F
  * was cancelled and has no outcome.
  */
 const gathered = new WeakMap<Outcome | ModuleRecord, Outcome['values']>();
+/** The same for the values of the items that succeeded. */
+const gatheredSuccesses = new WeakMap<Outcome | ModuleRecord, Outcome['values']>();
 
 /**
  * Returns the output values of a dependency. For a `foreach` module each value is a list with one
  * entry per item, which is null if the item did not set that output. An item that did not succeed
  * has an entry only if it set some output, and then in every list, so that the lists stay aligned.
  */
-export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'] {
+export function valuesOfNeed(
+  run: RunRecord,
+  position: number,
+  omitsFailed = false,
+): Outcome['values'] {
   const module = run.modules[position]!;
   const { outcome, phase } = module;
-  if (!isFinal(phase) || !run.expansions.has(position)) return outcome?.values ?? {};
-  const known = gathered.get(outcome ?? module);
+  if (!isFinal(phase) || !run.expansions.has(position))
+    return omitsFailed && !mayContribute(module) ? {} : (outcome?.values ?? {});
+  const memo = omitsFailed ? gatheredSuccesses : gathered;
+  const known = memo.get(outcome ?? module);
   if (known !== undefined) return known;
   const items = producersOf(run, position).filter(
-    (item) => run.flow === null || mayContribute(item) || hasValues(item),
+    (item) => run.flow === null || mayContribute(item) || (!omitsFailed && hasValues(item)),
   );
   const names = new Set(items.flatMap((item) => Object.keys(item.outcome?.values ?? {})));
   const values = Object.fromEntries(
@@ -149,8 +163,13 @@ export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'
       .sort()
       .map((name) => [name, items.map((item) => own(item.outcome?.values, name) ?? null)]),
   );
-  gathered.set(outcome ?? module, values);
+  memo.set(outcome ?? module, values);
   return values;
+}
+
+/** Returns the output values that `reader` gets from its dependency at `position`. */
+export function valuesFor(run: RunRecord, reader: ModuleSpec, position: number): Outcome['values'] {
+  return valuesOfNeed(run, position, omitsFailedValues(run.spec, reader, position));
 }
 
 /**
@@ -160,6 +179,7 @@ export function valuesOfNeed(run: RunRecord, position: number): Outcome['values'
 export function forgetGathered(template: ModuleRecord): void {
   const { outcome } = template;
   gathered.delete(outcome ?? template);
+  gatheredSuccesses.delete(outcome ?? template);
   if (outcome === null) return;
   contributorsByOutcome.delete(outcome);
   settersByOutcome.delete(outcome);
@@ -171,8 +191,8 @@ export function forgetGathered(template: ModuleRecord): void {
  * `foreach` iterates over is omitted.
  */
 export function valuesForItem(item: ModuleRecord, position: number): Outcome['values'] {
-  const values = valuesOfNeed(item.run, position);
   const spec = specOf(item);
+  const values = valuesFor(item.run, spec, position);
   const list = Object.keys(values).find((name) => isOnlyList(spec, position, name));
   if (list === undefined) return values;
   const { [list]: _list, ...rest } = values;
@@ -180,11 +200,12 @@ export function valuesForItem(item: ModuleRecord, position: number): Outcome['va
 }
 
 /**
- * Returns the number of items in a list, or why the list is invalid. The dependencies must have
- * succeeded.
+ * Returns the number of items of a `foreach` module, or why its list is invalid. The dependencies
+ * must have ended.
  */
-export function countItems(run: RunRecord, { source }: ForeachSpec): number | ListProblem {
-  const count = isFiles(source) ? countFiles(run, source) : countValues(run, source);
+export function countItems(run: RunRecord, module: ModuleSpec): number | ListProblem {
+  const { source } = module.foreach!;
+  const count = isFiles(source) ? countFiles(run, source) : countValues(run, module, source);
   if (typeof count !== 'number' || count <= FOREACH_ITEMS_MAX) return count;
   return { problem: sentence('listTooLong', { count, max: FOREACH_ITEMS_MAX }) };
 }
@@ -271,12 +292,15 @@ function fileAt(run: RunRecord, source: FilesSource, item: number): ListedFile |
 
 function countValues(
   run: RunRecord,
+  reader: ModuleSpec,
   source: Exclude<ForeachSource, FilesSource>,
 ): number | ListProblem {
   if (source.type === 'list') return source.values.length;
   const expansion = run.expansions.get(source.module);
   if (expansion !== undefined)
-    return run.flow === null ? expansion.count : settersOf(run, source).length;
+    return run.flow === null ? expansion.count : settersOf(run, reader, source).length;
+  const hasFailed = !mayContribute(run.modules[source.module]!);
+  if (hasFailed && reader.failedValues === 'omit') return 0;
   const list = listOf(run, source);
   return isProblem(list) ? list : list.values.length;
 }
@@ -356,7 +380,7 @@ function parsedMatrix(text: string, what: OutputName, isExact: boolean): NotedLi
 export function itemSource(item: ModuleRecord): ItemSource {
   const { run } = item;
   const { source } = foreachOf(item);
-  if (!isFiles(source)) return valueItem(run, source, item.item);
+  if (!isFiles(source)) return valueItem(run, specOf(item), source, item.item);
   const found = fileAt(run, source, item.item);
   assert(found !== undefined, 'an item must have a file in its list');
   return { type: 'file', files: found.files, position: found.position };
@@ -364,13 +388,16 @@ export function itemSource(item: ModuleRecord): ItemSource {
 
 function valueItem(
   run: RunRecord,
+  reader: ModuleSpec,
   source: Exclude<ForeachSource, FilesSource>,
   at: number,
 ): ItemSource {
   if (source.type === 'list') return valueAt(source, at);
   if (run.expansions.has(source.module)) {
     const giver =
-      run.flow === null ? contributorAt(run, source.module, at) : settersOf(run, source)[at];
+      run.flow === null
+        ? contributorAt(run, source.module, at)
+        : settersOf(run, reader, source)[at];
     return { type: 'value', value: own(giver?.outcome?.values, source.output) ?? null };
   }
   const list = listOf(run, source);
@@ -381,11 +408,11 @@ function valueItem(
  * Returns the items that a list of values will expand to, or none if the list is invalid or
  * consists of files.
  */
-export function itemsAhead(run: RunRecord, foreach: ForeachSpec): readonly ItemSource[] {
-  const { source } = foreach;
-  const count = countItems(run, foreach);
+export function itemsAhead(run: RunRecord, module: ModuleSpec): readonly ItemSource[] {
+  const { source } = module.foreach!;
+  const count = countItems(run, module);
   if (isFiles(source) || typeof count !== 'number') return [];
-  return Array.from({ length: count }, (_, at) => valueItem(run, source, at));
+  return Array.from({ length: count }, (_, at) => valueItem(run, module, source, at));
 }
 
 function valueAt({ values, written }: NotedList, position: number): ItemSource {
@@ -456,7 +483,7 @@ export function hashItem(hasher: Hasher, item: ModuleRecord): void {
  */
 export function itemKey(item: ModuleRecord): string {
   const { source } = foreachOf(item);
-  if (!isFiles(source)) return valueKey(valueItem(item.run, source, item.item));
+  if (!isFiles(source)) return valueKey(valueItem(item.run, specOf(item), source, item.item));
   const found = fileAt(item.run, source, item.item);
   return found === undefined ? '' : fileKey(found.files, found.digests, found.position);
 }

@@ -12,7 +12,7 @@ import {
 } from '../spec/limits.ts';
 import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
-import { fieldsOfItems, type ForeachSpec } from '../spec/foreach-spec.ts';
+import { fieldsOfItems } from '../spec/foreach-spec.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { legacyValueName, valueNames } from './value-names.ts';
 
@@ -35,7 +35,7 @@ export function itemName(module: ModuleRecord): string {
   const expansion = run.expansions.get(template)!;
   let names = namesOfItems.get(expansion);
   if (names === undefined)
-    namesOfItems.set(expansion, (names = distinct(namesOf(run, foreach, SHORT_NAMES_LEVEL))));
+    namesOfItems.set(expansion, (names = distinct(namesOf(run, template, SHORT_NAMES_LEVEL))));
   return names[module.item] ?? '';
 }
 
@@ -74,13 +74,15 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
   const { run, template, item } = module;
   const { foreach } = run.spec.modules[template]!;
   if (item === -1 || foreach === undefined || level < 3) return moduleName(module);
-  return titleOf(module, distinct(namesOf(run, foreach, level))[item] ?? '');
+  return titleOf(module, distinct(namesOf(run, template, level))[item] ?? '');
 }
 
-function namesOf(run: RunRecord, foreach: ForeachSpec, level: number): readonly string[] {
+function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
+  const module = run.spec.modules[template]!;
+  const foreach = module.foreach!;
   if (isFiles(foreach.source)) return namesOfFiles(run, foreach.source);
   const order = fieldsOfItems(foreach);
-  const values = itemsAhead(run, foreach).map((item) =>
+  const values = itemsAhead(run, module).map((item) =>
     item.type === 'value' ? (item.written ?? item.value) : '',
   );
   return level < SHORT_NAMES_LEVEL
@@ -96,7 +98,7 @@ export function itemByLegacyTitle(run: RunRecord, title: string): ModuleRecord |
   for (const { template, first } of run.expansions.values()) {
     const { name, foreach } = run.spec.modules[template]!;
     if (foreach === undefined || run.summary || !title.startsWith(`${name} (`)) continue;
-    const names = distinct(namesOf(run, foreach, SHORT_NAMES_LEVEL - 1));
+    const names = distinct(namesOf(run, template, SHORT_NAMES_LEVEL - 1));
     const item = names.findIndex((each) => `${name} (${each})` === title);
     if (item !== -1) return run.modules[first + item];
   }
@@ -149,7 +151,8 @@ export function keptItemNames(
   for (const { template } of run.expansions.values()) {
     const { foreach } = run.spec.modules[template]!;
     if (foreach === undefined || (isFiles(foreach.source) && level < 3)) continue;
-    const names = level < 3 ? namesOf(run, foreach, level) : distinct(namesOf(run, foreach, level));
+    const names =
+      level < 3 ? namesOf(run, template, level) : distinct(namesOf(run, template, level));
     const length = names.reduce((sum, name) => sum + name.length, 0);
     if (length <= left) {
       left -= length;

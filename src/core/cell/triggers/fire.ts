@@ -34,6 +34,7 @@ import { advance, isTrusted, progressOf, record } from './progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './rows.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
+import { withAlignedValues } from '../state/failed-values/rule.ts';
 
 const isSeenFile = fitOf(seenFile);
 
@@ -214,7 +215,8 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   const origin = sharedOrigin(state, command);
   const home = origin ?? { cell: state.cellId as CellId, number };
   const requestKey = occasionKey(row.id, kind, occasion);
-  const run = newRun(home, number, spec, requestKey, state.now, state.appliedIndex);
+  const aligned = withAlignedValues(spec, state.level);
+  const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);
   const request = { requestKey, spec, ...(legacyKeys && { legacyKeys }), ...(by && { by }) };

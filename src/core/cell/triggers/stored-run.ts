@@ -4,8 +4,11 @@ import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { encodeSpecInSlices, readSpec } from '../spec/spec-encoding.ts';
 import type { RunSpec } from '../spec/types.ts';
+import { specAtLevel } from '../../../records/run.ts';
 
-export function encodeStoredRun({ trigger: _trigger, ...spec }: RunSpec): string {
+export function encodeStoredRun(run: RunSpec): string {
+  // The reducer sets these fields for each run that it starts.
+  const { trigger: _trigger, alignsValues: _alignsValues, ...spec } = run;
   return JSON.stringify(runToCompletion((slice) => encodeSpecInSlices(spec, false, slice)));
 }
 
@@ -17,4 +20,10 @@ export function decodeStoredRun(text: string): RunSpec | undefined {
     if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
     return undefined;
   }
+}
+
+/** Whether nodes of `level` can decode a stored run. They reject fields that they do not know. */
+export function isStoredRunKnownAt(level: number, text: string): boolean {
+  const spec = text === '' ? undefined : decodeStoredRun(text);
+  return spec === undefined || specAtLevel(spec, level) === spec;
 }

@@ -146,7 +146,7 @@ function sharedMs(workMs: number, parallelism: number): number {
 function itemsExpected(run: RunRecord, { item, template }: ModuleRecord): number {
   const { foreach } = run.spec.modules[template]!;
   if (item !== -1 || foreach === undefined || 'module' in foreach.source) return 1;
-  const count = countItems(run, foreach);
+  const count = countItems(run, run.spec.modules[template]!);
   return typeof count === 'number' ? count : 1;
 }
 

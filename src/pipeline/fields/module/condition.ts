@@ -1,4 +1,5 @@
 /** Reads `if` and `continue-on-error` of a module. */
+import { isCleanup } from '../../../core/cell/state/failed-values/rule.ts';
 import { CONDITION_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Condition, ModuleSpec } from '../../../core/cell/spec/types.ts';
 import { SUCCESS } from '../../../core/cell/state/conditions.ts';
@@ -73,8 +74,7 @@ export const conditionField = defineField({
  */
 export function withAwaitedStop(module: ModuleSpec): ModuleSpec {
   const { condition, action, env, foreach, needs } = module;
-  if (condition === undefined || (condition.under & ~SUCCESS) === 0 || needs.length === 0)
-    return module;
+  if (condition === undefined || !isCleanup(module) || needs.length === 0) return module;
   const texts = JSON.stringify([condition.text, env, action]);
   const mayRead =
     scriptOf(action) === undefined ||

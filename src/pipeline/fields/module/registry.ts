@@ -19,6 +19,7 @@ import { effectfulField } from './effectful.ts';
 import { envField } from './env.ts';
 import { filesField, outputsOnFailureField } from './files.ts';
 import { graceField } from './grace.ts';
+import { failedValuesField } from './items/failed-values.ts';
 import { itemsField } from './items/items.ts';
 import { nameField } from './name.ts';
 import { afterField, needsField, togetherField } from './needs.ts';
@@ -61,6 +62,7 @@ export const moduleFields = [
   outputsOnFailureField,
   conditionField,
   continueOnErrorField,
+  failedValuesField,
   itemsField,
   declaredField,
   deferredField,

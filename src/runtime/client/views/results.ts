@@ -8,6 +8,7 @@ import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { ResultRow, RunResults } from '../../api.ts';
 import { copyOfRun, shownPhase } from './views.ts';
+import { withLists } from '../../../core/cell/state/conditions.ts';
 
 /** The cost of one row, in steps of a `Slice`. */
 const ROW_STEPS = 20;
@@ -50,7 +51,7 @@ export function* runResults(
 function itemValues(run: RunRecord, spec: RunSpec | undefined, { template }: Expansion): Json[] {
   const foreach = spec?.modules[template]?.foreach;
   if (spec === undefined || foreach === undefined || isFiles(foreach.source)) return [];
-  const items = itemsAhead({ ...run, spec }, foreach);
+  const items = itemsAhead(withLists(run, spec), spec.modules[template]!);
   // The list is shorter if the output that it came from was dropped when the run finished.
   if (items.length !== run.expansions.get(template)!.count) return [];
   return items.map((item) => (item.type === 'value' ? (item.written ?? item.value) : null));

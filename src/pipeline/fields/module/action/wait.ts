@@ -42,6 +42,7 @@ const companions: readonly string[] = [
   'after',
   'together',
   'if',
+  'failed-values',
   'continue-on-error',
   'timeout',
   'timeout-minutes',

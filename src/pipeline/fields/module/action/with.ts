@@ -64,6 +64,7 @@ const keys: readonly string[] = [
   'after',
   'together',
   'if',
+  'failed-values',
   'foreach',
   'strategy',
   'fail-fast',

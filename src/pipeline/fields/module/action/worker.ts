@@ -44,6 +44,7 @@ const workerKeys: readonly string[] = [
   'after',
   'together',
   'if',
+  'failed-values',
   'continue-on-error',
   'requires',
   'timeout',

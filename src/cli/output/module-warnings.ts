@@ -1,0 +1,17 @@
+/** Formats the warnings in the notes of a run's modules. */
+import { warningIn } from '../../core/cell/spec/sentences.ts';
+import type { RunJson } from '../../io/http/views/runs.ts';
+import { oneLine } from './format.ts';
+import type { Paint } from './render.ts';
+
+const WARNINGS_SHOWN_MAX = 10;
+
+export function warningLines({ moduleList }: RunJson, paint: Paint): string[] {
+  const lines = moduleList.flatMap(({ name, note }) => {
+    const warning = warningIn(note);
+    if (warning === undefined) return [];
+    return `${paint('yellow', 'warning')}: module ${oneLine(name)}: ${oneLine(warning)}`;
+  });
+  const more = lines.splice(WARNINGS_SHOWN_MAX).length;
+  return more === 0 ? lines : [...lines, `… and ${more} more warnings`];
+}

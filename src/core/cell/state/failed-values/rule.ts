@@ -1,0 +1,37 @@
+/** Decides whether a module gets the output values that a dependency had set before it failed. */
+import { filesOf } from '../../spec/files.ts';
+import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
+import { SUCCESS } from '../conditions.ts';
+
+/** The level that introduced `failed-values`, its default and its warning. */
+export const ALIGNED_VALUES_LEVEL = 6;
+
+/**
+ * Returns the spec of a run that starts at `level`. The rule is recorded in the run, so that an
+ * upgrade or a merge cannot change the lists of a run in progress. The reducer sets it, because
+ * stored triggers and older clients bring specs that earlier versions compiled.
+ */
+export function withAlignedValues(spec: RunSpec, level: number): RunSpec {
+  if (level < ALIGNED_VALUES_LEVEL || spec.alignsValues === true) return spec;
+  const mayFail = spec.modules.some(
+    ({ continueOnError, excusedItems }) => continueOnError === true || excusedItems !== undefined,
+  );
+  return mayFail ? { ...spec, alignsValues: true } : spec;
+}
+
+/** Whether a module's condition can let it run after a failure, a skip or a cancel. */
+export function isCleanup({ condition }: ModuleSpec): boolean {
+  return condition !== undefined && (condition.under & ~SUCCESS) !== 0;
+}
+
+/** Whether `reader` gets only the values of successes from the dependency at position `need`. */
+export function omitsFailedValues(run: RunSpec, reader: ModuleSpec, need: number): boolean {
+  if (reader.failedValues !== undefined) return reader.failedValues === 'omit';
+  if (run.alignsValues !== true || isCleanup(reader)) return false;
+  const list = reader.foreach?.source;
+  if (list?.type === 'files' && list.module === need) return true;
+  // A list that a single module has set has no failed items to leave out.
+  if (list?.type === 'value' && list.module === need)
+    return run.modules[need]!.foreach !== undefined;
+  return filesOf(reader).inputs.some((input) => 'module' in input && input.module === need);
+}

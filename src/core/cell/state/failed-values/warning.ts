@@ -1,0 +1,95 @@
+/** Warns in a module's note when `failed-values` is not set although it makes a difference. */
+import { scriptOf } from '../../../../records/actions.ts';
+import { NOTE_LENGTH_MAX } from '../../spec/limits.ts';
+import { beginsAs, sentence, warningIn } from '../../spec/sentences.ts';
+import type { ModulePhase } from '../../spec/types.ts';
+import { specOf } from '../accessors.ts';
+import { countingNeeds } from '../conditions.ts';
+import { hasValues, producersOf } from '../foreach.ts';
+import { isFinal, type CellState, type ModuleRecord } from '../state.ts';
+import { ALIGNED_VALUES_LEVEL, isCleanup, omitsFailedValues } from './rule.ts';
+import { clip } from '../mutate.ts';
+
+/** These lengths leave room for the whole warning in a note. */
+const DIFFERENCES_LENGTH_MAX = 120;
+const SEPARATOR_LENGTH = sentence('withWarning', { note: '', warning: '' }).length;
+
+/** Returns the note of a module that is about to end. A `foreach` module warns for all its items. */
+export function withFailedValuesWarning(
+  { level }: CellState,
+  module: ModuleRecord,
+  phase: ModulePhase,
+  note: string,
+): string {
+  if (level < ALIGNED_VALUES_LEVEL || module.run.flow === null || module.item !== -1) return note;
+  const spec = specOf(module);
+  const hasRead =
+    phase === 'skipped'
+      ? spec.condition?.open === true && beginsAs(note, 'conditionFalse')
+      : phase !== 'cancelled';
+  if (!hasRead || spec.failedValues !== undefined) return note;
+  const failed = countingNeeds(spec).filter((need) => hasFailed(module.run.modules[need]!));
+  // A note that a merge brings may have the warning already.
+  if (failed.length === 0 || warningIn(note) !== undefined) return note;
+  const reads = valueReaderOf(module, phase !== 'skipped');
+  const differences = failed.filter(reads).flatMap((need) => differenceOf(module, need) ?? []);
+  if (differences.length === 0) return note;
+  const shown = clip(differences.join(', and '), DIFFERENCES_LENGTH_MAX);
+  const warning = sentence('failedValuesUnset', { differences: shown });
+  const start = clip(note, NOTE_LENGTH_MAX - SEPARATOR_LENGTH - warning.length);
+  return note === ''
+    ? sentence('warning', { warning })
+    : sentence('withWarning', { note: start, warning });
+}
+
+function hasFailed({ phase }: ModuleRecord): boolean {
+  return isFinal(phase) && phase !== 'succeeded';
+}
+
+function differenceOf(reader: ModuleRecord, need: number): string | undefined {
+  const { run } = reader;
+  const spec = specOf(reader);
+  const producers = producersOf(run, need);
+  const count = producers.filter((each) => hasFailed(each) && hasValues(each)).length;
+  const hasItems = run.expansions.has(need);
+  // Reading the values of a single failed module is what a cleanup is for.
+  if (count === 0 || (!hasItems && isCleanup(spec))) return undefined;
+  const module = run.spec.modules[need]!.name;
+  const source = hasItems
+    ? sentence('failedItemsOf', { module, count, total: producers.length })
+    : sentence('failedDependency', { module });
+  return sentence(omitsFailedValues(run.spec, spec, need) ? 'valuesOmitted' : 'valuesIncluded', {
+    source,
+  });
+}
+
+/** Matches `needs`, and captures the module and the property of a plain reference. */
+const REFERENCE = /\bneeds\b(?:(?:\.([\w*-]+)|\['([^']{0,300})'\])(?:\.(\w+))?)?/g;
+
+/**
+ * Returns a test of whether a module may read a dependency's values. The reducer does not parse
+ * expressions, so this searches their text. A false match only causes a needless warning.
+ * @param hasStarted If false, only the module's condition has been evaluated.
+ */
+function valueReaderOf(module: ModuleRecord, hasStarted: boolean): (need: number) => boolean {
+  const spec = specOf(module);
+  // A function gets all values.
+  if (hasStarted && scriptOf(spec.action) === undefined) return () => true;
+  const text = [spec.condition?.text ?? '', ...(hasStarted ? expressionsOf(spec) : [])].join('\n');
+  const names = new Set<string>();
+  for (const [, plain, quoted, property = 'outputs'] of text.toLowerCase().matchAll(REFERENCE))
+    if (property === 'outputs') names.add(plain ?? quoted ?? '*');
+  const list = spec.foreach?.source;
+  return (need) =>
+    names.has('*') ||
+    names.has(module.run.spec.modules[need]!.name.toLowerCase()) ||
+    (list?.type === 'value' && list.module === need);
+}
+
+/** Returns the strings with expressions, at any depth. */
+function expressionsOf(value: unknown): string[] {
+  if (typeof value === 'string') return value.includes('${{') ? [value] : [];
+  return typeof value === 'object' && value !== null
+    ? Object.values(value).flatMap(expressionsOf)
+    : [];
+}
