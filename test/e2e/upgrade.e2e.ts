@@ -1,7 +1,9 @@
-/** Clusters of the first and of the last released version are upgraded one node after the other, with runs under way. */
+/** Clusters of released versions are upgraded one node at a time, with runs in progress. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
+import { runCli } from './support/cli.ts';
 import { withClients } from './support/clients.ts';
 import type { Cluster } from './support/cluster.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
@@ -13,7 +15,8 @@ import { script, type TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
 
 const oldest = { commit: '64ead81', size: 3, ...released('64ead81') };
-const latest = { commit: '97e97275', size: 3, ...released('97e97275') };
+const level4 = { commit: '97e97275', size: 3, ...released('97e97275') };
+const latest = { commit: 'e8a103da', size: 3, ...released('e8a103da') };
 
 /** The leader first, then the others. */
 async function inTurn(cluster: Cluster): Promise<readonly TestNode[]> {
@@ -42,7 +45,7 @@ function again(executions: readonly Execution[]): Execution[] {
   return [...byModule.values()].flatMap((all) => all.slice(1));
 }
 
-for (const release of [oldest, latest]) {
+for (const release of [oldest, level4, latest]) {
   const { commit, program } = release;
   scenario(`three nodes of ${commit}, by SIGTERM`, release, async (cluster, step) => {
     await step('with long modules and clients: all is executed once', async () => {
@@ -97,7 +100,7 @@ scenario('three nodes of 64ead81, by SIGKILL', oldest, async (cluster, step) => 
   });
 });
 
-scenario('three nodes of 97e97275, with a run in progress', latest, async (cluster, step) => {
+scenario('three nodes of 97e97275, with a run in progress', level4, async (cluster, step) => {
   const keys = join(dirname(cluster.ledger), 'keys');
   const keysSeen = (): string[] => readFileSync(keys, 'utf8').trim().split('\n');
   writeFileSync(keys, '');
@@ -126,5 +129,77 @@ scenario('three nodes of 97e97275, with a run in progress', latest, async (clust
     assert.equal(keysSeen().length, attempts + 1);
     assert.equal(new Set(keysSeen()).size, 1);
     assert.ok(keysSeen()[0]!.startsWith(runId));
+  });
+});
+
+const MINUTE_MS = 60_000;
+
+/** One item of `check` fails after it has set its name, and `publish` iterates over the names. */
+const checkAndPublish = {
+  check: {
+    foreach: ['good', 'broken'],
+    'continue-on-error': true,
+    run: 'echo "name=${{ item }}" >> "$SKEIN_OUTPUT"; test "${{ item }}" = good',
+  },
+  publish: { needs: 'check', foreach: '${{ needs.check.outputs.name }}', run: 'true' },
+};
+
+scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cluster, step) => {
+  const ticks = join(cluster.root, 'ticks');
+  const times = (): number[] =>
+    readFileSync(ticks, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1).map(Date.parse);
+  const nextTick = async (): Promise<void> => {
+    const now = Date.now();
+    await until('the schedule fires', () => times().some((time) => time > now), 1.5 * MINUTE_MS);
+  };
+  const skein = (pipeline: object, ...args: string[]) => {
+    const file = join(cluster.root, 'tick.json');
+    writeFileSync(file, JSON.stringify(pipeline));
+    return runCli(cluster, [...args, file, '--data-dir', cluster.alive[0]!.dataDir]);
+  };
+  const published = async (runId: string) => {
+    const { phase, moduleList } = await cluster.final(runId);
+    return [phase, moduleList.find(({ name }) => name === 'publish')!.items];
+  };
+  const on = { schedule: '* * * * *', overlap: 'allow' };
+  const tick = { effectful: true, run: `echo "\${{ trigger.time }}" >> '${ticks}'` };
+  const added = await skein({ on, modules: { tick, ...checkAndPublish } }, 'trigger', 'add');
+  assert.equal(added.code, 0, added.stderr);
+  const { check, publish } = checkAndPublish;
+  const gate = { needs: 'check', wait: 'approval' };
+  const modules = { check, gate, publish: { ...publish, needs: ['check', 'gate'] } };
+  const waiting = (await skein({ modules }, 'run', '--detach', '-o', 'name')).stdout.trim();
+  const chosen = { on, modules: { check, publish: { ...publish, 'failed-values': 'include' } } };
+  const [first, second, third] = await inTurn(cluster);
+
+  await step('a mixed cluster fires the schedule, and refuses what is new', async () => {
+    await withClients(cluster, async () => {
+      for (const node of [first!, second!]) await replace(cluster, node, script);
+    });
+    for (const args of [['run'], ['trigger', 'add']])
+      assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
+    await nextTick();
+  });
+
+  await step('the run in progress ends by the rules that it began with', async () => {
+    await replace(cluster, third!, script);
+    await raised(cluster);
+    const args = ['runs', 'approve', waiting, '--data-dir', third!.dataDir];
+    assert.equal((await runCli(cluster, args)).stderr, '');
+    assert.deepEqual(await published(waiting), ['succeeded', 2]);
+  });
+
+  await step('every minute has fired once, and the last one by the new rules', async () => {
+    await nextTick();
+    const leader = await cluster.leader();
+    await leader.ask('POST', '/api/v1/triggers/tick:pause');
+    const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=tick');
+    assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
+    assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
+    assert.deepEqual(
+      times(),
+      runs.map((_, minute) => times()[0]! + minute * MINUTE_MS),
+    );
+    assert.equal((await skein(chosen, 'run')).code, 0);
   });
 });
