@@ -2,6 +2,8 @@
 import { unexpandedExpressions } from '../expressions/shell-scan.ts';
 import type { QuotedDocument, TextRange } from '../expressions/shell-scanner.ts';
 import { parseTemplate } from '../expressions/syntax.ts';
+import { interpreterOf } from '../fields/module/action/shebang.ts';
+import { shellLineOf } from '../fields/module/action/shell-line.ts';
 
 /** Quotes arbitrary text as a single shell word. */
 export function word(text: string): string {
@@ -46,4 +48,9 @@ export function withExpandableExpressions(command: string): string {
     ({ start, text }, at) => command.slice(edits[at - 1]?.end, start) + text,
   );
   return edited.join('') + command.slice(edits.at(-1)?.end);
+}
+
+/** Keeps a script's `#!` line a comment, as it is in GitHub Actions and GitLab CI. */
+export function withInertShebang(script: string): string {
+  return (interpreterOf(script) ?? shellLineOf(script)) === undefined ? script : `#\n${script}`;
 }

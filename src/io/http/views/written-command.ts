@@ -9,6 +9,9 @@ type Variables = Readonly<Record<string, string>>;
 const SCRIPT_FILE =
   /set -- "\$\{SKEIN_OUTPUT%\/\*\}\/script(?:\.ps1)?"\ncat > "\$1" <<'(SKEIN_SCRIPT_*)'\n(.*)\n\1\nchmod 700 "\$1"\nexec [^\n]*$/s;
 
+/** Matches the command that sets the options of a `#!` line. */
+const LINE_OPTIONS = /^set [-+\w ]+; (?=#!)/;
+
 interface WrittenCommand {
   readonly written?: string;
   readonly workingDirectory?: string;
@@ -46,5 +49,6 @@ function asWritten(stored: string, expressions: Variables): { directory: string;
       /\$\{(SKEIN_EXPR_\d+)\}/g,
       (reference, name: string) => expressions[name] ?? reference,
     );
-  return { directory: restore(directory), command: restore(command.replace(SCRIPT_FILE, '$2')) };
+  const script = command.replace(SCRIPT_FILE, '$2').replace(LINE_OPTIONS, '');
+  return { directory: restore(directory), command: restore(script) };
 }

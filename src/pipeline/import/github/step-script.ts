@@ -6,6 +6,7 @@ import { markRead, textOf } from '../yaml-access.ts';
 import { isPosixShell, type Script } from './expressions/script.ts';
 import type { Scope } from './scope.ts';
 import type { ScopeOfJob } from './workflow-scope.ts';
+import { withInertShebang } from '../shell-text.ts';
 
 /** GitHub's shell for a step that names none. Unlike `shell: bash`, it has no `pipefail`. */
 export const DEFAULT_SHELL = 'bash -e {0}';
@@ -43,9 +44,7 @@ export function readScript(node: InputNode, shell: string, scope: ScopeOfJob): S
     return { shell, run: 'exit 1' };
   }
   let text = written.replace(/\n$/, '');
-  if (isPosixShell(shell)) text = withOutputFile(text);
-  // GitHub's shell reads `#!` as a comment, whereas Skein would start that interpreter.
-  if (isPosixShell(shell) && /^\s*#!(?!.*\b(?:ba)?sh\b)/.test(text)) text = `#\n${text}`;
+  if (isPosixShell(shell)) text = withInertShebang(withOutputFile(text));
   reportCommands(node, text, scope.notes);
   scope.provideVariables(node, text);
   const script = scope.script(node, text, shell);

@@ -7,6 +7,7 @@ import { at, has, type YamlMap } from '../yaml-access.ts';
 import type { Job } from './jobs.ts';
 import { isPredefined, isSecret } from './predefined.ts';
 import { flattened, type Reader } from './reader.ts';
+import { withInertShebang } from '../shell-text.ts';
 
 export interface Scripts {
   /** `before_script` and `script`, which share one shell. */
@@ -120,7 +121,7 @@ export function commandOf(
   { main, after }: Scripts,
   { before, env, last, allowed, neverFails }: Surroundings,
 ): Draft {
-  const run = allowing(allowed, asTemplate(main.trim() === '' ? 'true' : main));
+  const run = allowing(allowed, asTemplate(main.trim() === '' ? 'true' : withInertShebang(main)));
   if (before.length + last.length === 0 && after.trim() === '' && !neverFails)
     return new Draft().set('run', run);
   const script = new Draft().set('id', 'script').set('continue-on-error', neverFails || undefined);
@@ -137,7 +138,7 @@ export function commandOf(
         .set('continue-on-error', true)
         .set('timeout-minutes', AFTER_SCRIPT_TIMEOUT_MINUTES)
         .set('env', { ...env, CI_JOB_STATUS: status })
-        .set('run', asTemplate(after)),
+        .set('run', asTemplate(withInertShebang(after))),
     );
   return new Draft()
     .set('steps', [...steps, ...last])

@@ -24,7 +24,8 @@ const readers: Readonly<Record<Shell['name'], (name: string, file: string) => st
 
 /** The lines of `asScriptFile` that precede a script, and those that pass it to another shell. */
 const SCRIPT_START = /^cat > "\$1" <<'SKEIN_SCRIPT_*'\n/m;
-const RUN_BY_SHELL = /\nchmod 700 "\$1"\nexec (?:\S*\/)?(?:a|ba|da|k|mk|z)?sh [^\n]*$/;
+const RUN_BY_SHELL =
+  /\nchmod 700 "\$1"\nexec (?:\S*env [^\n]*? )?(?:"\$0"|(?:\S*\/)?(?:a|ba|da|k|mk|z)?sh) [^\n]*$/;
 
 export interface SpilledEnvironment {
   /** The command, adapted to the values that were moved. */

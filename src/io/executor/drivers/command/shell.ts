@@ -1,8 +1,9 @@
 /**
  * Chooses the shell for `run:` modules. Like `shell: bash` in GitHub Actions, it is bash with `-eo
  * pipefail` and without the user's startup files, so the first failing command, even in a pipe,
- * ends the module. Without bash it is `sh -e`, with pipefail only in an image whose `sh` has it.
+ * ends the module. Without bash it is `sh -e`, with pipefail if that `sh` has it.
  */
+import { spawnSync } from 'node:child_process';
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { delimiter, isAbsolute, join, posix, win32 } from 'node:path';
 import { searchDirectories } from '../../shared/search-path.ts';
@@ -70,14 +71,19 @@ export function findShell(
     for (const folder of folders) {
       const file = isWindows ? win32.join(folder, `${name}.exe`) : posix.join(folder, name);
       if (!canRun(file)) continue;
-      if (!isWindows) return shellAt(name, file);
+      const shell = shellAt(name, file, name === 'bash' || acceptsPipefail(file));
+      if (!isWindows) return shell;
       const ps = ['ps.exe', '../usr/bin/ps.exe']
         .map((each) => win32.join(folder, each))
         .find(canRun);
-      return { ...shellAt(name, file), ps };
+      return { ...shell, ps };
     }
   }
   return undefined;
+}
+
+function acceptsPipefail(shell: string): boolean {
+  return spawnSync(shell, ['-c', 'set -o pipefail'], { stdio: 'ignore' }).status === 0;
 }
 
 /**

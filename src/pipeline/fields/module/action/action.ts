@@ -30,7 +30,7 @@ import {
   withServiceTemplates,
   type Service,
 } from './services.ts';
-import { checkRunSettings, runKeys, runSettingKeys, type RunSettings } from './shell.ts';
+import { checkRunSettings, runKeys, runSettingKeys, shellFor, type RunSettings } from './shell.ts';
 import { compileSteps, renamedSteps, stepsToJson } from './steps-action.ts';
 import { dropsOutputs, readSteps, stepsKeys, type StepsDraft } from './steps.ts';
 import { checkWorkerInput, readWorker, type WorkerAction } from './worker.ts';
@@ -301,7 +301,7 @@ function stepsAction(fields: Fields, defaults: RunSettings, problems: Problems):
 }
 
 function runAction(
-  { shell = '', folder }: RunSettings,
+  { shell, folder }: RunSettings,
   services: readonly Service[],
   fields: Fields,
 ): PipelineAction | undefined {
@@ -310,7 +310,7 @@ function runAction(
   return {
     type: 'run',
     command,
-    ...(shell === '' ? {} : { shell }),
+    ...shellFor(command, shell),
     ...(folder === undefined ? {} : { folder }),
     ...(services.length === 0 ? {} : { services }),
   };

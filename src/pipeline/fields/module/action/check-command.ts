@@ -9,8 +9,9 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { spanInTemplate } from '../../references.ts';
 import { compileCommand } from './command.ts';
 import type { RunAction } from './run-action.ts';
-import { interpreterOf } from './shebang.ts';
+import { interpreterOf, shebangOf } from './shebang.ts';
 import { programOf } from './shell.ts';
+import { shellLineOf } from './shell-line.ts';
 
 /** The most unexpanded expressions that are reported for one command. */
 const REPORTED_MAX = 20;
@@ -47,6 +48,7 @@ export function checkCommand(
   mayExpandLater?: MayExpandLater,
 ): void {
   const { command } = action;
+  warnOfOverruledLine(action, span, label, problems);
   if ((!hasExpression(command) && programOf(action) === undefined) || !isTemplate(command)) return;
   checkExpansion(action, span, text, label, problems, mayExpandLater);
   const compiled = compileCommand(action);
@@ -102,6 +104,22 @@ export function checkExpansion(
       { hint: `expressions are passed as shell variables, so ${fix}` },
     );
   }
+}
+
+/** Warns if `shell` makes another shell run a script than the one that its `#!` line names. */
+function warnOfOverruledLine(
+  { command, shell }: RunAction,
+  span: Span,
+  label: string,
+  problems: Problems,
+): void {
+  if (shell === undefined || shellLineOf(command)?.type !== 'shell') return;
+  const { name } = shebangOf(command)!;
+  if (!shell.split(/[\s/]/).includes(name))
+    problems.warn(
+      span,
+      `${label}: its \`#!\` line names ${quote(name)}, but \`shell\` takes precedence; remove one of the two`,
+    );
 }
 
 /** Whether every `${{` is closed. `checkTemplate` reports one that is not. */

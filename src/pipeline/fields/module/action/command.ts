@@ -3,6 +3,8 @@ import { hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
 import type { RunAction } from './run-action.ts';
 import { servicesPrefix } from './services.ts';
 import { asScriptFile, interpreterOf } from './shebang.ts';
+import { obeyingShellLine, shellLineOf } from './shell-line.ts';
+import { DEFAULT_SHELL } from './shell.ts';
 
 /**
  * Replaces each expression with an environment variable: `echo ${{ params.x }}` becomes `echo
@@ -34,13 +36,25 @@ export function compileCommand({ command, shell, folder, services = [] }: RunAct
     interpreterOf(command) === undefined && hasExpression(command)
       ? asShellText(command, (text) => text)
       : command;
-  const start = servicesPrefix(services, (text) => asShellText(text, (literal) => literal));
-  const program = shell ?? (interpreterOf(command) === undefined ? undefined : '{0}');
+  const start = servicesPrefix(services, (text) =>
+    obeyingShellLine(asShellText(text, (literal) => literal)),
+  );
   return {
-    command: enter + start.command + (program === undefined ? own : asScriptFile(own, program)),
+    command: enter + start.command + inItsShell(own, shell),
     env: {
       ...start.env,
       ...Object.fromEntries(Array.from(names, ([expression, name]) => [name, expression])),
     },
   };
+}
+
+/** Returns shell code that runs a script with `shell`, or else as its `#!` line says. */
+function inItsShell(script: string, shell: string | undefined): string {
+  if (shell === DEFAULT_SHELL) return script;
+  if (shell !== undefined) return asScriptFile(script, shell);
+  if (interpreterOf(script) !== undefined) return asScriptFile(script);
+  const line = shellLineOf(script);
+  return line?.type === 'shell'
+    ? asScriptFile(script, `${line.start} {0}`)
+    : obeyingShellLine(script);
 }

@@ -4,7 +4,10 @@ export interface RunAction {
   readonly type: 'run';
   /** The command as written, including its expressions. */
   readonly command: string;
-  /** The program that runs the command, with `{0}` for the script file. Absent for the default shell. */
+  /**
+   * The program that runs the command, with `{0}` for the script file, or `bash` for the default
+   * shell. If it is absent, a `#!` line or else the default shell applies.
+   */
   readonly shell?: string;
   /** The programs that start before the command and stop with it. */
   readonly services?: readonly Service[];

@@ -7,14 +7,11 @@
  * Removes whitespace before `#!`. The operating system would not find it after an empty line or a
  * byte-order mark (U+FEFF).
  */
-function fromFirstLine(command: string): string {
+export function fromFirstLine(command: string): string {
   return command.replace(/^\s+(?=#!)/, '');
 }
 
-/**
- * Shells that are compatible with the default shell. A `#!` line that names one is treated as a
- * comment.
- */
+/** The POSIX-style shells. They expand expressions, and `shell-line.ts` starts them. */
 export const shells: ReadonlySet<string> = new Set([
   'ash',
   'bash',
@@ -25,16 +22,39 @@ export const shells: ReadonlySet<string> = new Set([
   'zsh',
 ]);
 
-/** Returns the interpreter that the `#!` line names, or undefined for the default shell. */
-export function interpreterOf(command: string): string | undefined {
-  const [, line] = /^#![ \t]*(.+)/.exec(fromFirstLine(command)) ?? [];
-  if (line === undefined) return undefined;
-  const [program = '', ...rest] = line
-    .trim()
-    .split(/\s+/)
-    .map((word) => word.replace(/^.*\//, ''));
+export interface Shebang {
+  /** `env` with its options and assignments, or nothing if the line names the program directly. */
+  readonly launcher: readonly string[];
+  readonly program: string;
+  /** The program without its directory. */
+  readonly name: string;
+  readonly options: readonly string[];
+}
+
+/** Splits the command's `#!` line into words, as `env -S` does. */
+export function shebangOf(command: string): Shebang | undefined {
+  const [, line = ''] = /^#![ \t]*(.+)/.exec(fromFirstLine(command)) ?? [];
+  const written = Array.from(line.matchAll(/#.*|(?:"[^"]*"|'[^']*'|\S)+/g), ([word]) => word);
+  const words = written
+    .filter((word) => !word.startsWith('#'))
+    .map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'));
+  const nameOf = (word = ''): string => word.slice(word.lastIndexOf('/') + 1);
   // Skip the options and assignments of `env`, as in `env -S A=b python3 -u`.
-  const name = program === 'env' ? rest.find((word) => !/^-|=/.test(word)) : program;
+  const at =
+    nameOf(words[0]) === 'env' ? words.findIndex((word, i) => i > 0 && !/^-|=/.test(word)) : 0;
+  const program = words[at];
+  if (program === undefined) return undefined;
+  return {
+    launcher: words.slice(0, at),
+    program,
+    name: nameOf(program),
+    options: words.slice(at + 1),
+  };
+}
+
+/** Returns the interpreter that the `#!` line names, or undefined for a POSIX-style shell. */
+export function interpreterOf(command: string): string | undefined {
+  const name = shebangOf(command)?.name;
   return name === undefined || shells.has(name) ? undefined : name;
 }
 

@@ -7,6 +7,7 @@ import type { Keys } from '../../value-types.ts';
 import * as types from '../../value-types.ts';
 import type { RunAction } from './run-action.ts';
 import { interpreterOf, shells } from './shebang.ts';
+import { shellLineOf } from './shell-line.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
 
@@ -67,6 +68,18 @@ function readShell(fields: Fields): string | undefined {
   return /^[^\p{Cc}]*\{0\}[^\p{Cc}]*$/u.test(text) && !text.includes('${{')
     ? text
     : fields.wrong(node, 'shell', 'is not a known shell', { allowed: FORM });
+}
+
+/** The `shell` of a command that the default shell runs whatever its `#!` line says. */
+export const DEFAULT_SHELL = 'bash';
+
+/**
+ * Returns the `shell` of a command. An explicit `shell: bash` is kept only where it overrules a
+ * `#!` line.
+ */
+export function shellFor(command: string, shell: string | undefined): Pick<RunAction, 'shell'> {
+  if (shell === '') return shellLineOf(command) === undefined ? {} : { shell: DEFAULT_SHELL };
+  return shell === undefined ? {} : { shell };
 }
 
 function readFolder(fields: Fields): string | undefined {

@@ -13,7 +13,7 @@ import { checkIf, type ConditionDraft } from '../condition.ts';
 import { envType, readEnv } from '../read-env.ts';
 import { readCommand } from './read-command.ts';
 import type { PipelineStep } from './run-action.ts';
-import { checkRunSettings, runSettingKeys, type RunSettings } from './shell.ts';
+import { checkRunSettings, runSettingKeys, shellFor, type RunSettings } from './shell.ts';
 
 const ID_PATTERN = /^[A-Za-z_][\w-]*$/;
 const OUTPUT_NAME_PATTERN = /^[A-Za-z_][\w.-]*$/;
@@ -147,13 +147,12 @@ function readStep(
   const fields = new Fields(item, where, { known: stepKeys, foreign: foreignStepKeys }, problems);
   if (fields.get('run') === undefined && problems.count === before)
     problems.add(item.span, `${where} has nothing to run`, { allowed: 'run: COMMAND' });
-  const { shell = '', folder } = { ...defaults, ...checkRunSettings(fields) };
+  const { shell, folder } = { ...defaults, ...checkRunSettings(fields) };
   const env = readEnv(fields, problems);
   const condition = checkIf(fields, problems);
   const optional = {
     name: readName(fields),
     id: readId(fields),
-    shell: shell === '' ? undefined : shell,
     folder,
     condition: condition?.text,
     continueOnError: valueOrExpression(fields, 'continue-on-error', (key) => fields.flag(key)),
@@ -161,9 +160,11 @@ function readStep(
       fields.number(key, { min: 0, max: MINUTES_MAX }),
     ),
   };
+  const command = readCommand(fields) ?? 'true';
   const step: PipelineStep = {
-    command: readCommand(fields) ?? 'true',
+    command,
     env: valuesOf(env),
+    ...shellFor(command, shell),
     ...Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)),
   };
   return { step, fields, env, condition };
