@@ -1,6 +1,7 @@
 /** Measures the current memory and disk usage of this host. */
 import { statfs } from 'node:fs';
 import type { HostResources } from '../../protocol/messages.ts';
+import { diskSpaceFromStatfs } from '../disk/disk-space.ts';
 import { usedMemory } from './resources.ts';
 
 /**
@@ -10,11 +11,11 @@ import { usedMemory } from './resources.ts';
 export function measureHostUsage(folder: string, done: (room: HostResources) => void): void {
   statfs(folder, (error, disk) => {
     if (error !== null) return;
-    const { bavail, blocks, bsize } = disk;
+    const { free, total } = diskSpaceFromStatfs(disk);
     done({
       memoryUsed: usedMemory(),
-      diskFree: bavail * bsize,
-      diskTotal: blocks * bsize,
+      diskFree: free,
+      diskTotal: total,
     });
   });
 }

@@ -2,8 +2,20 @@
 import type { StatsFs } from 'node:fs';
 import type { DiskSpace } from '../../ports/disk.ts';
 
+/** Older versions of Node.js do not report `frsize`. */
+type Stats = Omit<StatsFs, 'frsize'> & { readonly frsize?: number };
+
 /** File systems without a fixed number of inodes report a total of 0. */
-export function diskSpaceFromStatfs({ bavail, blocks, bsize, files, ffree }: StatsFs): DiskSpace {
-  const bytes = { free: bavail * bsize, total: blocks * bsize };
+export function diskSpaceFromStatfs({
+  bavail,
+  blocks,
+  bsize,
+  frsize = 0,
+  files,
+  ffree,
+}: Stats): DiskSpace {
+  // Blocks are counted in `frsize`. `bsize` is the transfer size, 256 times as large on virtiofs.
+  const blockBytes = frsize > 0 ? frsize : bsize;
+  const bytes = { free: bavail * blockBytes, total: blocks * blockBytes };
   return files > 0 ? { ...bytes, inodes: { free: ffree, total: files } } : bytes;
 }

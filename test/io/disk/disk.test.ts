@@ -135,3 +135,10 @@ test('a file system that reports no inodes at all is not out of inodes', () => {
   const short = [0, 1e6].map((files) => isDiskLow(diskSpaceFromStatfs({ ...stats, files })));
   assert.deepEqual(short, [false, true]);
 });
+
+test('free space is counted in fragments where Node.js reports their size', () => {
+  const stats = { type: 0, bsize: 2 ** 20, blocks: 10, bfree: 3, bavail: 2, files: 0, ffree: 0 };
+  assert.deepEqual(diskSpaceFromStatfs({ ...stats, frsize: 4096 }), { free: 8192, total: 40_960 });
+  for (const without of [stats, { ...stats, frsize: 0 }])
+    assert.equal(diskSpaceFromStatfs(without).free, 2 ** 21);
+});
