@@ -223,7 +223,7 @@ async function assemble(
           secrets: new ClusterSecrets(runtime),
           isTrusted: access.isTrusted,
           userOf: access.userOf,
-          isTraced: basis.traces !== undefined,
+          traceRatio: basis.traces?.ratio,
           ...listen,
         });
   if (http !== undefined) {
@@ -408,7 +408,7 @@ async function openPorts(
     registered,
     evaluate: evaluateEnv,
     remarkOn: describeUnsetOutputs,
-    isTraced: traces !== undefined,
+    traceRatio: traces?.ratio,
     files: executorFileStore(blobStore),
     maxPooled: pooledMax(slots),
     maxLaunchers: launchersAllowed(slots),

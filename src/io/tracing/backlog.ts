@@ -4,6 +4,7 @@
  * the run for TRACE_HANDOVER_MS, in case the leader fails before sending it.
  */
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
+import { isSampled } from './ids.ts';
 import { TRACE_BACKLOG_MODULES_MAX, TRACE_BACKLOG_RUNS_MAX, TRACE_HANDOVER_MS } from './limits.ts';
 
 /** A node is `leaderless` while it has no contact with a leader that has a quorum. */
@@ -18,9 +19,14 @@ export class TraceBacklog {
   readonly #seen = new Map<string, number>();
   /** Runs that finished before this log time are another leader's, for example imported ones. */
   #horizon: number;
+  readonly #ratio: number;
 
-  /** @param startedAt When this node started, in Unix milliseconds. */
-  constructor(startedAt: number) {
+  /**
+   * @param startedAt When this node started, in Unix milliseconds.
+   * @param ratio The share of runs to send.
+   */
+  constructor(startedAt: number, ratio: number) {
+    this.#ratio = ratio;
     this.#horizon = startedAt - TRACE_HANDOVER_MS;
   }
 
@@ -33,7 +39,7 @@ export class TraceBacklog {
     for (const run of state.finished.values()) {
       if (run.finishedAt < this.#horizon || this.#seen.has(run.runId)) continue;
       this.#seen.set(run.runId, run.finishedAt);
-      this.#standby.push({ run, seenAt: now });
+      if (isSampled(run.runId, this.#ratio)) this.#standby.push({ run, seenAt: now });
     }
     this.#horizon = Math.max(this.#horizon, state.now - TRACE_HANDOVER_MS);
     for (const [runId, at] of this.#seen) if (at < this.#horizon) this.#seen.delete(runId);

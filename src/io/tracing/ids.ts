@@ -29,7 +29,16 @@ export function executionSpanId(runId: string, fence: Fence): string {
   return digest(`${runId} execution ${fence}`, SPAN_ID_LENGTH);
 }
 
+/**
+ * Whether a run is among the share of runs that are traced. It depends only on the last 56 bits of
+ * the trace ID, so all nodes agree, and a higher ratio includes every run that a lower one does.
+ */
+export function isSampled(runId: string, ratio: number): boolean {
+  return BigInt(`0x${traceIdOf(runId).slice(-14)}`) >= BigInt(Math.round((1 - ratio) * 2 ** 56));
+}
+
 /** Returns the W3C trace context that makes a module's own spans children of its execution. */
-export function traceparentOf(runId: string, fence: Fence): string {
-  return `00-${traceIdOf(runId)}-${executionSpanId(runId, fence)}-01`;
+export function traceparentOf(runId: string, fence: Fence, ratio: number): string {
+  const flags = isSampled(runId, ratio) ? '01' : '00';
+  return `00-${traceIdOf(runId)}-${executionSpanId(runId, fence)}-${flags}`;
 }

@@ -8,6 +8,8 @@ export interface TraceSettings {
   readonly url: string;
   /** The resource attributes, including `service.name`. */
   readonly resource: Readonly<Record<string, string>>;
+  /** The share of runs that are traced, from 0 to 1. */
+  readonly ratio: number;
 }
 
 /**
@@ -47,7 +49,41 @@ export function traceSettings(env: Environment, observer: Observer): TraceSettin
       message: 'ignoring OTEL_RESOURCE_ATTRIBUTES: it must be a list such as team=ci,region=eu',
     });
   const service = read('OTEL_SERVICE_NAME') || resource?.['service.name'] || 'skein';
-  return { url: url.href, resource: { ...resource, 'service.name': service } };
+  const ratio = samplingRatio(
+    read('OTEL_TRACES_SAMPLER'),
+    read('OTEL_TRACES_SAMPLER_ARG'),
+    observer,
+  );
+  return { url: url.href, resource: { ...resource, 'service.name': service }, ratio };
+}
+
+/** The specification requires that an invalid value is logged and treated as unset. */
+function samplingRatio(sampler: string, argument: string, observer: Observer): number {
+  const ignore = (what: string): number => {
+    observer.notify({
+      level: 'warn',
+      event: 'trace-sampler-invalid',
+      message: `tracing every run and ignoring ${what}`,
+    });
+    return 1;
+  };
+  // A run has no parent span, so a parent-based sampler always asks its root sampler.
+  switch ((sampler || 'always_on').toLowerCase().replace(/^parentbased_/, '')) {
+    case 'always_on':
+      return 1;
+    case 'always_off':
+      return 0;
+    case 'traceidratio': {
+      const ratio = Number(argument || 1);
+      return ratio >= 0 && ratio <= 1
+        ? ratio
+        : ignore('OTEL_TRACES_SAMPLER_ARG: it must be a number from 0 to 1');
+    }
+    default:
+      return ignore(
+        'OTEL_TRACES_SAMPLER: it must be always_on, always_off or traceidratio, with or without parentbased_ before it',
+      );
+  }
 }
 
 /** Parses percent-encoded `key=value` pairs. Returns undefined if any of them is invalid. */

@@ -28,7 +28,8 @@ export class Tracer {
   readonly #observer: Observer;
   readonly #collector: Collector;
   readonly #origin: string;
-  readonly #backlog = new TraceBacklog(Date.now());
+  readonly #backlog: TraceBacklog;
+  readonly #ratio: number;
   #nodeNames: NodeNames = new Map();
   /** The remaining spans of the run that is being sent. */
   #spans: Iterator<Span, void> | undefined;
@@ -43,6 +44,8 @@ export class Tracer {
 
   constructor(settings: TraceSettings, node: TracedNode, observer: Observer) {
     this.#node = node;
+    this.#ratio = settings.ratio;
+    this.#backlog = new TraceBacklog(Date.now(), settings.ratio);
     this.#observer = observer;
     this.#collector = new Collector(settings);
     this.#origin = new URL(settings.url).origin;
@@ -53,7 +56,7 @@ export class Tracer {
     this.#observer.notify({
       level: 'info',
       event: 'traces-on',
-      message: `traces are sent to ${this.#origin}`,
+      message: `traces are sent to ${this.#origin}${this.#ratio < 1 ? `, with a sampling ratio of ${this.#ratio}` : ''}`,
     });
   }
 

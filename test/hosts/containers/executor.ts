@@ -34,7 +34,7 @@ function image(name: string, ...changes: string[]): string {
 /** Modules are written as in a pipeline. `volumes` gives them the test's directory at the same path. */
 function lab(t: TestContext, isTraced = false) {
   const shared = temporaryFolder(t);
-  const tools = bench(t, { evaluate: evaluateEnv, isTraced });
+  const tools = bench(t, { evaluate: evaluateEnv, ...(isTraced && { traceRatio: 1 }) });
   const compile = async (module: object, options?: ExecutionOptions) => {
     const text = JSON.stringify({ modules: { a: module } });
     const [spec] = (await compileRun(await loadPipeline({ text, file: 'p.json' }))).modules;
@@ -56,7 +56,7 @@ test('a traced execution passes TRACEPARENT into its container', async (t) => {
   const { compile, container, executor } = lab(t, true);
   const traced = await compile({ container, run: 'echo "$TRACEPARENT"' });
   const { tail } = await runOn(executor, traced);
-  assert.equal(tail, `${traceparentOf(traced.runId, traced.fence)}\n`);
+  assert.equal(tail, `${traceparentOf(traced.runId, traced.fence, 1)}\n`);
 });
 
 test('variables reach the command, but not the client, the engine or the disk', async (t) => {

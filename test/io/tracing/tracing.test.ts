@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { TraceBacklog, type Role } from '../../../src/io/tracing/backlog.ts';
+import { traceparentOf } from '../../../src/io/tracing/ids.ts';
 import {
   TRACE_BACKLOG_MODULES_MAX,
   TRACE_BACKLOG_RUNS_MAX,
@@ -14,7 +15,7 @@ const START = 1_000_000;
 
 /** A node whose log time and monotonic time agree. */
 class Member {
-  readonly #backlog = new TraceBacklog(START);
+  readonly #backlog = new TraceBacklog(START, 1);
   readonly #finished = new Map<number, RunRecord>();
 
   finish(runId: string, finishedAt: number, modules = 1): void {
@@ -97,4 +98,53 @@ test('the standard variables select the URL, or turn tracing off', () => {
     'service.name': 'ci',
     team: 'a,b',
   });
+});
+
+test('the sampler variables give a ratio, and invalid values are reported and ignored', () => {
+  for (const [sampler, argument, ratio, warning] of [
+    ['', '0.1', 1, /^$/],
+    ['parentbased_always_on', 'unused', 1, /^$/],
+    ['always_off', '', 0, /^$/],
+    ['ParentBased_Always_Off', '', 0, /^$/],
+    ['traceidratio', '', 1, /^$/],
+    ['traceidratio', '0', 0, /^$/],
+    ['parentbased_traceidratio', '0.25', 0.25, /^$/],
+    ['traceidratio', '25', 1, /_ARG: it must be a number/],
+    ['traceidratio', 'half', 1, /_ARG: it must be a number/],
+    ['jaeger_remote', '', 1, /SAMPLER: it must be always_on/],
+  ] as const) {
+    const env = {
+      OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318',
+      OTEL_TRACES_SAMPLER: sampler,
+      OTEL_TRACES_SAMPLER_ARG: argument,
+    };
+    let said = '';
+    assert.equal(traceSettings(env, { notify: ({ message }) => (said += message) })?.ratio, ratio);
+    assert.match(said, warning);
+  }
+});
+
+test('the leader sends exactly the runs whose modules got the sampled flag', () => {
+  const ids = Array.from({ length: 400 }, (_, at) => `run-${at}`);
+  const runs = ids.map(
+    (runId) => ({ runId, finishedAt: START, modules: [] }) as unknown as RunRecord,
+  );
+  let sentAtLowerRatio: string[] = [];
+  for (const [ratio, least, most] of [
+    [0, 0, 0],
+    [0.25, 70, 130],
+    [0.5, 170, 230],
+    [1, 400, 400],
+  ] as const) {
+    const backlog = new TraceBacklog(START, ratio);
+    backlog.observe({ finished: new Map(runs.entries()), now: START }, 'leader', 0);
+    const sent = ids.flatMap(() => backlog.take()?.runId ?? []);
+    assert.deepEqual(
+      sent,
+      ids.filter((id) => traceparentOf(id, 1, ratio).endsWith('-01')),
+    );
+    assert.ok(sent.length >= least && sent.length <= most, `${sent.length} at ${ratio}`);
+    assert.ok(sentAtLowerRatio.every((id) => sent.includes(id)));
+    sentAtLowerRatio = sent;
+  }
 });

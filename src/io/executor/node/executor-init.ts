@@ -31,8 +31,8 @@ export interface ExecutorInit {
    * @default 64, which is also the upper bound
    */
   readonly maxLaunchers?: number;
-  /** Whether modules get `TRACEPARENT`, because the cluster sends traces. */
-  readonly isTraced?: boolean;
+  /** The share of runs that are traced. If it is set, executions get a trace context. */
+  readonly traceRatio?: number | undefined;
   /** The local blob store. Modules with files cannot run without it. */
   readonly files?: BlobFileStore;
   /**

@@ -171,8 +171,8 @@ class NodeExecutor implements ProcessExecutor {
       const { nodeName } = this.#init;
       const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active.id) };
       const written = {
-        ...(this.#init.isTraced === true && {
-          TRACEPARENT: traceparentOf(execution.runId, execution.fence),
+        ...(this.#init.traceRatio !== undefined && {
+          TRACEPARENT: traceparentOf(execution.runId, execution.fence, this.#init.traceRatio),
         }),
         ...environmentOf(execution, this.#init.evaluate, site),
         ...secretEnvironment(execution, nodeName),

@@ -113,8 +113,8 @@ export interface HttpInit extends NodeControls {
    * @default their routes answer 404
    */
   readonly httpWorkers?: HttpWorkersApi;
-  /** Whether claims have a trace context, because the cluster sends traces. */
-  readonly isTraced?: boolean;
+  /** The share of runs that are traced. If it is set, executions get a trace context. */
+  readonly traceRatio?: number | undefined;
   /** Called with the connection of each TCP request that passes authentication. */
   readonly onAuthenticated?: (socket: Socket) => void;
   /**
@@ -244,7 +244,7 @@ export function buildServer(init: HttpInit): FastifyInstance {
   clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
   accessRoutes(app, init.api, init.clusterAccess);
   secretRoutes(app, init.api, init.secrets);
-  workerRoutes(app, init.httpWorkers, init.blobs, init.isTraced);
+  workerRoutes(app, init.httpWorkers, init.blobs, init.traceRatio);
   compatRoutes(app, init);
   clientRoute(app);
   webUiRoutes(app, init.pageFolder, admits);

@@ -27,7 +27,7 @@ export function workerRoutes(
   app: FastifyInstance,
   api: HttpWorkersApi | undefined,
   blobs: NodeBlobs,
-  isTraced = false,
+  traceRatio?: number,
 ): void {
   const apiOf: ApiOf = (request) => callerApi(api, request);
   const init = { apiOf, blobs, claims: new KnownClaims() };
@@ -37,7 +37,7 @@ export function workerRoutes(
     acceptUntypedJson(scope);
     registrationRoutes(scope, apiOf);
     managementRoutes(scope, apiOf);
-    pollRoute(scope, init, polls, isTraced);
+    pollRoute(scope, init, polls, traceRatio);
     reportRoutes(scope, init);
     inputRoute(scope, init);
   });
@@ -128,7 +128,7 @@ function pollRoute(
   app: FastifyInstance,
   { apiOf, claims }: ClaimRoutesInit,
   polls: OpenPolls,
-  isTraced: boolean,
+  traceRatio: number | undefined,
 ): void {
   route(
     app,
@@ -154,7 +154,9 @@ function pollRoute(
         caller.api.progress(claim.id, { log: [description.remark] }, () => undefined);
       return {
         ...schemas.presentClaim(claim, description),
-        ...(isTraced && { traceparent: traceparentOf(claim.runId, claim.execution.fence) }),
+        ...(traceRatio !== undefined && {
+          traceparent: traceparentOf(claim.runId, claim.execution.fence, traceRatio),
+        }),
       };
     },
   );
