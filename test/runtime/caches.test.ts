@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { MUSL_TOOL } from '../../src/core/cell/spec/builtin-tools.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Execution, ExecutionCache } from '../../src/ports/executor.ts';
 import { Caches } from '../../src/runtime/caches/caches.ts';
@@ -255,4 +256,18 @@ test('nodes on which a cache does not work keep their own substitutes, until it 
   const newer = file(1003);
   lab.save(nodes[0], newer, false);
   assert.deepEqual(restored(), [newer.cid, newer.cid, newer.cid]);
+});
+
+test('a cache that was saved with musl is restored only with musl', () => {
+  const { lab, nodes } = caching('musl');
+  for (const node of nodes.slice(0, 2)) {
+    const { context } = node.runtime!;
+    context.capabilities = { ...context.capabilities, tools: { [MUSL_TOOL]: '' } };
+  }
+  const archive = file(1000);
+  lab.save(nodes[0], archive, false);
+  assert.deepEqual(
+    nodes.map((node) => lab.restore(node).archive),
+    [archive.cid, archive.cid, undefined],
+  );
 });

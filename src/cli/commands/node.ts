@@ -7,7 +7,7 @@ import type {
   StatusJson,
   WakeJson,
 } from '../../io/http/views/cluster.ts';
-import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { Paint } from '../output/render.ts';
@@ -282,7 +282,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
         : `${sizeText(node.receiveBytesPerSecond)}/s`,
     ],
     ['Memory', sizeText(capabilities.memory)],
-    ['System', oneLine(`${capabilities.os}/${capabilities.arch}`)],
+    ['System', oneLine(systemText(capabilities))],
     ['CPU', oneLine(capabilities.cpuModel ?? 'unknown')],
     ['Type', oneLine(capabilities.machineType ?? 'unknown')],
     ['Labels', pairs(capabilities.labels)],

@@ -1,10 +1,11 @@
 /** Detects the capabilities of this host when the node starts. */
 import { availableParallelism, loadavg } from 'node:os';
-import { ownTools } from '../../core/cell/spec/builtin-tools.ts';
+import { MUSL_TOOL, ownTools } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
 import { usableCores } from '../../options/cgroup.ts';
 import { probeGpus } from './gpus/probe.ts';
 import { probeHardware } from './hardware.ts';
+import { usesMusl } from './libc.ts';
 import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
 
@@ -53,7 +54,11 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
     slots: options.slots ?? usableCores(),
     memory: options.memory ?? usableMemory(),
     ...gpus,
-    tools: { ...tools, ...ownTools },
+    tools: {
+      ...tools,
+      ...ownTools,
+      ...(process.platform === 'linux' && usesMusl() && { [MUSL_TOOL]: '' }),
+    },
     labels: { ...options.labels },
     functions: [],
     ...probeHardware(),

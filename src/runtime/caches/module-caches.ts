@@ -2,7 +2,7 @@
  * Handles the caches of one execution: looks them up before it starts, saves them when it ends, and
  * reports on them in its outcome.
  */
-import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
+import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { Hasher } from '../../core/lib/hash.ts';
@@ -119,16 +119,19 @@ function entryOf({ cache: { node: _node, name: _name, ...entry } }: ChosenCache)
  * required tool and each image name has its own scope.
  */
 function scopeOf(
-  { os, arch, tools }: Capabilities,
+  capabilities: Capabilities,
   { requires }: ModuleSpec,
   { paths }: KeyedCache,
   image: string | undefined,
 ): { readonly scope: string; readonly about: string } {
+  const { os, arch, tools } = capabilities;
+  // A container brings its own C library.
+  const system = image === undefined ? systemText(capabilities) : `${os}/${arch}`;
   const versions = Object.keys(requires.tools)
     .filter((tool) => !isOwnTool(tool))
     .sort()
     .map((tool) => ` ${tool} ${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
-  const platform = `${os}/${arch}${versions.join('')}${image === undefined ? '' : ` ${image}`}`;
+  const platform = `${system}${versions.join('')}${image === undefined ? '' : ` ${image}`}`;
   const named = paths.toSorted().join(', ');
   return {
     scope: new Hasher().text(platform).text(named).hex(),

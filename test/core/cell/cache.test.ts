@@ -2,6 +2,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { reusable } from '../../../src/core/cell/rules/cache.ts';
+import { MUSL_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { seenParams } from '../../../src/core/cell/spec/visible-params.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
@@ -523,4 +524,21 @@ test('specifications of finished runs are kept up to a budget: the oldest are dr
   assert.deepEqual(kept(), [false, false, true, true, true, true, true, true]);
   cell.apply({ type: 'retire', runs: runs.slice(2, 4) });
   assert.equal(cell.state.sourceBytes, 4 * 10 * 1024 * 1024);
+});
+
+test('from level 6, musl and glibc nodes share no results, and glibc keeps its earlier ones', () => {
+  for (const level of [4, 5]) {
+    const cell = new TestCell();
+    cell.apply({ type: 'level', level });
+    const glibc = cell.open('debian');
+    const musl = cell.open('alpine', { capabilities: { tools: { [MUSL_TOOL]: '' } } });
+    const isHit = (session: number, seed: string): boolean =>
+      chain(cell, session, seed).fence === 0;
+    done(cell, glibc, 'old');
+    assert.ok(isHit(musl, 'old'), 'an older log replays as it was applied');
+    cell.apply({ type: 'level', level: 6 });
+    assert.deepEqual([isHit(glibc, 'old'), isHit(musl, 'old')], [true, false]);
+    done(cell, musl, 'new');
+    assert.deepEqual([isHit(musl, 'new'), isHit(glibc, 'new')], [true, false]);
+  }
 });

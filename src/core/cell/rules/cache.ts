@@ -12,6 +12,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ALL_UNREAD, cacheScope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/scope.ts';
 import { usesImages } from '../images/pins.ts';
+import { systemText } from '../spec/builtin-tools.ts';
 import type { Requirement } from '../spec/matching.ts';
 import type { Capabilities, ClaimItem, ModuleSpec, Outcome } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
@@ -30,20 +31,26 @@ export function isCached({ cache }: ModuleSpec): boolean {
   return cache === true;
 }
 
+/** The level from which cache keys tell musl from glibc. */
+const LIBC_LEVEL = 6;
+
 /**
- * Describes a node's OS, architecture and required tool versions. Programs are assumed to behave
- * the same on nodes with the same description.
+ * Describes a node's OS, architecture, C library and required tool versions. Programs are assumed
+ * to behave the same on nodes with the same description.
  */
 export function platformText(
-  { os, arch, tools }: Capabilities,
+  { level }: CellState,
+  capabilities: Capabilities,
   { requires }: Pick<Requirement, 'requires'>,
 ): string {
+  const { os, arch, tools } = capabilities;
+  const system = level < LIBC_LEVEL ? `${os}/${arch}` : systemText(capabilities);
   const versions = Object.keys(requires.tools)
     .sort()
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   // A program may divide its work by the number of devices.
   const gpus = requires.gpu === undefined ? '' : ` gpus:${requires.gpu.count}`;
-  return `${os}/${arch}${versions.join('')}${gpus}`;
+  return `${system}${versions.join('')}${gpus}`;
 }
 
 /** The number of hex digits in a hash. A legacy key has no other characters. */
@@ -173,7 +180,7 @@ export function cacheHits(
   images?: readonly ImagePin[],
 ): CacheHit[] {
   if (state.cache.size === 0) return [];
-  return hitsOn(state, module, platformText(capabilities, module.requirement), images);
+  return hitsOn(state, module, platformText(state, capabilities, module.requirement), images);
 }
 
 /**
@@ -186,7 +193,7 @@ export function rememberResult(state: CellState, module: ModuleRecord, outcome: 
   const own = specOf(module);
   const session = module.nodeId === '' ? undefined : sessionOf(state, module.nodeId);
   if (!isCached(own) || session === undefined) return;
-  const platform = platformText(session.capabilities, module.requirement);
+  const platform = platformText(state, session.capabilities, module.requirement);
   const key =
     state.level < ITEM_KEYS_LEVEL
       ? legacyKeyOn(state, module, platform)
@@ -242,7 +249,7 @@ function platformsFor(state: CellState, { requirement }: ModuleRecord): Map<stri
   const sessions = new Map<string, SessionRecord>();
   for (const session of state.sessions.values()) {
     if (!sessionFits(session, requirement)) continue;
-    const platform = platformText(session.capabilities, requirement);
+    const platform = platformText(state, session.capabilities, requirement);
     if (!sessions.has(platform)) sessions.set(platform, session);
   }
   return sessions;

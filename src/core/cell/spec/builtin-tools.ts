@@ -2,6 +2,7 @@
  * Features of Skein that not every version has. Nodes advertise them as tools, so a module that
  * needs one is never assigned to an older node.
  */
+import type { Capabilities } from '../../../records/capabilities.ts';
 
 /**
  * The tool that a node advertises if it can copy a pipeline's source files into the working
@@ -43,6 +44,18 @@ export const ENGINE_TOOL = 'container-engine';
 export const SANDBOX_TOOL = 'bubblewrap-sandbox';
 
 /**
+ * The tool that a node advertises if its C library is musl. Programs built there do not run with
+ * glibc, so it has caches of its own. Unlike a new field, a tool is also recorded in sessions that
+ * were opened before the cell's level rose.
+ */
+export const MUSL_TOOL = 'skein:musl';
+
+/** Describes the system that a node's programs are built for. The text is part of cache keys. */
+export function systemText({ os, arch, tools }: Capabilities): string {
+  return `${os}/${arch}${Object.hasOwn(tools, MUSL_TOOL) ? '/musl' : ''}`;
+}
+
+/**
  * The built-in tools as nodes advertise them. They have no version, so that cached results stay
  * valid across upgrades.
  */
@@ -58,5 +71,5 @@ export const ownTools: Readonly<Record<string, string>> = {
 
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
-  return Object.hasOwn(ownTools, name);
+  return name === MUSL_TOOL || Object.hasOwn(ownTools, name);
 }

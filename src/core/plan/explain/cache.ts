@@ -332,7 +332,7 @@ function platformChange(
     const { requires, foreach } = specOf(one);
     const ofItem =
       foreach?.source.type === 'list' ? foreach.source.requires?.[one.item] : undefined;
-    return session && platformText(session.capabilities, { requires: ofItem ?? requires });
+    return session && platformText(state, session.capabilities, { requires: ofItem ?? requires });
   });
   return before === undefined || after === undefined || before === after
     ? []
