@@ -15,6 +15,8 @@ COPY src src
 COPY clients clients
 # The web UI includes the simulator.
 COPY sim sim
+# The context has no .git, so this argument gives the commit that `skein version` shows.
+ARG SKEIN_BUILD_COMMIT
 RUN npm run build \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 

@@ -6,7 +6,7 @@ x-node: &node
   build:
     context: .
     # These come from the environment if set. The Dockerfile has the defaults.
-    args: [BASE_IMAGE, BUILD_IMAGE]
+    args: [BASE_IMAGE, BUILD_IMAGE, SKEIN_BUILD_COMMIT]
   # An init process reaps the processes that modules leave behind.
   init: true
   restart: unless-stopped

@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { commitOf } from './commit.mjs';
 import { noticesOf } from './notices.mjs';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -93,9 +94,11 @@ const requiredBuiltins = {
   },
 };
 
+const commit = commitOf(root);
 installTools();
 rmSync(dist, { recursive: true, force: true });
 await bundle();
+writeFileSync(path.join(dist, 'commit.txt'), `${commit}\n`);
 copyPythonRunner();
 copyPythonClient();
 writeTypes();

@@ -20,7 +20,7 @@ import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
 import { programName } from './program-name.ts';
-import { VERSION } from '../version.ts';
+import { COMMIT, VERSION } from '../version.ts';
 import { loadAverage, probeCapabilities } from './capabilities/capabilities.ts';
 import { realClock } from './clock.ts';
 import { measureHostUsage } from './capabilities/host-usage.ts';
@@ -472,6 +472,7 @@ function createRuntime(
     clusterName: options.clusterName,
     dataDir: dataDir.path,
     version: VERSION,
+    commit: COMMIT,
     capabilities,
     vote: options.vote && options.exitWhenIdleMs === undefined,
     takeover: options.takeover,

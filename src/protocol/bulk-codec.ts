@@ -19,13 +19,14 @@ export function decodeBulk(frame: Uint8Array): BulkMessage {
 }
 
 export function encodeBeacon(beacon: Beacon): Uint8Array {
-  const { troubles, room, merges, gpusUsed, ...others } = beacon;
+  const { troubles, room, merges, gpusUsed, build, ...others } = beacon;
   const capabilities = {
     ...beacon.capabilities,
     troubles,
     ...(room && { room }),
     ...(merges && { merges }),
     ...(gpusUsed && { gpusUsed }),
+    ...(build && { build }),
   };
   const bytes = encodeMessage(beaconCodec.fields({ ...others, capabilities }));
   if (bytes.length > BEACON_BYTES_MAX)
@@ -38,7 +39,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
   if (bytes.length > BEACON_BYTES_MAX)
     throw invalid(`beacon of ${bytes.length} bytes exceeds the limit of ${BEACON_BYTES_MAX}`);
   const beacon = readEntireList(beaconCodec, decodeMessage(bytes));
-  const { troubles, room, merges, gpusUsed, ...capabilities } = beacon.capabilities;
+  const { troubles, room, merges, gpusUsed, build, ...capabilities } = beacon.capabilities;
   return {
     ...beacon,
     capabilities,
@@ -46,5 +47,6 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
     ...(room && { room }),
     ...(merges && { merges }),
     ...(gpusUsed && { gpusUsed }),
+    ...(build && { build }),
   };
 }

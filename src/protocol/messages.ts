@@ -527,6 +527,9 @@ const mergeReport = struct({
 /** Memory usage and disk space of a node's host, in bytes. */
 const hostResources = struct({ memoryUsed: count, diskFree: count, diskTotal: count });
 
+/** The commit that a node was built from, or '' if it is unknown, and the level that it supports. */
+const build = struct({ commit: name, level: count });
+
 /**
  * The wire form of a beacon. Append new fields to `capabilities`: the first release ignores unknown
  * fields there, but rejects them at the top level of the beacon.
@@ -550,6 +553,7 @@ export const beaconShape = struct({
       merges: added(5, list(mergeReport, BEACON_MERGES_MAX)),
       /** The positions in `gpuDevices` of the devices in use. Absent if there are none. */
       gpusUsed: added(5, values(count, GPUS_MAX)),
+      build: added(6, build),
     }),
   ),
   load: real,
@@ -590,4 +594,5 @@ export interface Beacon extends Omit<WireBeacon, 'capabilities'> {
   readonly room?: HostResources;
   readonly merges?: readonly MergeReport[];
   readonly gpusUsed?: readonly number[];
+  readonly build?: Infer<typeof build>;
 }

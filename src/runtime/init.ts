@@ -126,6 +126,8 @@ export interface NodeRuntimeInit {
   /** The data directory as the user would write it, for commands suggested in messages. */
   readonly dataDir?: string;
   readonly version: string;
+  /** The commit that was built, or '' if it is unknown. Without it, beacons describe no build. */
+  readonly commit?: string;
   /** The capabilities at startup. Tools may be added or removed later. */
   readonly capabilities: Capabilities;
   /** False with `--no-vote`, in which case the node never stores a log. */

@@ -60,7 +60,7 @@ import { ReceiversApi } from './notifications/receivers-api.ts';
 import { deliveryProblems } from './notifications/views.ts';
 import { healthView, isOffline } from './client/views/health-view.ts';
 import { mergeViews } from './client/views/merge-views.ts';
-import { nodeViews } from './client/views/node-views.ts';
+import { nodeViews, ownBuild } from './client/views/node-views.ts';
 import { listOfViews } from './client/views/run-list.ts';
 import type { RunPlace } from './client/events/run-followers.ts';
 import { partitionWarning } from './client/partition-warning.ts';
@@ -875,7 +875,7 @@ export class RuntimeNodeApi implements NodeApi {
     );
     const status: ClusterStatus = {
       clusterName: context.init.clusterName,
-      node: { nodeId: context.self, name: context.init.name, phase, version: context.init.version },
+      node: { nodeId: context.self, name: context.init.name, phase, ...ownBuild(this.#runtime) },
       ...(asOf !== undefined && { asOf }),
       cellId: cell,
       term: replica?.raft.term ?? 0,

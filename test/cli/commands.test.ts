@@ -245,14 +245,24 @@ test('who is off is said by a person, and so is that the others are gone', async
 test('node list, drain and undrain', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
+  const builds = [
+    { version: '0.3.0', commit: `${'1a2b3c4d'.repeat(5)}-dirty`, level: 6 },
+    { version: '0.1.0', level: 0 },
+    { version: '0.2.0' },
+  ];
+  api.members = api.members.map((node, at) => ({ ...node, ...builds[at] }));
+  assert.match(
+    (await bed.run(['node', 'view', 'node1'])).stdout,
+    /^Version: +0\.3\.0 \(commit 1a2b3c4d-dirty, level 6\)$/m,
+  );
   const { stdout } = await bed.run(['node', 'list']);
   assert.equal(
     stdout,
     [
-      'NAME     PEER       ROLE     STATE   SLOTS   LOAD   SEEN',
-      'node1*   NodeAAAA   leader   alive   1/4     0.00   now',
-      'node2    NodeBBBB   voter    alive   0/4     0.25   1s',
-      'node3    NodeCCCC   voter    alive   0/4     0.50   2s',
+      'NAME     PEER       ROLE     STATE   SLOTS   LOAD   SEEN   VERSION   COMMIT           LEVEL',
+      'node1*   NodeAAAA   leader   alive   1/4     0.00   now    0.3.0     1a2b3c4d-dirty   6',
+      'node2    NodeBBBB   voter    alive   0/4     0.25   1s     0.1.0     -                0',
+      'node3    NodeCCCC   voter    alive   0/4     0.50   2s     0.2.0     -                -',
       '',
     ].join('\n'),
   );
@@ -290,7 +300,9 @@ test('what troubles a node is shown by node list, node view and status', async (
   api.members = api.members.map((node, i) => (i === 1 ? { ...node, troubles: [trouble] } : node));
   api.cluster = { ...api.cluster, troubles: [{ nodeId, name, ...trouble }] };
   assert.deepEqual(
-    (await bed.run(['node', 'list'])).stdout.split('\n').map((line) => line.slice(52)),
+    (await bed.run(['node', 'list'])).stdout
+      .split('\n')
+      .map((line) => line.slice(52, 69).trimEnd()),
     ['SEEN   CONDITIONS', 'now    -', '1s     disk-full', '2s     -', ''],
   );
   assert.match(
@@ -438,7 +450,14 @@ test('key show prints the join line, and never makes a key', async (t) => {
 
 test('version and help', async (t) => {
   const bed = new TestBed(t);
-  assert.match((await bed.run(['version'])).stdout, /^skein \d+\.\d+\.\d+ \(Node\.js \d+/);
+  assert.match(
+    (await bed.run(['version'])).stdout,
+    /^skein \d+\.\d+\.\d+ \(Node\.js [\d.]+, \w+\/\w+\) commit unknown, level \d+\n$/,
+  );
+  assert.match(
+    (await bed.run(['version', '-o', 'jsonl'])).stdout,
+    /^\{"version":"[\d.]+","level":\d+,/,
+  );
   assert.match((await bed.run(['--version'])).stdout, /^\d+\.\d+\.\d+\n$/);
   const help = await bed.run(['--help']);
   assert.equal(help.code, 0);

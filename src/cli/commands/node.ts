@@ -9,6 +9,7 @@ import type {
 } from '../../io/http/views/cluster.ts';
 import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { buildText, shortCommit } from '../../core/lib/build-text.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { Paint } from '../output/render.ts';
 import { age, oneLine, painter, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
@@ -169,6 +170,14 @@ const gpusColumn: Column<NodeJson> = {
     gpuDevices === undefined ? '' : `${gpusUsed.length}/${gpuDevices.length}`,
 };
 
+const versionColumn: Column<NodeJson> = { head: 'VERSION', cell: (node) => oneLine(node.version) };
+
+/** These columns come last, because scripts pick the others by position. */
+const buildColumns: Column<NodeJson>[] = [
+  { head: 'COMMIT', cell: (node) => oneLine(shortCommit(node.commit)) },
+  { head: 'LEVEL', cell: (node) => String(node.level ?? '') },
+];
+
 const columns: Column<NodeJson>[] = [
   { head: 'NAME', cell: (node) => `${oneLine(node.name)}${node.self ? '*' : ''}` },
   { head: 'PEER', cell: (node) => shortPeer(node.nodeId) },
@@ -184,7 +193,7 @@ const columns: Column<NodeJson>[] = [
   },
   { head: 'LABELS', cell: (node) => pairs(node.capabilities.labels), wide: true },
   { head: 'TOOLS', cell: (node) => toolsText(node.capabilities), wide: true },
-  { head: 'VERSION', cell: (node) => oneLine(node.version), wide: true },
+  { ...versionColumn, wide: true },
   { head: 'TRANSPORT', cell: (node) => node.transport ?? '', wide: true },
   { head: 'ADDRESSES', cell: (node) => oneLine(node.addresses.join(',')), wide: true },
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
@@ -229,6 +238,8 @@ async function list(io: CliIo, flags: NodeFlags): Promise<ExitCode> {
       ...shown,
       ...(whole.nodes.some(({ capabilities }) => capabilities.gpuDevices) ? [gpusColumn] : []),
       ...(whole.nodes.some(({ troubles }) => troubles !== undefined) ? [conditionsColumn] : []),
+      ...(flags.output === 'wide' ? [] : [versionColumn]),
+      ...buildColumns,
     ],
     name: (node) => node.name,
     empty: 'No nodes.',
@@ -291,7 +302,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Functions', oneLine(capabilities.functions.join(', '))],
     ...(node.transport === undefined ? [] : [['Transport', node.transport] as [string, string]]),
     ['Addresses', oneLine(node.addresses.join(', '))],
-    ['Version', oneLine(node.version)],
+    ['Version', oneLine(buildText(node))],
   ];
   const lines = rows.map(
     ([head, text]) => `${`${head}:`.padEnd(11)}${text === '' ? 'none' : text}`,

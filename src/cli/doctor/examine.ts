@@ -80,15 +80,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     peers.length === 0
       ? [skip('dial', 'no other node is known; name one with --peer ADDR')]
       : await peerChecks({ peers, psk, clusterName, heartbeatMs: options.timing.heartbeatMs });
-  return [
-    versionsCheck(node?.status.node.version),
-    config,
-    running,
-    keyCheck,
-    ...host,
-    disk,
-    ...links,
-  ];
+  return [versionsCheck(node?.status.node), config, running, keyCheck, ...host, disk, ...links];
 }
 
 function readOptions({ env }: CliIo): [Check, NodeOptions] {

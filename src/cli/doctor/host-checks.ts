@@ -2,6 +2,8 @@
 import { accessSync, constants, existsSync, statfsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
+import { LEVEL } from '../../core/cell/spec/level.ts';
+import { buildText, type Build } from '../../core/lib/build-text.ts';
 import { probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
 import { checkFirewall, firewallHost } from '../../io/diagnosis/firewall.ts';
 import type { MdnsScan } from '../../io/diagnosis/mdns-scan.ts';
@@ -9,7 +11,7 @@ import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
 import { isLoopback, hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
 import type { NodeOptions, PortOption } from '../../options.ts';
 import { isDiskLow, shortageText } from '../../ports/disk.ts';
-import { VERSION } from '../../version.ts';
+import { COMMIT, VERSION } from '../../version.ts';
 import { size } from '../output/format.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
 
@@ -17,13 +19,14 @@ import { fail, pass, skip, warn, type Check } from './check.ts';
 const DISK_MARGIN = 16;
 const NODES_SHOWN_MAX = 5;
 
-/** @param running The version of the running node. */
-export function versionsCheck(running: string | undefined): Check {
-  const detail = `Skein ${VERSION}, Node.js ${process.versions.node}, ${process.platform} ${process.arch}`;
-  if (running === undefined || running === VERSION) return pass('versions', detail);
+/** @param running The build of the running node. */
+export function versionsCheck(running: Build | undefined): Check {
+  const detail = `Skein ${buildText({ version: VERSION, commit: COMMIT, level: LEVEL })}, Node.js ${process.versions.node}, ${process.platform} ${process.arch}`;
+  if (running === undefined || (running.version === VERSION && (running.commit ?? '') === COMMIT))
+    return pass('versions', detail);
   return warn(
     'versions',
-    `${detail}; the running node is Skein ${running}`,
+    `${detail}; the running node is Skein ${buildText(running)}`,
     'Restart the node to use the installed version.',
   );
 }

@@ -61,6 +61,10 @@ export interface NodeView {
    */
   readonly onlineSince?: number;
   readonly version: string;
+  /** The Git commit that the node was built from. Absent if it is unknown. */
+  readonly commit?: string;
+  /** The highest format level that the node supports. Absent if it is unknown. */
+  readonly level?: number;
   /**
    * The node's current problems, oldest first.
    * @default none
@@ -153,6 +157,8 @@ export interface ClusterStatus {
     readonly name: string;
     readonly phase: CellPhase;
     readonly version: string;
+    readonly commit?: string;
+    readonly level?: number;
   };
   /**
    * When the node last had contact with a quorum, in Unix milliseconds. Set only while that contact

@@ -301,6 +301,9 @@ export class Discovery {
       ...(room && { room }),
       ...(merges.length > 0 && { merges }),
       ...(gpusUsed.length > 0 && { gpusUsed }),
+      ...(init.commit !== undefined && {
+        build: { commit: init.commit, level: this.#context.level },
+      }),
       clusterName: init.clusterName,
       node: self,
       bootId,

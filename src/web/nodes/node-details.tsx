@@ -1,4 +1,5 @@
 /** The cards for the selected node: what it is doing, and what its failure would cost. */
+import { buildText } from '../../core/lib/build-text.ts';
 import { isNotice } from '../../core/lib/node-condition.ts';
 import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { Button } from '../ui/button.tsx';
@@ -70,7 +71,7 @@ function Facts({ node }: { node: NodeJson }) {
     Functions: functions,
     System: [
       os && `${systemName(os)} ${arch}`,
-      node.version && `Skein ${node.version}`,
+      node.version && `Skein ${buildText(node)}`,
       hostOf(node.addresses),
       node.capabilities.partTime ? 'Part-time' : '',
       node.capabilities.temporary ? 'Temporary' : '',

@@ -1,4 +1,5 @@
 /** The table of all nodes that have joined, including those that are offline. */
+import { buildText } from '../../core/lib/build-text.ts';
 import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { nodes, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -94,7 +95,10 @@ function Row({ node, isSelected, hasGpus, cost }: RowProps) {
         {systemName(capabilities.os)}
         <span class="sub">{capabilities.arch}</span>
       </td>
-      <td class="wide-only">{node.version}</td>
+      <td class="wide-only" title={buildText(node)}>
+        {node.version}
+        {node.level === undefined ? null : <span class="sub">level {node.level}</span>}
+      </td>
       <td>
         <SlotsCell node={node} />
       </td>

@@ -19,7 +19,7 @@ export const addCompletion: AddCommand = (program, context) => {
         ['Enable completion in zsh', 'skein completion zsh >> ~/.zshrc'],
         [
           'Enable completion in fish',
-          'skein completion fish > ~/.config/fish/completions/skein.fish',
+          'mkdir -p ~/.config/fish/completions && skein completion fish > ~/.config/fish/completions/skein.fish',
         ],
       ],
     })

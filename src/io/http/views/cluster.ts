@@ -18,6 +18,16 @@ const trouble = {
   text: z.string(),
   forMs: z.number(),
 };
+const build = {
+  version: z.string(),
+  commit: z.string().exactOptional().meta({
+    description:
+      'The Git commit that was built, followed by `-dirty` if files had changed; absent if unknown',
+  }),
+  level: count
+    .exactOptional()
+    .meta({ description: 'The highest format level that the node supports; absent if unknown' }),
+};
 export const nodeViewSchema = z
   .strictObject({
     nodeId: z.string(),
@@ -58,7 +68,7 @@ export const nodeViewSchema = z
       description:
         'When the node last joined or rejoined the cluster; absent if offline or unknown',
     }),
-    version: z.string(),
+    ...build,
     troubles: z.array(z.strictObject(trouble)).optional(),
   })
   .meta({ id: 'Node' });
@@ -206,7 +216,7 @@ export const statusSchema = z
       nodeId: z.string(),
       name: z.string(),
       phase: z.enum(['seeking', 'joining', 'member', 'worker', 'stalled', 'stopping', 'damaged']),
-      version: z.string(),
+      ...build,
     }),
     asOf: z.iso.datetime().exactOptional().meta({
       description:

@@ -5,11 +5,12 @@
 import { isUnlisted, joinedNode, type JoinedNode } from '../../../core/cell/rules/joined-nodes.ts';
 import { sessionOf } from '../../../core/cell/state/accessors.ts';
 import { OFFLINE_NODES_SENT_MAX } from '../../../protocol/limits.ts';
+import type { Build } from '../../../core/lib/build-text.ts';
 import type { MemberId, NodeId } from '../../../core/lib/ids.ts';
 import type { NodeCondition } from '../../../core/lib/node-condition.ts';
 import { nodeOfMember } from '../../../core/lib/ids.ts';
 import type { NodeState, NodeView, VoteRole } from '../../api.ts';
-import type { ReportedCondition } from '../../../protocol/messages.ts';
+import type { Beacon, ReportedCondition } from '../../../protocol/messages.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { reportedConditions } from '../../cluster/reported-conditions.ts';
 import { sleeperOf } from '../../../core/cell/tables/sleepers.ts';
@@ -44,7 +45,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       receiveBytesPerSecond: beacon.receiveBytesPerSecond,
       lastSeenMs,
       ...(!isGone && onlineSince(runtime, beacon.node)),
-      version: beacon.version,
+      ...buildOf(runtime, beacon),
       ...troubled(asleep ? [] : troublesOf(runtime, told, beacon.node, beacon.troubles)),
     });
   }
@@ -52,6 +53,19 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
   return views.sort((a, b) =>
     a.name === b.name ? compare(a.nodeId, b.nodeId) : compare(a.name, b.name),
   );
+}
+
+export function ownBuild({ context: { init, level } }: NodeRuntime): Build {
+  const { version, commit = '' } = init;
+  return { version, ...(commit !== '' && { commit }), level };
+}
+
+/** A node below level 6 reports no commit, and gives its level only in the handshake. */
+function buildOf({ context }: NodeRuntime, { node, version, build }: Beacon): Build {
+  const { transport } = context.ports;
+  if (build === undefined)
+    return { version, ...(transport.isConnected(node) && { level: transport.levelOf(node) }) };
+  return { version, ...(build.commit !== '' && { commit: build.commit }), level: build.level };
 }
 
 function onlineSince({ current }: NodeRuntime, node: NodeId): Pick<NodeView, 'onlineSince'> {
@@ -139,7 +153,7 @@ function compare(a: string, b: string): number {
 
 function selfView(runtime: NodeRuntime, told: Told): NodeView {
   const { context, worker } = runtime;
-  const { name, version } = context.init;
+  const { name } = context.init;
   const drained = runtime.current?.state.drained.has(context.self) === true;
   return {
     nodeId: context.self,
@@ -155,7 +169,7 @@ function selfView(runtime: NodeRuntime, told: Told): NodeView {
     ...runtime.hostResources,
     receiveBytesPerSecond: runtime.blobs.receiveBytesPerSecond,
     lastSeenMs: 0,
-    version,
+    ...ownBuild(runtime),
     ...troubled(troublesOf(runtime, told, context.self, reportedConditions(context, undefined))),
   };
 }
