@@ -55,14 +55,8 @@ function packedFiles() {
   // esbuild tries to load this optional package. Without a file here, Node.js would search the
   // parent directories, which may include a shared one such as /tmp.
   files['node_modules/pnpapi.js'] = workFile('pnpapi.js', "throw new Error('Not installed');\n");
-  const nodeLicence = [
-    path.join(
-      root,
-      `node_modules/node/node_modules/node-${process.platform}-${process.arch}/LICENSE`,
-    ),
-    path.join(process.execPath, '../../LICENSE'),
-  ].find((file) => existsSync(file));
-  if (nodeLicence !== undefined) files['LICENSE-NODE'] = nodeLicence;
+  const nodeLicence = path.join(process.execPath, '../../LICENSE');
+  if (existsSync(nodeLicence)) files['LICENSE-NODE'] = nodeLicence;
   return files;
 }
 
@@ -92,7 +86,8 @@ async function writeBlob() {
     platform: 'node',
     target: 'node22',
     format: 'cjs',
-    define: { SKEIN_BUILT: 'true' },
+    // CommonJS has no `import.meta`. Here it occurs only as the argument of `createRequire`.
+    define: { SKEIN_BUILT: 'true', 'import.meta.url': '__filename' },
     logLevel: 'warning',
   });
   const files = packedFiles();

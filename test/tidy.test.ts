@@ -102,7 +102,10 @@ test('no address of a package registry, no path of one machine', () => {
     [],
   );
   assert.deepEqual(
-    linesWith(read('package-lock.json'), /"resolved": "(?!https:\/\/registry\.npmjs\.org\/)/),
+    linesWith(
+      read('package-lock.json'),
+      /"resolved": "(?!\.build\/|https:\/\/registry\.npmjs\.org\/)/,
+    ),
     [],
   );
 });

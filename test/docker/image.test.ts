@@ -64,10 +64,10 @@ async function runNpm(command: string, stage: string): Promise<void> {
   if (command.startsWith('npm prune --omit=dev ')) {
     unlinkSync(packages);
     const lock = JSON.parse(read('package-lock.json')) as {
-      packages: Record<string, { dev?: boolean }>;
+      packages: Record<string, { dev?: boolean; link?: boolean }>;
     };
-    for (const [name, { dev = false }] of Object.entries(lock.packages))
-      if (name !== '' && !dev && existsSync(path.join(repository, name)))
+    for (const [name, { dev = false, link = false }] of Object.entries(lock.packages))
+      if (name !== '' && !dev && !link && existsSync(path.join(repository, name)))
         cpSync(path.join(repository, name), path.join(stage, name), { recursive: true });
     return;
   }

@@ -5,6 +5,7 @@ import type { Tier } from './tiers.ts';
 
 /** These unit tests use real processes, sockets, disks or browsers, and may fail if they are starved of CPU. */
 const TIMED = [
+  'test/build/',
   'test/cli/',
   'test/differential/',
   'test/docker/',
