@@ -27,11 +27,11 @@ export type {
   RetryEnd,
   Size,
 } from './pipeline/builder.ts';
-export { compileRun } from './pipeline/compile/compile.ts';
+export { compileRun, expandPipeline } from './pipeline/library.ts';
 export type { BlobPlace } from './pipeline/files/param-files.ts';
 export type { FileOptions } from './pipeline/files/submit-files.ts';
 export type { GitFacts } from './core/cell/spec/types.ts';
-export { expandPipeline, loadPipeline, type PipelineText } from './pipeline/load.ts';
+export { loadPipeline, type PipelineText } from './pipeline/load.ts';
 export type { ParamSpec, Pipeline, PipelineModule } from './pipeline/model.ts';
 export { resolveParams } from './pipeline/params/resolve.ts';
 export type { Problem } from './pipeline/text/problems.ts';

@@ -26,7 +26,7 @@ import { expressionSource, type PipelineForeach } from '../fields/module/items/f
 import { renamedNode } from '../fields/module/items/item-requires.ts';
 import { templateOrder } from '../fields/module/order.ts';
 import { NAME_LENGTH_MAX } from '../limits.ts';
-import type { Pipeline, PipelineModule } from '../model.ts';
+import type { Pipeline, PipelineModule, SettleParams } from '../model.ts';
 import { isFileType } from '../params/given-files.ts';
 import { GIVEN, type KnownParams, type ParamSpec } from '../params/spec.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
@@ -92,9 +92,9 @@ export function expandReusable(
   });
   const whole = assemble(pipeline, parts, previewParams(pipeline), problems);
   if (!isOpen) return whole;
-  const settle = (known: KnownParams): Pipeline => {
+  const settle = ({ left = {}, fromOutputs = left, ...rest }: SettleParams): Pipeline => {
     const found = new Problems(file, text);
-    const settled = assemble(pipeline, parts, known, found);
+    const settled = assemble(pipeline, parts, { ...rest, fromOutputs }, found);
     found.throwIfAny();
     return settled;
   };
@@ -252,7 +252,9 @@ class Assembly {
         action: this.#actionOf(rewritten, part),
         files: { ...rewritten.files, inputs },
         foreach: this.#partForeach(part, inner, rename),
-        affinity: inner.affinity && { ...inner.affinity, with: `${name}/${inner.affinity.with}` },
+        ...(inner.affinity && {
+          affinity: { ...inner.affinity, with: `${name}/${inner.affinity.with}` },
+        }),
         together: [...user.together, ...inner.together.map((each) => `${name}/${each}`)],
         after: [
           ...inner.after.map((each) => `${name}/${each}`),

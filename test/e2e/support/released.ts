@@ -15,11 +15,14 @@ export interface Released {
 }
 
 /**
- * Builds a release in a temporary directory, which is removed when this process exits.
+ * Unpacks a release into a temporary directory, which is removed when this process exits.
  *
  * @throws Error if the commit is missing and `TEST_REQUIRE_RELEASES` is set, as it is in CI.
  */
-export function released(commit: string): Released {
+export function releasedSource(
+  commit: string,
+  ...paths: readonly string[]
+): { readonly folder: string; readonly skip?: string } {
   const git = (...args: readonly string[]): Buffer =>
     execFileSync('git', args, {
       cwd: root,
@@ -31,12 +34,19 @@ export function released(commit: string): Released {
   } catch {
     const skip = `the upgrade from ${commit} is NOT TESTED: this clone lacks the commit (try git fetch --unshallow)`;
     if (process.env['TEST_REQUIRE_RELEASES'] !== undefined) throw new Error(skip);
-    return { program: '', skip };
+    return { folder: '', skip };
   }
   const folder = mkdtempSync(join(tmpdir(), `skein-${commit}-`));
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
-  execFileSync('tar', ['x', '-C', folder], { input: git('archive', commit) });
+  execFileSync('tar', ['x', '-C', folder], { input: git('archive', commit, ...paths) });
   symlinkSync(resolve(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  return { folder };
+}
+
+/** Builds a release in the directory of `releasedSource`. */
+export function released(commit: string): Released {
+  const { folder, skip } = releasedSource(commit);
+  if (skip !== undefined) return { program: '', skip };
   const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
     readonly scripts: { readonly build: string };
   };

@@ -11,7 +11,7 @@ const WAIT_MS_DEFAULT = 10_000;
 
 export interface Affinity {
   /** The dependency whose node is preferred, and the time to wait if that node is busy. */
-  readonly affinity: { readonly with: string; readonly waitMs: number } | null;
+  readonly affinity?: { readonly with: string; readonly waitMs: number } | null;
 }
 
 export interface AffinityDraft {
@@ -58,12 +58,12 @@ export const affinityField = defineField({
     else if (scope.parts.has(name))
       refuse('includes a reusable pipeline', 'name a module that runs on one node');
   },
-  compile({ affinity }, { positions }) {
+  compile({ affinity = null }, { positions }) {
     // `--only` may have left out a module that is only in `after`.
     const module = affinity === null ? undefined : positions.get(affinity.with);
     return module === undefined ? {} : { affinity: { module, waitMs: affinity!.waitMs } };
   },
-  toJson: ({ affinity }) =>
+  toJson: ({ affinity = null }) =>
     affinity === null ? {} : { affinity: { with: affinity.with, wait: `${affinity.waitMs}ms` } },
 });
 
