@@ -325,6 +325,14 @@ const condition = struct({
  */
 const itemNames = added(2, values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
+/** The name that the module had below level 5, if it differs (`core/cell/state/legacy-names.ts`). */
+const legacyName = added(6, name);
+/** The same for `itemNames`. Only a finished run needs them, because it has dropped its lists. */
+const legacyItemNames = added(
+  6,
+  values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX),
+);
+
 /**
  * Positions of the `foreach` items that are allowed to fail. Used when `continueOnError` applies to
  * only some of the items.
@@ -462,6 +470,8 @@ export const moduleTemplate = struct({
    * the default, see `core/cell/state/failed-values/rule.ts`.
    */
   failedValues: added(6, choice('include', 'omit')),
+  legacyName,
+  legacyItemNames,
 });
 
 export type ModuleAction = Infer<typeof action>;
@@ -497,7 +507,16 @@ export const passthroughFields = Object.entries(moduleTemplate.fields).filter(
 const passthroughNames = passthroughFields.map(([name]) => name);
 
 export type ModuleSummary = PassthroughFields &
-  Pick<ModuleTemplate, 'itemNames' | 'condition' | 'continueOnError' | 'excusedItems' | 'wait'>;
+  Pick<
+    ModuleTemplate,
+    | 'itemNames'
+    | 'condition'
+    | 'continueOnError'
+    | 'excusedItems'
+    | 'wait'
+    | 'legacyName'
+    | 'legacyItemNames'
+  >;
 
 /**
  * The module fields, besides name and dependencies, that are kept after a run has finished. Most
@@ -512,6 +531,8 @@ export const moduleSummary: StructShape<ModuleSummary> = {
     continueOnError: added(3, flag),
     excusedItems,
     wait: added(5, wait),
+    legacyName,
+    legacyItemNames,
   },
 };
 

@@ -7,6 +7,7 @@ import { LOG_TAIL_LINES_MAX } from '../../io/http/limits.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
+import { listedName } from '../client/module-name.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { printError } from '../errors.ts';
 import { line, type CliIo } from '../io.ts';
@@ -150,8 +151,9 @@ async function logs(
     }
     const path = `/api/v1/runs/${encodeURIComponent(run!)}`;
     const view = await client.get<RunJson>(path, { signal });
+    const listed = module && (await listedName(client, view.runId, module));
     if (search !== undefined) {
-      await search.searchRun(view, module === undefined ? undefined : selectModules(view, module));
+      await search.searchRun(view, listed === undefined ? undefined : selectModules(view, listed));
       return search.finish();
     }
     const reader = new LogReader(client, view.runId, {
@@ -163,7 +165,7 @@ async function logs(
       service: flags.service,
       signal,
     });
-    const loop = module === undefined ? undefined : loopCalled(view, module);
+    const loop = listed === undefined ? undefined : loopCalled(view, listed);
     if (module !== undefined && loop === undefined) return await ofOne(io, reader, module, flags);
     const shown = loop === undefined ? view : itemsOf(view, loop);
     const print = flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, flags);

@@ -245,6 +245,7 @@ async function compileWith(
     place: files.place,
   });
   const uvBundles = bundled ? bundlesNeedingUv(bundled, bundles) : beside?.uvBundles;
+  const legacyNames = new Map(beside?.legacyNames);
   const items = selectedItems(expanded, only);
   const spec: RunSpec = {
     name: expanded.name,
@@ -255,7 +256,9 @@ async function compileWith(
         withItemFiles(
           expanded.modules.map((module) => {
             const cacheHints = hints.get(module.name);
+            const legacyName = legacyNames.get(module.name);
             const compiled = {
+              ...(legacyName !== undefined && { legacyName }),
               ...compileModule(module, context),
               ...(cacheHints && { cacheHints }),
             };

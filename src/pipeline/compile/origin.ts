@@ -30,6 +30,8 @@ export interface AttachedFiles {
   readonly trigger?: RunSpec['trigger'];
   /** What was found out about these files for cached modules, by module name. */
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
+  /** The legacy names of modules, which the stored text of an expanded pipeline lacks. */
+  readonly legacyNames?: readonly (readonly [name: string, legacyName: string])[];
 }
 
 export async function withOrigin(
@@ -103,7 +105,11 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
   const uvBundles = modules.flatMap(({ action, requires }) =>
     action.type === 'python' && 'uv' in requires.tools ? [action.bundle] : [],
   );
+  const legacyNames = modules.flatMap(({ name, legacyName }) =>
+    legacyName === undefined ? [] : [[name, legacyName] as const],
+  );
   return {
+    ...(legacyNames.length > 0 && { legacyNames }),
     ...(uvBundles.length > 0 && { uvBundles: [...new Set(uvBundles)] }),
     bundles: Object.fromEntries(used),
     sources: Object.fromEntries(sources),

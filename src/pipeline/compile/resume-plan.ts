@@ -260,6 +260,7 @@ const schedulingFields: ReadonlySet<string> = new Set<keyof ModuleSpec>([
   'excusedItems',
   'graceMs',
   'itemNames',
+  'legacyName',
   'outputsOnFailure',
   'policy',
   'requires',

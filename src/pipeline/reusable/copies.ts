@@ -39,6 +39,8 @@ export interface ReusableCopy extends ReusableUse {
   readonly of: string;
   /** The name of this copy, including its item, such as `deploy (eu)`. */
   readonly name: string;
+  /** The name that this copy had up to level 4. */
+  readonly legacyName: string;
   readonly condition: string | null;
 }
 
@@ -114,9 +116,9 @@ export function copiesOf(
     count.add(own.pipeline.modules.length);
     return own;
   };
-  if (foreach === null) return [settled({ ...part, of: name, name, condition })];
+  if (foreach === null) return [settled({ ...part, of: name, name, legacyName: name, condition })];
   const items = itemsOf(name, foreach, part, whole, known, problems);
-  const names = namesOfCopies(name, part.pipeline, items);
+  const { names, legacyNames } = namesOfCopies(name, part.pipeline, items);
   return items.map((item, index) => {
     const rename = itemAsValue(item, index);
     const given = Array.from(part.given, ([param, { value, span }]) => {
@@ -131,6 +133,7 @@ export function copiesOf(
       ...part,
       of: name,
       name: names[index]!,
+      legacyName: legacyNames[index]!,
       condition: condition === null ? null : renamed(condition, rename),
       given: new Map(given),
     });
@@ -187,25 +190,35 @@ function itemsOf(
   }
 }
 
-/**
- * Returns a name such as `deploy (eu)` for each copy of a reusable pipeline. Users type these
- * names, so they are made unique and short enough for the module name limit.
- */
 function namesOfCopies(
   module: string,
   { modules }: Pipeline,
   items: readonly SpelledValue[],
-): readonly string[] {
-  const inner = modules.reduce((longest, { name }) => Math.max(longest, name.length), 0);
-  const room = NAME_LENGTH_MAX - `${module} ()/`.length - inner;
-  const lengthMax = Math.min(ITEM_NAME_MAX, Math.max(ITEM_NAME_MIN, room));
-  const used = new Set<string>();
+): Record<'names' | 'legacyNames', readonly string[]> {
   const values = items.map(({ value, written = value }) => written);
+  const legacy = values.map((value) => legacyValueName(value, ITEM_NAME_MAX));
   // The names of a module's dependencies are part of its cache key. If results are cached, a copy's
   // name must therefore depend neither on the other copies nor on the version.
-  const names = modules.some(({ cache, needs }) => cache && needs.length > 0)
-    ? values.map((value) => legacyValueName(value, ITEM_NAME_MAX))
-    : valueNames(values, ITEM_NAME_MAX);
+  const isCached = modules.some(({ cache, needs }) => cache && needs.length > 0);
+  const inner = modules.map(({ name }) => name);
+  const legacyInner = modules.map(({ name, legacyName = name }) => legacyName);
+  return {
+    names: fittedNames(module, inner, isCached ? legacy : valueNames(values, ITEM_NAME_MAX)),
+    legacyNames: fittedNames(module, legacyInner, legacy),
+  };
+}
+
+/**
+ * Returns a name such as `deploy (eu)` for each copy of a reusable pipeline. Users type these
+ * names, so they are made unique and short enough for the module name limit.
+ * @param inner The names of the modules in a copy.
+ * @param names The names of the items.
+ */
+function fittedNames(module: string, inner: readonly string[], names: readonly string[]): string[] {
+  const longest = inner.reduce((most, { length }) => Math.max(most, length), 0);
+  const room = NAME_LENGTH_MAX - `${module} ()/`.length - longest;
+  const lengthMax = Math.min(ITEM_NAME_MAX, Math.max(ITEM_NAME_MIN, room));
+  const used = new Set<string>();
   return names.map((whole, index) => {
     const plain = whole.replaceAll(/[`()]/g, '');
     const called = clip(plain.trim(), lengthMax).trim() || `#${index}`;
@@ -217,6 +230,18 @@ function namesOfCopies(
     used.add(name);
     return `${module} (${name})`;
   });
+}
+
+/** Returns a module of a reusable pipeline with the names that it has in a copy. */
+export function namedInCopy(
+  copy: ReusableCopy,
+  { legacyName: own, ...module }: PipelineModule,
+): PipelineModule {
+  const name = `${copy.name}/${module.name}`;
+  const legacyName = `${copy.legacyName}/${own ?? module.name}`;
+  // No release accepted a longer name.
+  const isRenamed = legacyName !== name && legacyName.length <= NAME_LENGTH_MAX;
+  return { ...module, name, ...(isRenamed && { legacyName }) };
 }
 
 /**

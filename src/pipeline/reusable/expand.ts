@@ -37,6 +37,7 @@ import {
   copiesOf,
   dependsOnParams,
   ModuleCount,
+  namedInCopy,
   previewParams,
   STEPS_PER_COPY,
   type ReusableCopy,
@@ -238,7 +239,7 @@ class Assembly {
     return this.#withNeeds(
       {
         ...(user.failedValues && { failedValues: user.failedValues }),
-        ...rewritten,
+        ...namedInCopy(part, rewritten),
         condition: expandedCondition({
           outer: condition === null ? null : renamed(condition, this.#outside),
           mayBeLeftOut: user.needs.length > 0 || user.together.length > 0,
@@ -248,7 +249,6 @@ class Assembly {
         }),
         writtenCondition: writtenOf([user, inner]),
         ...(user.todo && { todo: [...user.todo, ...(inner.todo ?? [])] }),
-        name: `${name}/${inner.name}`,
         action: this.#actionOf(rewritten, part),
         files: { ...rewritten.files, inputs },
         foreach: this.#partForeach(part, inner, rename),

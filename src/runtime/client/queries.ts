@@ -9,11 +9,8 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../core/cell/state/state.ts';
-import {
-  itemByLegacyTitle,
-  itemByLongerPath,
-  moduleTitle,
-} from '../../core/cell/state/item-names.ts';
+import { itemByLongerPath, moduleTitle } from '../../core/cell/state/item-names.ts';
+import { legacyNamesIn } from '../../core/cell/state/legacy-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
@@ -353,22 +350,25 @@ function unknownRun(state: CellState, argument: Json): SkeinError {
   );
 }
 
-/** Finds a module by name, by an item's display name, or by a unique prefix of either. */
+/** Finds a module by its name, display name or legacy name, or by a unique prefix of one. */
 function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
   const { modules } = run;
+  const legacyNames = legacyNamesIn(run);
   const exact =
     modules.find((module) => moduleName(module) === name) ??
     modules.find((module) => module.item !== -1 && moduleTitle(module) === name) ??
     (typeof name === 'string'
-      ? (itemByLegacyTitle(run, name) ?? itemByLongerPath(run, name))
+      ? (modules.find((module) => legacyNames(module).includes(name)) ??
+        itemByLongerPath(run, name))
       : undefined);
   if (exact !== undefined) return exact;
+  const hasPrefix = (each: string): boolean =>
+    typeof name === 'string' && name !== '' && each.startsWith(name);
+  const current = modules.filter(
+    (module) => hasPrefix(moduleName(module)) || hasPrefix(moduleTitle(module)),
+  );
   const begun =
-    typeof name === 'string' && name !== ''
-      ? modules.filter(
-          (module) => moduleName(module).startsWith(name) || moduleTitle(module).startsWith(name),
-        )
-      : [];
+    current.length > 0 ? current : modules.filter((module) => legacyNames(module).some(hasPrefix));
   // Prefer a `foreach` module to its items: `enc` matches `encode`, although `encode[0]` has the
   // same prefix.
   const own = begun.filter(({ item }) => item === -1);

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../../src/core/cell/spec/types.ts';
-import { itemByLegacyTitle, titleInLog } from '../../../src/core/cell/state/item-names.ts';
+import { titleInLog } from '../../../src/core/cell/state/item-names.ts';
+import { legacyNamesIn } from '../../../src/core/cell/state/legacy-names.ts';
 import { valueNames } from '../../../src/core/cell/state/value-names.ts';
 import { module, TestCell } from './cells.ts';
 import { over } from './foreach-cells.ts';
@@ -50,5 +51,5 @@ test('a log below level 5 stores the JSON name, which still finds the item', () 
   const item = cell.module(cell.submit([module('build', [], over({ type: 'list', values }))]), 2);
   assert.equal(titleInLog({ level: 5 }, item), 'build (y)');
   assert.equal(titleInLog({ level: 4 }, item), 'build ({"v":{"a":"y"}})');
-  assert.equal(itemByLegacyTitle(item.run, 'build ({"v":{"a":"y"}})'), item);
+  assert.deepEqual(legacyNamesIn(item.run)(item), ['build[1]', 'build ({"v":{"a":"y"}})']);
 });

@@ -33,9 +33,9 @@ export interface ResumeFlags {
 export class Resumption {
   readonly #io: CliIo;
   readonly #client: Client;
-  readonly #view: RunJson;
-  readonly #spec: RunSpec;
-  readonly #overrides: Overrides;
+  #view: RunJson;
+  #spec: RunSpec;
+  #overrides: Overrides;
   /** The lines that have been printed, because a submission may be prepared more than once. */
   readonly #printed = new Set<string>();
 
@@ -121,6 +121,7 @@ export class Resumption {
    */
   async link(spec: RunSpec): Promise<RunSpec> {
     const { runId, shortId } = this.#view;
+    this.#useNamesOf(spec);
     this.#check(spec);
     const earlier = {
       ...successesOf(this.#view),
@@ -134,6 +135,32 @@ export class Resumption {
     for (const text of reportLines(verdicts, shortId, stale?.params ?? [])) this.#print(text);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
     return { ...spec, resumes: { run: runId, modules, ...(stale && { stale }) } };
+  }
+
+  /**
+   * Replaces the names that modules had up to level 4, in the options and in the earlier run. A
+   * renamed module would otherwise count as new, and repeat its side effects.
+   */
+  #useNamesOf({ modules }: RunSpec): void {
+    const names = new Map(modules.map(({ name, legacyName = name }) => [legacyName, name]));
+    for (const { name } of modules) names.delete(name);
+    if (names.size === 0) return;
+    const current = (name: string): string => names.get(name) ?? name;
+    const { rerun, reuse } = this.#overrides;
+    this.#overrides = {
+      rerun: new Set([...rerun].map(current)),
+      reuse: new Set([...reuse].map(current)),
+    };
+    this.#spec = {
+      ...this.#spec,
+      modules: this.#spec.modules.map((module) => ({ ...module, name: current(module.name) })),
+    };
+    const moduleList = this.#view.moduleList.map(({ name, item, ...rest }) => ({
+      ...rest,
+      name: current(name),
+      item: item && { ...item, of: current(item.of) },
+    }));
+    this.#view = { ...this.#view, moduleList };
   }
 
   #check({ name, modules }: RunSpec): void {

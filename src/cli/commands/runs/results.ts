@@ -4,6 +4,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { RunResultsJson } from '../../../io/http/views/results.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type CommandContext } from '../../command.ts';
+import { listedName } from '../../client/module-name.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import type { DocumentedCommand } from '../../help/documented-command.ts';
 import { line, type CliIo } from '../../io.ts';
@@ -62,10 +63,12 @@ async function printResults(
   module: string | undefined,
   { output, sort, reverse = false, ...endpoint }: ResultsFlags,
 ): Promise<ExitCode> {
-  const all = await clientFor(io, endpoint).get<RunResultsJson>(
-    `/api/v1/runs/${encodeURIComponent(run)}/results`,
-  );
-  const chosen = module === undefined ? sweepRows(all.rows) : rowsOfModule(all.rows, module);
+  const client = clientFor(io, endpoint);
+  const all = await client.get<RunResultsJson>(`/api/v1/runs/${encodeURIComponent(run)}/results`);
+  const chosen =
+    module === undefined
+      ? sweepRows(all.rows)
+      : rowsOfModule(all.rows, await listedName(client, all.runId, module));
   const columns = columnsOf(chosen, all.itemKeys);
   if (columns.length > RESULT_COLUMNS_MAX && (output === 'table' || output === 'csv'))
     throw new SkeinError(

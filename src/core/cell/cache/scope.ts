@@ -56,6 +56,8 @@ export const unhashedModuleFields: readonly (keyof ModuleTemplate)[] = [
   // These are only displayed.
   'description',
   'itemNames',
+  'legacyName',
+  'legacyItemNames',
 ];
 
 /** The run-level fields that no module can observe. Every other one is part of the key. */

@@ -4,6 +4,7 @@
  * because a dependency that runs again may or may not produce the same outputs.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
+import { namesOfModule } from '../state/legacy-names.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
@@ -57,7 +58,7 @@ export function earlierResult(
   if (
     before === undefined ||
     !isRunFinal(before.phase) ||
-    before.spec.modules[entry.earlier]?.name !== specOf(module).name
+    !namesOfModule(specOf(module)).includes(before.spec.modules[entry.earlier]?.name ?? '')
   )
     return 'unusable';
   const comparison = compare(state, module.run.modules[module.template]!, before, entry);
@@ -140,7 +141,7 @@ function compare(
     ]),
   );
   const earlierOf = (need: number): number | undefined =>
-    earlierNeeds.get(run.spec.modules[need]!.name);
+    namesOfModule(run.spec.modules[need]!).flatMap((name) => earlierNeeds.get(name) ?? [])[0];
   const hasSameInputs = spec.needs.every((need) => {
     const earlier = earlierOf(need);
     return earlier !== undefined && isSameDependency(spec, run, need, before, earlier);

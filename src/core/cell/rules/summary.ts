@@ -5,7 +5,7 @@ import { forgetResult } from './cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
 import { editModule, editRun } from '../state/mutate.ts';
 import { listedBytes } from './outcome.ts';
-import { keptItemNames } from '../state/item-names.ts';
+import { keptNames } from '../state/legacy-names.ts';
 import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
 import { keepSource } from '../state/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
@@ -32,7 +32,7 @@ export function summarise(state: CellState, run: RunRecord): void {
   const listed = state.level < ALIGNED_VALUES_LEVEL ? run : withLists(run, run.spec);
   writable.spec = summarySpec(
     run.spec,
-    state.level < 2 ? undefined : keptItemNames(listed, state.level),
+    state.level < 2 ? undefined : keptNames(listed, state.level),
     state.level < 3 ? undefined : keptConditions(run.spec),
   );
   writable.summary = true;

@@ -89,6 +89,7 @@ export function summarySpec(
   const modules = spec.modules.map((module, position) =>
     summaryModule(module.name, module.needs, {
       ...words(module),
+      ...(module.legacyName !== undefined && { legacyName: module.legacyName }),
       ...itemNames(position),
       ...conditions(position),
     }),

@@ -77,7 +77,8 @@ export function titleInLog({ level }: { readonly level: number }, module: Module
   return titleOf(module, distinct(namesOf(run, template, level))[item] ?? '');
 }
 
-function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
+/** Returns the names that `level` gives to the items of a list. They may repeat. */
+export function namesOf(run: RunRecord, template: number, level: number): readonly string[] {
   const module = run.spec.modules[template]!;
   const foreach = module.foreach!;
   if (isFiles(foreach.source)) return namesOfFiles(run, foreach.source);
@@ -88,21 +89,6 @@ function namesOf(run: RunRecord, template: number, level: number): readonly stri
   return level < SHORT_NAMES_LEVEL
     ? values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order))
     : valueNames(values, ITEM_NAME_LENGTH_MAX, order);
-}
-
-/**
- * Finds an item by the title that versions below level 5 showed. A finished run has dropped its
- * lists, so its items are found only by the names that it kept.
- */
-export function itemByLegacyTitle(run: RunRecord, title: string): ModuleRecord | undefined {
-  for (const { template, first } of run.expansions.values()) {
-    const { name, foreach } = run.spec.modules[template]!;
-    if (foreach === undefined || run.summary || !title.startsWith(`${name} (`)) continue;
-    const names = distinct(namesOf(run, template, SHORT_NAMES_LEVEL - 1));
-    const item = names.findIndex((each) => `${name} (${each})` === title);
-    if (item !== -1) return run.modules[first + item];
-  }
-  return undefined;
 }
 
 /**

@@ -33,8 +33,14 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       query: artifactsQuerySchema,
       answer: runArtifactsSchema,
     },
-    async ({ params, query }) =>
-      presentArtifacts((await api.run(params.run)).moduleList, query.module),
+    async ({ params, query: { module } }) => {
+      const { runId, moduleList } = await api.run(params.run);
+      // An unknown module selects the first page.
+      const found = module?.includes(' (')
+        ? await api.moduleOf(runId, module).catch(() => undefined)
+        : undefined;
+      return presentArtifacts(moduleList, found?.name ?? module);
+    },
   );
   route(
     app,

@@ -4,6 +4,12 @@ import { quote } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
 
+export interface Names {
+  readonly name: string;
+  /** The name that a module of a reusable pipeline had up to level 4, if it differs. */
+  readonly legacyName?: string;
+}
+
 export const nameField = defineField({
   keys: {
     name: {
@@ -12,7 +18,7 @@ export const nameField = defineField({
       default: 'its key in `modules`',
     },
   },
-  read(fields, problems, { module: { name }, keySpan }): { readonly name: string } {
+  read(fields, problems, { module: { name }, keySpan }): Names {
     const given = fields.text('name');
     if (given !== undefined && given !== name)
       problems.add(
@@ -25,7 +31,7 @@ export const nameField = defineField({
       );
     return { name };
   },
-  compile: ({ name }) => ({ name }),
+  compile: ({ name, legacyName }) => ({ name, ...(legacyName !== undefined && { legacyName }) }),
   toJson: ({ name }) => ({ name }),
 });
 

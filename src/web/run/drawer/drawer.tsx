@@ -51,20 +51,39 @@ export function Drawer({ model, name }: { model: RunModel; name: string }) {
   return (
     <aside class="drawer" ref={drawer} aria-label="Module" tabIndex={-1}>
       {position === undefined ? (
-        <>
-          <header class="drawer-head">
-            <div class="push">
-              <CloseButton />
-            </div>
-          </header>
-          <Empty icon="search" title="Module not found">
-            This run has no module named <bdi>{name}</bdi>.
-          </Empty>
-        </>
+        name.includes(' (') ? (
+          <RenamedModule model={model} name={name} />
+        ) : (
+          <NotFound name={name} />
+        )
       ) : (
         <Module key={name} model={model} position={position} />
       )}
     </aside>
+  );
+}
+
+/** A link may have the name that an earlier release gave to a module, which only the node knows. */
+function RenamedModule({ model, name }: { model: RunModel; name: string }) {
+  const { value, problem } = useJson<ModuleJson>(paths.module(model.runId, name));
+  if (value === undefined && problem === undefined) return null;
+  const position = value && model.positionOf(value.name);
+  if (position === undefined) return <NotFound name={name} />;
+  return <Module key={name} model={model} position={position} />;
+}
+
+function NotFound({ name }: { name: string }) {
+  return (
+    <>
+      <header class="drawer-head">
+        <div class="push">
+          <CloseButton />
+        </div>
+      </header>
+      <Empty icon="search" title="Module not found">
+        This run has no module named <bdi>{name}</bdi>.
+      </Empty>
+    </>
   );
 }
 
