@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import test from 'node:test';
 import { unexpandedExpressions } from '../../src/pipeline/expressions/shell-scan.ts';
 import { withExpandableExpressions } from '../../src/pipeline/import/shell-text.ts';
+import { unexpandedRemark } from '../../src/io/executor/node/unexpanded.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { temporaryFolder } from '../io/executor/harness.ts';
 import { load, problemsOf } from './helpers.ts';
@@ -159,6 +160,7 @@ test('an expression that a later shell expands compiles with a warning', { skip 
     const onDoubt = (warning: string): void => void warnings.push(warning);
     const { modules } = await compileRun(await load(pipelineOf({ run })), {}, { onDoubt });
     assert.match(warnings.join(), /unless another shell of this module expands it/, run);
+    assert.match(unexpandedRemark(modules[0]!), /^\$\{\{ run.id \}\} is quoted/, run);
     const { action } = modules[0]!;
     assert.ok(action.type === 'run');
     const env = { PATH: process.env['PATH'], SKEIN_EXPR_1: 'value' };
@@ -169,6 +171,18 @@ test('an expression that a later shell expands compiles with a warning', { skip 
       run,
     );
   }
+});
+
+test('a module whose expressions are expanded gets no note', async () => {
+  for (const [run] of commands.filter(([, cause]) => cause === ''))
+    for (const more of [
+      {},
+      { shell: 'sh' },
+      { 'working-directory': "it's @", services: { a: { run } } },
+    ]) {
+      const { modules } = await compileRun(await load(pipelineOf({ run, ...more })));
+      assert.equal(unexpandedRemark(modules[0]!), '', run);
+    }
 });
 
 test('a service may write a script for the command', async () => {

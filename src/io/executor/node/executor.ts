@@ -26,6 +26,7 @@ import { maskOf } from '../shared/secret-mask.ts';
 import { hideSecrets } from './hide-secrets.ts';
 import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
+import { unexpandedRemark } from './unexpanded.ts';
 import {
   environmentOf,
   evaluateText,
@@ -182,6 +183,7 @@ class NodeExecutor implements ProcessExecutor {
       active.remark = [
         ...lostFilesOf(execution),
         overriddenRemark(written, env),
+        unexpandedRemark(execution.spec),
         this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution)) ?? '',
       ]
         .filter((text) => text !== '')

@@ -1,13 +1,10 @@
 /** Recovers the text that a pipeline's author wrote from the compiled command of a module. */
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
+import { withoutScriptFile } from '../../../records/script-file.ts';
 import { describeSteps } from '../../../records/steps.ts';
 import { decodeServices, splitDirectory } from '../../../records/stored-services.ts';
 
 type Variables = Readonly<Record<string, string>>;
-
-/** Matches the output of `asScriptFile`. The groups are the delimiter and the script. */
-const SCRIPT_FILE =
-  /set -- "\$\{SKEIN_OUTPUT%\/\*\}\/script(?:\.ps1)?"\ncat > "\$1" <<'(SKEIN_SCRIPT_*)'\n(.*)\n\1\nchmod 700 "\$1"\nexec [^\n]*$/s;
 
 /** Matches the command that sets the options of a `#!` line. */
 const LINE_OPTIONS = /^set [-+\w ]+; (?=#!)/;
@@ -49,6 +46,6 @@ function asWritten(stored: string, expressions: Variables): { directory: string;
       /\$\{(SKEIN_EXPR_\d+)\}/g,
       (reference, name: string) => expressions[name] ?? reference,
     );
-  const script = command.replace(SCRIPT_FILE, '$2').replace(LINE_OPTIONS, '');
+  const script = withoutScriptFile(command).replace(LINE_OPTIONS, '');
   return { directory: restore(directory), command: restore(script) };
 }
