@@ -1,7 +1,9 @@
 /** A service's log can be read from any node, and a service does not outlive its node. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { get as httpGet, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { lives } from '../io/executor/harness.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
@@ -32,10 +34,28 @@ scenario('services', { size: 2, slots: 1 }, async (cluster, step) => {
     await until('the explanation', async () =>
       (await on(1, 'module', 'explain', run, 'test')).stdout.includes('waiting for service db'),
     );
+    const socketPath = join(cluster.alive[0]!.dataDir, 'node.sock');
+    const get = (below: string) =>
+      new Promise<IncomingMessage>((resolve, reject) => {
+        httpGet({ socketPath, path: `/api/v1/runs/${run}/${below}`, agent: false }, resolve).on(
+          'error',
+          reject,
+        );
+      });
+    const followed = await get('log?follow=true');
     writeFileSync(path('gate'), '');
     assert.equal((await log(1, '-f')).stdout, 'ok\n');
     for (const at of [0, 1])
       assert.equal((await log(at, '--service', 'db')).stdout, `${lines}bye\n`);
+    for (const whole of [
+      await text(followed),
+      await text(await get('log')),
+      (await on(0, 'logs', run)).stdout,
+    ])
+      for (const line of ['ok', '[db] 2000', '[db] bye'])
+        assert.ok(whole.includes(`test | ${line}\n`), line);
+    assert.match((await log(0)).stderr, /skein logs \w+ test --service db\n/);
+    assert.equal((await get('modules/test/log')).resume().headers['skein-services'], 'db, quiet');
     const timed = await log(0, '--service', 'db', '--timestamps', '--tail', '1');
     assert.match(timed.stdout, /\d\d:\d\d:\d\d.* bye\n$/);
     const quiet = await log(1, '--service', 'quiet');

@@ -14,7 +14,7 @@ import { isHumanReadable, printData, type Format } from '../output/output.ts';
 import { followPrinter, type FollowPrinter } from '../output/printers.ts';
 import { failureBlocks } from '../output/failures.ts';
 import { summaryBlock } from '../output/render.ts';
-import { LogFollower, jsonLines, LogReader, namedLines } from './run-logs.ts';
+import { LogFollower, jsonLines, LogReader, namedLines, serviceNotes } from './run-logs.ts';
 import { OutageWatch } from './outage-watch.ts';
 import {
   canSkipUnplaceable,
@@ -175,6 +175,7 @@ class Follower {
           follow: true,
           steps: format !== 'jsonl',
           withServices: format !== 'jsonl',
+          onOmittedService: serviceNotes(io, view),
           signal: this.#over.signal,
         }),
         format === 'jsonl' ? jsonLines(io) : namedLines(io, view, { titles: this.#tracker }),

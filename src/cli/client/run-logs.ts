@@ -1,10 +1,11 @@
 /** Streams the output of several modules of a run concurrently, for `skein logs` and `--logs`. */
+import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LogEventJson, RunEventJson } from '../../io/http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
 import type { Client } from './client.ts';
-import { titleOf } from '../output/format.ts';
-import type { CliIo } from '../io.ts';
+import { oneLine, titleOf } from '../output/format.ts';
+import { line, type CliIo } from '../io.ts';
 import { LOG_STREAMS_MAX } from '../limits.ts';
 import { logColours, LogLines, type LogLinesInit } from '../output/log-lines.ts';
 import { printData } from '../output/output.ts';
@@ -27,6 +28,8 @@ export interface LogReading {
   readonly service?: string | undefined;
   /** Whether to print the output of a module's services along with its own. */
   readonly withServices?: boolean;
+  /** Called for each service whose output is not printed with its module's. */
+  readonly onOmittedService?: (module: string, service: string) => void;
   readonly signal: AbortSignal;
 }
 
@@ -40,6 +43,7 @@ export class LogReader {
   readonly #signal: AbortSignal;
   readonly #service: string | undefined;
   readonly #withServices: boolean;
+  readonly #onOmittedService: LogReading['onOmittedService'];
   /** The number of open streams of services that accompany a module's. */
   #serviceStreams = 0;
 
@@ -52,6 +56,7 @@ export class LogReader {
     this.#signal = signal;
     this.#service = reading.service;
     this.#withServices = reading.withServices === true;
+    this.#onOmittedService = reading.onOmittedService;
   }
 
   /**
@@ -59,12 +64,13 @@ export class LogReader {
    * @returns The `end` event, which has the module's phase, or undefined if reading was aborted.
    */
   async read(module: string, print: Print): Promise<LogEnd | undefined> {
-    if (!this.#withServices) return await this.#readOne(module, print, this.#service);
+    if (this.#service !== undefined) return await this.#readOne(module, print, this.#service);
     const services = new Map<string, Promise<void> | undefined>();
     const end = await this.#readOne(module, (name, event) => {
       print(name, event);
       for (const service of event.type === 'execution' ? (event.services ?? []) : [])
-        if (!services.has(service)) {
+        if (!this.#withServices) this.#onOmittedService?.(name, service);
+        else if (!services.has(service)) {
           const isFull = this.#serviceStreams >= LOG_STREAMS_MAX;
           const reading = isFull ? undefined : this.#readService(module, print, service);
           // The error is thrown below, after the module's own log.
@@ -80,7 +86,8 @@ export class LogReader {
   /** Prints a service's output without the notes about attempts, which the module's log has. */
   async #readService(module: string, print: Print, service: string): Promise<void> {
     const printOutput: Print = (name, event) => {
-      if (event.type === 'output' || event.type === 'end') print(name, event, service);
+      // `idle` releases the lines that `--tail` holds back.
+      if (['output', 'idle', 'end'].includes(event.type)) print(name, event, service);
     };
     this.#serviceStreams++;
     await this.#readOne(module, printOutput, service).finally(() => this.#serviceStreams--);
@@ -111,6 +118,20 @@ export class LogReader {
     }
     return undefined;
   }
+}
+
+/** Returns a function that says on stderr where a service's output is, once for each name. */
+export function serviceNotes(
+  io: CliIo,
+  { shortId }: RunJson,
+): (module: string, service: string) => void {
+  const noted = new Set<string>();
+  return (module, service) => {
+    if (noted.has(service)) return;
+    noted.add(service);
+    const command = `skein logs ${shortId} ${shellQuote(module)} --service ${service}`;
+    line(io.stderr, oneLine(`--- service ${service} has its own log: ${command}`));
+  };
 }
 
 /** Returns a printer that writes each log event as a JSON line, with the module name added. */

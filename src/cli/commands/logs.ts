@@ -18,6 +18,7 @@ import {
   LogReader,
   modulesWithLogs,
   namedLines,
+  serviceNotes,
   withModuleName,
   type Print,
 } from '../client/run-logs.ts';
@@ -49,7 +50,7 @@ export const addLogs: AddCommand = (program, context) => {
     summary: 'Print or search the output of a run or module',
     details: [
       'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` and `--- step build` go to stderr. For a `foreach` module, the output of its items is printed.',
-      "For a whole run, each line is prefixed with its module's name. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
+      "For a whole run, each line is prefixed with its module's name, and a line of a service also with `[NAME]`. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
       'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
       '`--grep` prints the matching lines of one run, or with `--since` of all runs, newest first. As with grep, the exit code is 0 if a line matches, 1 if none does, and 2 if some logs could not be searched.',
     ],
@@ -156,6 +157,8 @@ async function logs(
       await search.searchRun(view, listed === undefined ? undefined : selectModules(view, listed));
       return search.finish();
     }
+    const loop = listed === undefined ? undefined : loopCalled(view, listed);
+    const isOne = module !== undefined && loop === undefined;
     const reader = new LogReader(client, view.runId, {
       follow: flags.follow === true,
       attempt: flags.attempt,
@@ -163,10 +166,12 @@ async function logs(
       // Programs that read `-o jsonl` get the newer kinds of event only on request.
       steps: flags.output === 'text' || flags.timestamps,
       service: flags.service,
+      // Only lines with a prefix can show which service they are from.
+      withServices: !isOne && flags.output === 'text' && flags.service === undefined,
+      onOmittedService: serviceNotes(io, view),
       signal,
     });
-    const loop = listed === undefined ? undefined : loopCalled(view, listed);
-    if (module !== undefined && loop === undefined) return await ofOne(io, reader, module, flags);
+    if (isOne) return await ofOne(io, reader, module, flags);
     const shown = loop === undefined ? view : itemsOf(view, loop);
     const print = flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, flags);
     if (flags.follow !== true) return await ofRun(io, shown, reader, print, signal);

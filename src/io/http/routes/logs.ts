@@ -12,7 +12,7 @@ import { outlineOf } from './log-outline.ts';
 import { findInLog } from './log-search.ts';
 import { route } from '../server/route.ts';
 import { LineStamper } from '../streams/line-stamper.ts';
-import { prefixedLines, runLog, type RunLogEvent } from '../streams/run-log.ts';
+import { prefixedLines, prefixOf, runLog, type RunLogEvent } from '../streams/run-log.ts';
 import {
   logHitsQuerySchema,
   logOutlineQuerySchema,
@@ -49,7 +49,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       summary: "Get a module's log",
       role: 'viewer',
       description:
-        'Returns the output of all retained executions. With `Accept: text/event-stream` it sends events: `execution` (starts the output of one execution), `output` (`text`, or `base64` if it is not UTF-8, from byte `offset` to `next`), `lost` (the rest is unavailable; `why` is `node` if the node was lost, `dropped` if the execution was stopped or requeued, `silent` if the node does not respond), `idle` (all output so far was sent) and `final` (with the `phase` of the module). An event ID is a log position, so any node can resume from it. Fails with 404 `BLOB_NOT_FOUND` if only offline nodes have the log; a text response that has already begun ends with the reason and is aborted.',
+        'Returns the output of all retained executions. Services have their own logs, which a text response names in the header `Skein-Services`. With `Accept: text/event-stream` it sends events: `execution` (starts the output of one execution), `output` (`text`, or `base64` if it is not UTF-8, from byte `offset` to `next`), `lost` (the rest is unavailable; `why` is `node` if the node was lost, `dropped` if the execution was stopped or requeued, `silent` if the node does not respond), `idle` (all output so far was sent) and `final` (with the `phase` of the module). An event ID is a log position, so any node can resume from it. Fails with 404 `BLOB_NOT_FOUND` if only offline nodes have the log; a text response that has already begun ends with the reason and is aborted.',
       query: logQuerySchema,
       headers: { 'Last-Event-ID': logPositionSchema },
       answer: 'bytes',
@@ -74,7 +74,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       });
       return wantsEvents(request)
         ? stream(reply, streams, logStreamEvents(log))
-        : sendText(reply, bytesOf(log));
+        : sendText(reply, bytesOf(log, reply));
     },
   );
   route(
@@ -134,7 +134,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       summary: 'Get the logs of all modules of a run',
       role: 'viewer',
       description:
-        'Each line is prefixed with the name of its module. With `Accept: text/event-stream` it sends the events of the module logs, each with `module`, and ends with `final`, or with `problem` (`code`, `detail`) if a log is unavailable. These events have no ID, so a client that reconnects starts over.',
+        'Each line is prefixed with the name of its module, and a line of a service also with `[NAME]`. With `Accept: text/event-stream` it sends the events of the module logs, each with `module`, and ends with `final`, or with `problem` (`code`, `detail`) if a log is unavailable. These events have no ID, so a client that reconnects starts over.',
       query: runLogQuerySchema,
       answer: 'bytes',
     },
@@ -142,6 +142,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       const { follow, tail } = query;
       const { runId } = await api.summary(run);
       const log = runLog(api, runId, {
+        withServices: !wantsEvents(request),
         ...detailsOf(query),
         follow: follow === 'true',
         signal: abortOf(reply),
@@ -187,9 +188,14 @@ function positionOf(id = '0'): LogPosition | undefined {
   return { fence: Number(fence), offset: Number(offset) };
 }
 
-async function* bytesOf(log: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Array, void, void> {
+async function* bytesOf(
+  log: AsyncIterable<LogEvent>,
+  reply: FastifyReply,
+): AsyncGenerator<Uint8Array, void, void> {
   const stamper = new LineStamper();
   for await (const event of log) {
+    if (event.type === 'execution' && event.services !== undefined && !reply.raw.headersSent)
+      void reply.header('skein-services', event.services.join(', '));
     const shown = stamped(event, stamper);
     if (shown.type === 'output') yield shown.bytes;
   }
@@ -199,11 +205,12 @@ async function* stampedRun(
   log: AsyncIterable<RunLogEvent>,
 ): AsyncGenerator<RunLogEvent, void, void> {
   const stampers = new Map<string, LineStamper>();
-  for await (const { module, event } of log) {
-    const stamper = stampers.get(module) ?? new LineStamper();
-    if (event.type === 'end') stampers.delete(module);
-    else stampers.set(module, stamper);
-    yield { module, event: stamped(event, stamper) };
+  for await (const { event, ...source } of log) {
+    const key = prefixOf(source);
+    const stamper = stampers.get(key) ?? new LineStamper();
+    if (event.type === 'end') stampers.delete(key);
+    else stampers.set(key, stamper);
+    yield { ...source, event: stamped(event, stamper) };
   }
 }
 

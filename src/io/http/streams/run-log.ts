@@ -10,11 +10,22 @@ import { RUN_LOG_READERS_MAX } from '../limits.ts';
 /** A log event together with its module. */
 export interface RunLogEvent {
   readonly module: string;
+  /** Set if the event belongs to the log of one of the module's services. */
+  readonly service?: string;
   readonly event: LogEvent;
+}
+
+type LogSource = Omit<RunLogEvent, 'event'>;
+
+/** Returns the text in front of each line of a log. It also identifies that log. */
+export function prefixOf({ module, service }: LogSource): string {
+  return service === undefined ? `${module} | ` : `${module} | [${service}] `;
 }
 
 export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps'> {
   readonly follow: boolean;
+  /** Whether to include the logs of services. */
+  readonly withServices?: boolean;
   /** Start with only the last N lines of each module. */
   readonly tail?: number;
   readonly signal: AbortSignal;
@@ -24,17 +35,29 @@ export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps'> 
 export async function* runLog(
   api: NodeApi,
   run: string,
-  { follow, ...options }: RunLogOptions,
+  { follow, withServices = false, ...options }: RunLogOptions,
 ): AsyncGenerator<RunLogEvent, void, void> {
   const { runId, phase, moduleList } = await api.run(run);
+  const servicesIn = (event: LogEvent): readonly string[] =>
+    withServices && event.type === 'execution' ? (event.services ?? []) : [];
   if (!follow || isFinalPhase(phase)) {
-    for (const module of printing(moduleList))
-      for await (const event of api.log(runId, module, options)) yield { module, event };
+    for (const module of printing(moduleList)) {
+      const services = new Set<string>();
+      for await (const event of api.log(runId, module, options)) {
+        for (const service of servicesIn(event)) services.add(service);
+        yield { module, event };
+      }
+      for (const service of services)
+        for await (const event of api.log(runId, module, { ...options, service }))
+          yield { module, service, event };
+    }
     return;
   }
-  const readers = new Readers((module) => api.log(runId, module, { ...options, follow }));
+  const readers = new Readers(({ module, ...source }) =>
+    api.log(runId, module, { ...options, ...source, follow }),
+  );
   const unfollow = api.follow(runId, 0, (events) => {
-    for (const event of events) if (hasLog(event)) readers.add(event.module);
+    for (const event of events) if (hasLog(event)) readers.add({ module: event.module });
   });
   const ended = api.wait(runId, options.signal).then(
     // Some modules' events may have been missed. When the run ends, add every module that has a
@@ -43,7 +66,10 @@ export async function* runLog(
     (error: unknown) => readers.fail(error),
   );
   try {
-    yield* readers.events();
+    for await (const each of readers.events()) {
+      for (const service of servicesIn(each.event)) readers.add({ module: each.module, service });
+      yield each;
+    }
     await ended;
   } finally {
     unfollow();
@@ -82,9 +108,9 @@ interface Offered {
 
 /** Reads a bounded number of module logs concurrently, with backpressure. */
 class Readers {
-  readonly #read: (module: string) => AsyncIterable<LogEvent>;
+  readonly #read: (source: LogSource) => AsyncIterable<LogEvent>;
   readonly #known = new Set<string>();
-  readonly #waiting: string[] = [];
+  readonly #waiting: LogSource[] = [];
   readonly #offered: Offered[] = [];
   #reading = 0;
   #isFinished = false;
@@ -92,19 +118,19 @@ class Readers {
   #failure: { readonly error: unknown } | undefined;
   #wake = (): void => undefined;
 
-  constructor(read: (module: string) => AsyncIterable<LogEvent>) {
+  constructor(read: (source: LogSource) => AsyncIterable<LogEvent>) {
     this.#read = read;
   }
 
-  add(module: string): void {
-    if (this.#known.has(module) || this.#isStopped) return;
-    this.#known.add(module);
-    this.#waiting.push(module);
+  add(source: LogSource): void {
+    if (this.#known.has(prefixOf(source)) || this.#isStopped) return;
+    this.#known.add(prefixOf(source));
+    this.#waiting.push(source);
     this.#begin();
   }
 
   finish(modules: readonly string[]): void {
-    for (const module of modules) this.add(module);
+    for (const module of modules) this.add({ module });
     this.#isFinished = true;
     this.#wake();
   }
@@ -135,10 +161,10 @@ class Readers {
 
   #begin(): void {
     while (this.#reading < RUN_LOG_READERS_MAX) {
-      const module = this.#waiting.shift();
-      if (module === undefined) return;
+      const source = this.#waiting.shift();
+      if (source === undefined) return;
       this.#reading++;
-      this.#follow(module)
+      this.#follow(source)
         .catch((error: unknown) => this.fail(error))
         .finally(() => {
           this.#reading--;
@@ -148,11 +174,11 @@ class Readers {
     }
   }
 
-  async #follow(module: string): Promise<void> {
-    for await (const event of this.#read(module)) {
+  async #follow(source: LogSource): Promise<void> {
+    for await (const event of this.#read(source)) {
       if (this.#isStopped) return;
       await new Promise<void>((taken) => {
-        this.#offered.push({ event: { module, event }, taken });
+        this.#offered.push({ event: { ...source, event }, taken });
         this.#wake();
       });
     }
@@ -170,29 +196,30 @@ export async function* prefixedLines(
   events: AsyncIterable<RunLogEvent>,
 ): AsyncGenerator<string, void, void> {
   const open = new Map<string, OpenLine>();
-  for await (const { module, event } of events) {
-    const state = open.get(module) ?? { decoder: new StringDecoder(), text: '' };
-    open.set(module, state);
+  for await (const { event, ...source } of events) {
+    const prefix = prefixOf(source);
+    const state = open.get(prefix) ?? { decoder: new StringDecoder(), text: '' };
+    open.set(prefix, state);
     if (event.type === 'output') {
       state.text += state.decoder.write(event.bytes);
       const end = state.text.lastIndexOf('\n') + 1;
       if (end === 0 && state.text.length < LINE_LENGTH_MAX) continue;
-      yield named(module, state.text.slice(0, end === 0 ? undefined : end - 1));
+      yield named(prefix, state.text.slice(0, end === 0 ? undefined : end - 1));
       state.text = end === 0 ? '' : state.text.slice(end);
     } else if (event.type !== 'idle' && state.text !== '') {
-      yield named(module, state.text);
+      yield named(prefix, state.text);
       state.text = '';
     }
-    if (event.type === 'end') open.delete(module);
+    if (event.type === 'end') open.delete(prefix);
   }
 }
 
 /** Longer lines are split. */
 const LINE_LENGTH_MAX = 64 * 1024;
 
-function named(module: string, text: string): string {
+function named(prefix: string, text: string): string {
   return text
     .split('\n')
-    .map((line) => `${module} | ${line}\n`)
+    .map((line) => `${prefix}${line}\n`)
     .join('');
 }
