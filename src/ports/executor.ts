@@ -47,6 +47,8 @@ export interface Execution {
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
+  /** Whether services print to the module's log, because the cell cannot keep their own logs. */
+  readonly sharesServiceLogs?: boolean;
   /** The trigger that started the run, and the nominal time in Unix milliseconds. */
   readonly trigger?: { readonly name: string; readonly kind: string; readonly time: number };
   /**

@@ -84,3 +84,18 @@ test('an approval in `after` gets a warning, because a rejection does not stop t
   assert.match((await warningsFor('after')).join(), /even if `ask` is rejected/);
   assert.deepEqual(await warningsFor('needs'), []);
 });
+
+test('a command that earlier releases ran differently gets a warning', async () => {
+  const services = { db: { run: 'serve' } };
+  for (const [module, expected] of [
+    [{ services, run: 'client & kill %1' }, /counted its services first/],
+    [{ services, run: 'client 2>&1 && kill %1' }, /^$/],
+    [{ run: 'client & kill %1' }, /^$/],
+    [{ shell: 'pwsh -File {0}', run: 'a' }, /stops at the first error/],
+    [{ shell: 'pwsh -File {0}', run: "$ErrorActionPreference = 'Continue'; a" }, /^$/],
+    [{ shell: 'pwsh', run: 'a' }, /^$/],
+  ] as const) {
+    const spec = await compileRun(await load(JSON.stringify({ modules: { a: module } })));
+    assert.match(runWarnings(spec).join(), expected);
+  }
+});

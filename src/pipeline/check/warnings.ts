@@ -7,6 +7,8 @@ import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { conditionText } from '../../core/cell/state/conditions.ts';
 import { results } from '../../core/cell/state/dependency-results.ts';
 import { scriptOf } from '../../records/actions.ts';
+import { decodeServices } from '../../records/stored-services.ts';
+import { scanShell } from '../expressions/shell-scanner.ts';
 import { quote } from '../text/problems.ts';
 
 const DOUBTS_MAX = 10;
@@ -52,10 +54,25 @@ function* doubtsOfModule(module: ModuleSpec, modules: RunSpec['modules']): Gener
   const engine = STARTS_CONTAINER.exec(scripts.join('\n'))?.[1];
   if (engine !== undefined)
     yield `a container started with \`${engine} run\` keeps running if the module or its node is killed; use \`container: IMAGE\``;
+  yield* changedMeanings(module);
   const { attempts, only, never } = module.retry;
   if (attempts === 1 && (only ?? never) !== undefined)
     yield '`retry` sets `only` or `never` but allows just one attempt; add `attempts: 3`';
   for (const field of fieldsOfItems(module.foreach))
     if (field === 'includes' || field === 'excludes')
       yield `${quote(field)} is treated as an ordinary matrix key; did you mean ${quote(field.slice(0, -1))}?`;
+}
+
+/** Finds commands that releases up to level 4 ran differently from later ones. */
+function* changedMeanings({ action, env }: ModuleSpec): Generator<string> {
+  if (action.type !== 'run') return;
+  const { command, services } = decodeServices({ command: action.command, env });
+  const job = services.length > 0 && /\b(?:kill|wait) [^\n;|&]{0,40}?(%\d+)/.exec(command)?.[1];
+  if (job && scanShell(command).jobStarts.length > 0)
+    yield `${quote(job)} counts the command's own background jobs, but some earlier versions counted its services first; use a process ID saved from \`$!\``;
+  const isCustomPowerShell =
+    /\nexec (?!pwsh -NoProfile -NonInteractive -File "\$1"$)(?:\S*\/)?pwsh\b.*$/.test(command);
+  // Skein sets the preference once itself.
+  if (isCustomPowerShell && command.match(/\$ErrorActionPreference\b/gi)?.length === 1)
+    yield 'a `shell` that starts with `pwsh` stops at the first error, where some earlier versions continued; to choose, set `$ErrorActionPreference` in the script';
 }

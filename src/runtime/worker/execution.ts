@@ -56,6 +56,8 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     inputs: [],
     checkpoint: [],
     idempotencyKey: item.idempotencyKey ?? legacyKey(runId, module.name, item.inputsHash),
+    // Claims have this key from level 5 on, which is also when a cell keeps the logs of services.
+    ...(item.idempotencyKey === undefined && { sharesServiceLogs: true }),
     bundle: (name) => entryOf(spec.bundles, name),
   };
 }

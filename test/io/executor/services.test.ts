@@ -1,12 +1,14 @@
 /** Goal: the supervisor starts, checks, watches and stops a module's services, and leaves nothing. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { reservePort } from '../../../src/io/executor/drivers/command/services/ports.ts';
+import { killQuietly } from '../../../src/io/executor/process/process-killer.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
@@ -25,9 +27,8 @@ async function compiled(module: object, directory = ''): Promise<Execution> {
   return execution(spec!.action, { spec: spec!, env: { D: directory, NODE: process.execPath } });
 }
 
-async function lab(t: TestContext, module: object) {
+async function lab(t: TestContext, module: object, { executor, run } = bench(t)) {
   const directory = temporaryFolder(t);
-  const { executor, run } = bench(t);
   const started = await compiled(module, directory);
   const read = (name: string): string =>
     existsSync(join(directory, name)) ? readFileSync(join(directory, name), 'utf8') : '';
@@ -81,6 +82,79 @@ test('services are not jobs of the shell, print to their own log, and stop in re
   const { error, tail, remark } = await ended;
   assert.deepEqual([error, tail, remark], [null, 'client\n', undefined]);
   assert.equal(read('order'), 'command\nsecond\nfirst\n');
+});
+
+/** Two services that exit with 11 and 12 on SIGTERM, after a moment. */
+const slowServices = {
+  one: waiting('one', 'sleep 0.1; echo 1 >> "$D/ended"; exit 11'),
+  two: waiting('two', 'sleep 0.1; echo 2 >> "$D/ended"; exit 12'),
+};
+
+/** Returns what a command prints as a module with services, and what it prints in plain bash. */
+async function inBashAndSkein(
+  t: TestContext,
+  shared: ReturnType<typeof bench>,
+  command: string,
+  bashRuns: 'stored' | 'alone',
+): Promise<[string, string]> {
+  const run = `exec > "$D/out" 2> /dev/null; touch "$D/ended"; ${command}\nsort "$D/ended"`;
+  const module = { services: slowServices, run };
+  const { spec } = await compiled(module);
+  assert.ok(spec.action.type === 'run');
+  const D = temporaryFolder(t);
+  const script = bashRuns === 'stored' ? spec.action.command : run;
+  const env = { PATH: process.env['PATH'], D, ...spec.env };
+  const bash = spawn('bash', ['-ec', script], { env, stdio: 'ignore', detached: true });
+  t.after(() => killQuietly(-bash.pid!, 'SIGKILL'));
+  assert.deepEqual(await once(bash, 'exit'), [0, null]);
+  const { ended, read } = await lab(t, module, shared);
+  assert.equal((await ended).error, null, command);
+  return [read('out'), readFileSync(join(D, 'out'), 'utf8')];
+}
+
+// Level 4 ran the stored text, which starts the services as jobs.
+test('a command can kill and await its services as jobs [full]', async (t) => {
+  const shared = bench(t);
+  for (const command of [
+    'kill %1; wait %1 || echo $?',
+    'set -u; IFS=:; kill -s TERM %%; wait %2 || echo $?',
+    'kill -9 "$!"; wait ${!} || echo $?',
+    'pid=$!; true & wait $!; env kill $pid; wait $pid || echo $?',
+    'kill $(jobs -p); wait',
+    'jobs -p | wc -l; kill -0 %1 %2',
+    "trap 'kill %1 %2' EXIT",
+    'true & wait $!; kill %1 %2; wait',
+    'true & wait $!; kill $(jobs -p); wait',
+    'sleep 600 & kill -9 %3; wait $! || echo $?',
+  ])
+    assert.equal(...(await inBashAndSkein(t, shared, command, 'stored')), command);
+});
+
+test("a command's own jobs come before its services [full]", async (t) => {
+  const shared = bench(t);
+  for (const command of [
+    'sleep 600 & kill -9 %1; wait',
+    '(sleep 0.5; exit 3) & wait %1 || echo $?',
+    'sleep 0.1 & while kill -0 %1; do sleep 0.1; done',
+    'true & wait; kill %1 || echo none; kill $(jobs -p) || echo none; wait',
+    'stop() { wait $! || echo $?; }; jobs -p; (exit 4) & stop; echo \'$!\' "\\$!"',
+  ])
+    assert.equal(...(await inBashAndSkein(t, shared, command, 'alone')), command);
+});
+
+test('`$!` is the program of a service, not a shell around it [full]', async (t) => {
+  const program = `process.on("SIGTERM", () => process.exit()); fs.writeFileSync("up", ""); setInterval(() => {}, 1e3)`;
+  const services = { a: { run: `"$NODE" -e '${program}'`, ready: 'test -e up' } };
+  const { ended } = await lab(t, { services, run: 'kill $!; wait $!' });
+  assert.equal((await ended).error, null);
+});
+
+test("services print to the module's log while the cell cannot keep theirs", async (t) => {
+  const started = await compiled(
+    { services: { a: waiting('a', 'echo bye; exit') }, run: 'echo ok' },
+    temporaryFolder(t),
+  );
+  assert.match((await bench(t).run({ ...started, sharesServiceLogs: true })).tail, /^ok\n.*bye\n/s);
 });
 
 test('a service that exits before it is ready fails the module with its last lines', async (t) => {

@@ -53,6 +53,7 @@ export interface RunHead extends JobHead, ContainersHead {
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;
   readonly services?: readonly ServiceSpec[];
+  readonly sharesServiceLogs?: boolean;
   readonly sandbox?: boolean;
   readonly temporaryHome?: boolean;
 }
@@ -225,7 +226,7 @@ export class CommandJob implements Job {
    */
   #run(folder: ExecutionDirectory, places: Readonly<Record<string, string>>): void {
     const process = this.#startProcess({
-      command: this.#head.command,
+      command: this.#services?.command() ?? this.#head.command,
       folder,
       env: { ...this.#envIn(folder), ...places },
       mark: this.#mark,

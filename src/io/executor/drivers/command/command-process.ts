@@ -43,6 +43,11 @@ export interface CommandTools extends JobTools {
 
 export interface CommandInit {
   readonly command: string;
+  /**
+   * Whether the shell gets the command with `-c`, so that its last program takes over the process.
+   * The command then appears in the process list.
+   */
+  readonly isInline?: boolean;
   readonly folder: ExecutionDirectory;
   /**
    * The module's environment variables. The process also gets the node's variables and
@@ -112,7 +117,7 @@ function startOnNode(init: CommandInit): Start {
 /**
  * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
  */
-export function startOf({ command, folder, env, mark, log, tools }: CommandInit): Start {
+export function startOf({ command, isInline, folder, env, mark, log, tools }: CommandInit): Start {
   const { shell } = tools;
   if (shell === undefined) throw new Error(NO_SHELL);
   const { openFiles, env: nodeEnv } = tools.init;
@@ -131,7 +136,9 @@ export function startOf({ command, folder, env, mark, log, tools }: CommandInit)
   const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
   const argv = [
     shell.path,
-    ...shellArguments(shell, short.command, folder.path, limit + short.read),
+    ...(isInline === true
+      ? [...shell.arguments, '-c', limit + short.read + short.command]
+      : shellArguments(shell, short.command, folder.path, limit + short.read)),
   ];
   return { argv, env: short.env, cwd: folder.work };
 }

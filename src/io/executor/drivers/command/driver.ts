@@ -23,6 +23,8 @@ export const commandDriver: Driver<ActionOf<'run'>> = {
         command,
         env: commandEnvironment(execution, own, nodeName),
         ...(services.length === 0 ? {} : { services }),
+        ...(services.length > 0 &&
+          execution.sharesServiceLogs === true && { sharesServiceLogs: true }),
         ...containers,
         ...(execution.spec.sandbox === true ? { sandbox: true } : {}),
         ...(execution.spec.temporaryHome === true ? { temporaryHome: true } : {}),

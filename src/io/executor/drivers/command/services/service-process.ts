@@ -20,7 +20,7 @@ const POLL_MAX_MS = 250;
 
 export interface ServiceProcessInit extends Pick<
   CommandInit,
-  'command' | 'folder' | 'env' | 'mark' | 'log' | 'tools'
+  'command' | 'isInline' | 'folder' | 'env' | 'mark' | 'log' | 'tools'
 > {
   /** Whether to find daemons that the command leaves, even if they clear their environment. */
   readonly adoptsDaemons: boolean;

@@ -1,4 +1,5 @@
 /** One service of an execution: its process, its log and its readiness check. */
+import { writeFile } from 'node:fs';
 import { join } from 'node:path';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import type { CommandEnd } from '../launcher.ts';
 import { EnclosedProcess } from './enclosed-process.ts';
 import { acceptsConnections } from './ports.ts';
 import { ServiceProcess, type ServiceProcessInit } from './service-process.ts';
+import { STATUS_FILE } from './shell-jobs.ts';
 
 /** The readiness check is repeated after this delay, which doubles up to the maximum. */
 const CHECK_MS = 10;
@@ -24,6 +26,8 @@ export interface ServiceInit extends Pick<ServiceProcessInit, 'folder' | 'env' |
   readonly spec: ServiceSpec;
   readonly port: number | undefined;
   readonly log: OutputLog;
+  /** Whether the module's command may signal the service's process and wait for it. */
+  readonly isJob: boolean;
   /** The opened enclosure of the service and its readiness checks. */
   readonly enclosure: Enclosure | undefined;
   /** Called if the service fails after it was ready and before it is stopped. */
@@ -52,7 +56,12 @@ export class Service {
 
   constructor(init: ServiceInit) {
     this.#init = init;
-    this.#process = this.#createProcess({ ...init, command: init.spec.run, adoptsDaemons: true });
+    this.#process = this.#createProcess({
+      ...init,
+      command: init.spec.run,
+      isInline: init.isJob,
+      adoptsDaemons: true,
+    });
   }
 
   #createProcess(init: ServiceProcessInit): ServiceProcess | EnclosedProcess {
@@ -101,9 +110,16 @@ export class Service {
     return new Promise((resolve) => {
       void this.#process.exited.then((end) => {
         this.#end = end;
+        if (this.#init.isJob && !this.#isStopping) this.#writeStatus(end);
         if (end.code !== 0) resolve(end);
       });
     });
+  }
+
+  /** If the file cannot be written, the command's `wait` fails with 127. */
+  #writeStatus({ code, signal }: CommandEnd): void {
+    const number = Object.entries(constants.signals).find(([name]) => name === signal)?.[1] ?? 0;
+    writeFile(join(this.#init.folder.path, STATUS_FILE), `${code ?? 128 + number}\n`, () => {});
   }
 
   #report(end: CommandEnd): void {

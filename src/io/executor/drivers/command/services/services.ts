@@ -15,6 +15,7 @@ import { ServiceContainer } from '../../container/service-container.ts';
 import type { CommandTools } from '../command-process.ts';
 import { reservePort, type ReservedPort } from './ports.ts';
 import { Service, type ServiceFailure } from './service.ts';
+import { mayUseServicesAsJobs, withServicesAsJobs } from './shell-jobs.ts';
 
 /**
  * A service that dies while the command runs gets only this much of the module's log, so that it
@@ -26,7 +27,8 @@ const DEATH_LINE_BYTES_MAX = 200;
 export interface ServicesInit {
   /** The ID of the job. */
   readonly id: number;
-  readonly head: ContainersHead & Pick<JobHead, 'gpus'>;
+  readonly head: ContainersHead &
+    Pick<JobHead, 'gpus'> & { readonly command: string; readonly sharesServiceLogs?: boolean };
   readonly specs: readonly ServiceSpec[];
   /** The time that each service has to exit after SIGTERM. */
   readonly graceMs: number;
@@ -37,6 +39,8 @@ export interface ServicesInit {
 
 export class Services {
   readonly #init: ServicesInit;
+  readonly #areJobs: boolean;
+  /** The log of each service. The list is empty if they print to the module's log. */
   readonly #logs: readonly OutputLog[];
   readonly #started: Service[] = [];
   readonly #containers: ServiceContainer[] = [];
@@ -46,9 +50,14 @@ export class Services {
   #stopping: Promise<void> | undefined;
 
   constructor(init: ServicesInit) {
-    const { id, specs, tools } = init;
+    const { id, head, specs, tools } = init;
     this.#init = init;
-    this.#logs = specs.map(
+    const sharesProcessIds =
+      process.platform !== 'win32' &&
+      tools.isSandboxed !== true &&
+      (head.container ?? head.serviceContainers) === undefined;
+    this.#areJobs = sharesProcessIds && mayUseServicesAsJobs(head.command);
+    this.#logs = (head.sharesServiceLogs === true ? [] : specs).map(
       ({ name }, at) =>
         new OutputLog(
           join(tools.folder, `l${id}-service${at}`),
@@ -56,6 +65,16 @@ export class Services {
           logSizes,
           init.log.mask,
         ),
+    );
+  }
+
+  /** Returns the module's command, adapted to the services that have started. */
+  command(): string {
+    const { command } = this.#init.head;
+    if (!this.#areJobs) return command;
+    return withServicesAsJobs(
+      command,
+      this.#started.map(({ groups }) => groups[0]!),
     );
   }
 
@@ -110,7 +129,8 @@ export class Services {
         port: port?.number,
         folder: { ...folder, path: join(folder.path, `service${at}`) },
         mark,
-        log: this.#logs[at]!,
+        log: this.#logs[at] ?? this.#init.log,
+        isJob: this.#areJobs,
         tools,
         onDied: (failure) => this.#onDied(name, failure),
       });
@@ -148,7 +168,7 @@ export class Services {
     this.#awaited = '';
     if (this.#stopping !== undefined) return;
     if (failure !== undefined) {
-      this.#print(failure.lastLines);
+      if (this.#logs.length > 0) this.#print(failure.lastLines);
       throw new SkeinError('MODULE_SERVICE', failure.message);
     }
     tools.onProgress(id, { fraction: null, message: `service ${name} is ready` });
@@ -158,7 +178,7 @@ export class Services {
   #onDied(name: string, { message, lastLines }: ServiceFailure): void {
     const { id, tools } = this.#init;
     const lines = lastLines.slice(-DEATH_LINES).map((line) => clipText(line, DEATH_LINE_BYTES_MAX));
-    this.#print([...lines, message]);
+    this.#print(this.#logs.length > 0 ? [...lines, message] : [message]);
     tools.onService(id, { name, remark: message });
   }
 
