@@ -31,7 +31,7 @@ scenario('legacy names', { size: 1 }, async (cluster, step) => {
   write('leaf.yaml', { modules: { make: { run: 'true' } } });
   write('part.yaml', { modules: { each, inner: { strategy, uses: './leaf.yaml' } } });
   const file = write('p.yaml', {
-    params: { n: { default: 1 } },
+    params: { n: { default: '1' } },
     modules: { each, ci: { strategy, uses: './part.yaml' } },
   });
   const run = await skein('run', file, '-o', 'name');
