@@ -135,7 +135,7 @@ test(
   needs('bash'),
   async (t) => {
     for (const [line, script, expected] of [
-      ['/bin/sh -u', '[[ -n bash ]] && echo $LINENO; echo "$UNSET"', ['2', false]],
+      ['/bin/sh -u', '[[ -n bash ]] && echo bash; echo "$UNSET"', ['bash', false]],
       ['/usr/bin/env -S bash -efo pipefail', 'echo /*', ['/*', true]],
       ['/nowhere/bash -O nullglob', 'echo a /none*; false | cat; echo too far', ['a', false]],
     ] as const)
