@@ -71,7 +71,8 @@ export function clientFor(io: CliIo, flags: EndpointFlags): Client {
     line(io.stderr, `This data is ${age(ageMs)} old: the node cannot reach a quorum.`);
   };
   const fingerprints = pinnedFingerprints(flags.tlsFingerprint, io.env);
-  return new Client({ endpoints: () => findEndpoints(flags, io), fingerprints, stale });
+  const warn = (warning: string): void => line(io.stderr, `warning: ${warning}`);
+  return new Client({ endpoints: () => findEndpoints(flags, io), fingerprints, stale, warn });
 }
 
 export function collect(value: string, before: readonly string[] | undefined): readonly string[] {

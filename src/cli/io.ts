@@ -8,6 +8,11 @@ export interface CliIo {
   readonly stderr: TerminalOutput;
   readonly stdin: AsyncIterable<Buffer | string>;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /**
+   * `env` without the locations that the configuration file adds to it.
+   * @default env
+   */
+  readonly givenEnv?: CliIo['env'];
   readonly cwd: string;
   /** Returns the wall-clock time in Unix milliseconds. */
   readonly now: () => number;

@@ -49,7 +49,7 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
   let io = given;
   try {
     const env = { ...normaliseEnvironment(given.env) };
-    io = { ...given, env };
+    io = { ...given, env, givenEnv: { ...env } };
     const context: UpContext = { io, startNode, exitCode: exitCodes.ok };
     const program = await programFor(context, argv);
     if (argv[0] === COMPLETE_COMMAND) {

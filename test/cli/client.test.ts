@@ -278,3 +278,23 @@ test('a blob is not removed from a second node when the answer of the first is l
   await new Client({ endpoints: () => [dead, second] }).remove('/x');
   assert.equal(asked, 1);
 });
+
+test('a write goes to the fallback only if the command has reached no other node', async (t) => {
+  const received: unknown[] = [];
+  const local = await serve(t, (request, response) => {
+    received.push(request.url);
+    ok(request, response);
+  });
+  let named = await serve(t, (request) => void request.socket.destroy());
+  const newClient = (): Client =>
+    new Client({ endpoints: () => [named, { ...local, isFallback: true }], retryForMs: 0 });
+  await assert.rejects(newClient().post('/maybe-delivered'), /may be in another cluster/);
+  named = await serve(t, problem('UNAUTHORIZED', 401));
+  const begun = newClient();
+  await assert.rejects(begun.get('/refused'), /UNAUTHORIZED here/);
+  named = dead;
+  await begun.get('/read');
+  await assert.rejects(begun.post('/later'), /may be in another cluster/);
+  await newClient().post('/first');
+  assert.deepEqual(received, ['/read', '/first']);
+});

@@ -15,6 +15,7 @@ import type { TLSSocket } from 'node:tls';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import { STALENESS_HEADER } from '../../io/http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
+import { Fallback } from './fallback.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
@@ -59,6 +60,8 @@ export interface ClientInit {
    * Called with the age of the data when a response comes from a node that cannot reach a quorum.
    */
   readonly stale?: (ageMs: number) => void;
+  /** Called when the fallback endpoint is first used. */
+  readonly warn?: (warning: string) => void;
 }
 
 interface UploadState<T> {
@@ -103,11 +106,13 @@ class Silence extends Error {}
 
 export class Client {
   readonly #init: ClientInit;
+  readonly #fallback: Fallback;
   /** The endpoint that responded last, which is tried first. */
   #last = '';
 
   constructor(init: ClientInit) {
     this.#init = init;
+    this.#fallback = new Fallback(init.warn);
   }
 
   get<T>(path: string, call: Call = {}): Promise<T> {
@@ -385,13 +390,15 @@ export class Client {
     let hint: string | undefined;
     let mayBeDelivered = false;
     for (const endpoint of endpoints) {
-      if ((endpoint.problem ?? '') !== '') {
-        failures.push(`${endpoint.shown}: ${endpoint.problem}`);
+      const problem = endpoint.problem || this.#fallback.refusal(endpoint, method, path);
+      if (problem !== '') {
+        failures.push(`${endpoint.shown}: ${problem}`);
         continue;
       }
       try {
         const response = await this.#once(endpoint, method, path, call);
         this.#last = endpoint.shown;
+        this.#fallback.responded(endpoint, failures);
         const staleMs = Number(response.headers[STALENESS_HEADER] ?? 0);
         if (staleMs > 0) this.#init.stale?.(staleMs);
         return response;
@@ -474,8 +481,13 @@ export class Client {
     request.setTimeout(patience);
     // Listen on the socket, because the request emits only the first timeout.
     request.once('socket', (socket) => {
+      const connected = (): void => this.#fallback.connected(endpoint, method, path);
+      if (secure !== undefined) connected();
+      else socket.once('connect', connected);
+      if (socket.connecting) socket.setTimeout(endpoint.connectMs ?? 0);
       socket.on('timeout', () => {
-        if (isOurTurn() || (response?.readableLength ?? 0) > 0) socket.setTimeout(patience);
+        if (socket.connecting) request.destroy(new Error('the connection timed out'));
+        else if (isOurTurn() || (response?.readableLength ?? 0) > 0) socket.setTimeout(patience);
         else (response ?? request).destroy(new Silence('the request timed out'));
       });
     });

@@ -8,6 +8,8 @@ import { httpTokenFor } from './http-token.ts';
 import type { CliIo } from '../io.ts';
 import { ENDPOINTS_MAX } from '../limits.ts';
 
+const CONNECT_BEFORE_FALLBACK_MS = 5000;
+
 export interface Endpoint {
   /** The name of the endpoint in messages. */
   readonly shown: string;
@@ -25,6 +27,13 @@ export interface Endpoint {
    * @default ''
    */
   readonly token?: string;
+  /** Set for the local node that stands in for SKEIN_API. */
+  readonly isFallback?: true;
+  /**
+   * How long a plain HTTP connection may take to open.
+   * @default the system's limit, which is minutes for a host that is off
+   */
+  readonly connectMs?: number;
 }
 
 export interface EndpointFlags {
@@ -38,11 +47,15 @@ export interface EndpointFlags {
 
 /**
  * Returns the endpoints named on the command line, or else those in SKEIN_API, or else the sockets
- * of the local nodes. A local node is never the fallback for a named one, because it may belong to
- * another cluster. This is called for each connection, because nodes start and stop.
+ * of the local nodes. A local node may belong to another cluster, so it is the fallback for
+ * SKEIN_API only if SKEIN_DATA_DIR names it. This is called for each connection, because nodes start
+ * and stop.
  * @throws SkeinError OPTION_INVALID
  */
-export function findEndpoints(flags: EndpointFlags, io: Pick<CliIo, 'env' | 'cwd'>): Endpoint[] {
+export function findEndpoints(
+  flags: EndpointFlags,
+  io: Pick<CliIo, 'env' | 'givenEnv' | 'cwd'>,
+): Endpoint[] {
   const named = (flags.api ?? []).map((text) => urlEndpoint(text, '--api', io.env));
   if (flags.dataDir !== undefined)
     named.unshift(socketEndpoint(resolve(io.cwd, flags.dataDir), io.env));
@@ -51,7 +64,15 @@ export function findEndpoints(flags: EndpointFlags, io: Pick<CliIo, 'env' | 'cwd
     .split(',')
     .filter((text) => text.trim() !== '')
     .map((text) => urlEndpoint(text.trim(), 'SKEIN_API', io.env));
-  if (byVariable.length > 0) return byVariable.slice(0, ENDPOINTS_MAX);
+  if (byVariable.length > 0) {
+    const urls = byVariable.slice(0, ENDPOINTS_MAX);
+    const fallback = (io.givenEnv ?? io.env)['SKEIN_DATA_DIR'] ?? '';
+    if (fallback === '') return urls;
+    return [
+      ...urls.map((endpoint) => ({ ...endpoint, connectMs: CONNECT_BEFORE_FALLBACK_MS })),
+      { ...socketEndpoint(resolve(io.cwd, fallback), io.env), isFallback: true },
+    ];
+  }
   const folder = io.env['SKEIN_DATA_DIR'];
   const local =
     folder === undefined || folder === ''

@@ -13,7 +13,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { dataRoot, defaultDataDirNames } from '../paths.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -34,9 +34,7 @@ export function knownDataDirs(env: Environment = process.env): string[] {
  * each time.
  */
 export function rememberDataDir(dir: string, env: Environment = process.env): void {
-  const root = dataRoot(env);
-  if (dirname(dir) === root) return;
-  const folder = join(root, NOTES_FOLDER);
+  const folder = join(dataRoot(env), NOTES_FOLDER);
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const name = createHash('sha256').update(dir).digest('hex').slice(0, 24);

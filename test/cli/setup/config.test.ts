@@ -4,6 +4,7 @@ import { lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from '
 import { dirname, join } from 'node:path';
 import test from 'node:test';
 import type { NodeOptions } from '../../../src/options.ts';
+import { knownDataDirs, rememberDataDir } from '../../../src/io/data-dir/known-dirs.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 
@@ -129,4 +130,29 @@ test('commands use SKEIN_API, then the configured data directory, then any local
   assert.equal((await status({ SKEIN_API: listener.url })).stdout, 'remote\n');
   await listener.close();
   assert.equal((await status({ SKEIN_API: listener.url })).code, 3);
+});
+
+test('SKEIN_API falls back to the node in SKEIN_DATA_DIR, with a warning', async (t) => {
+  const bed = new TestBed(t);
+  await bed.serve(new FakeNode(['local']), 0);
+  const { listener } = await bed.serve(new FakeNode(['remote']), 1);
+  const env = { SKEIN_API: listener.url, SKEIN_DATA_DIR: 'data/skein/0' };
+  const status = (...flags: string[]) => bed.run(['status', '-o', 'name', ...flags], { env });
+  assert.equal((await status()).stdout, 'remote\n');
+  assert.equal((await status('--data-dir', 'data/skein/0')).stdout, 'local\n');
+  await listener.close();
+  const { stdout, stderr } = await status();
+  assert.equal(stdout, 'local\n');
+  assert.match(stderr, /^warning: using the node in .*SKEIN_API.*nothing is listening\)\n$/);
+  assert.equal((await status('--api', listener.url)).code, 3);
+});
+
+test('a named data directory beside the numbered ones is found', (t) => {
+  const env = { XDG_DATA_HOME: new TestBed(t).home };
+  const dataDirs = ['0', 'main'].map((name) => join(env.XDG_DATA_HOME, 'skein', name));
+  for (const dataDir of dataDirs) {
+    mkdirSync(dataDir, { recursive: true });
+    rememberDataDir(dataDir, env);
+  }
+  assert.deepEqual(knownDataDirs(env), dataDirs);
 });

@@ -31,6 +31,24 @@ class Nodes(ClientTest):
             self.assertRaisesRegex(skein.UnreachableError, "no local node", name)
         self.assertRaises(skein.ConfigurationError, name, api="localhost:8080")
 
+    def test_falls_back_to_a_named_data_directory(self):
+        def name(client):
+            return client.request("GET", "/api/v1/status")["node"]["name"]
+
+        server = http.server.HTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler)
+        url = f"http://127.0.0.1:{server.server_port}"
+        with mock.patch.dict(os.environ, SKEIN_API=url, SKEIN_DATA_DIR=NODES[2]["dataDir"]):
+            threading.Thread(target=lambda: server.get_request()[0].close()).start()
+            reached = skein.Client(retry_for=0)
+            self.assertRaises(skein.UnreachableError, name, reached)
+            server.server_close()
+            self.assertRaises(skein.UnreachableError, name, reached)
+            self.assertRaises(skein.UnreachableError, name, skein.Client(url))
+            with self.assertLogs("skein", "WARNING"):
+                self.assertEqual(name(skein.Client()), "n2")
+        with mock.patch.dict(os.environ, SKEIN_API=url):
+            self.assertRaises(skein.UnreachableError, name, skein.Client())
+
     def test_roles(self):
         token = json.loads(cli("token", "create", "reader", "--role", "viewer", "-o", "json"))[
             "token"

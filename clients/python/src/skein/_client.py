@@ -39,7 +39,11 @@ class Client:
         named = [] if data_dir is None else [Endpoint(Path(os.path.abspath(data_dir)))]
         if api is not None or data_dir is None:
             named += [endpoint_of_url(url) for url in listed_values(api, "SKEIN_API")]
-        self.transport = Transport(named, Connector(token, tls_fingerprint), retry_for, discover)
+        fallback = None
+        if named and api is None and data_dir is None and os.environ.get("SKEIN_DATA_DIR"):
+            fallback = Endpoint(Path(os.path.abspath(os.environ["SKEIN_DATA_DIR"])))
+        connector = Connector(token, tls_fingerprint)
+        self.transport = Transport(named, connector, retry_for, discover, fallback)
 
     def submit(
         self,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import http.client
 import json
+import logging
 import math
 import os
 import ssl
@@ -141,7 +142,12 @@ class Transport:
     """
 
     def __init__(
-        self, named: Sequence[Endpoint], connector: Connector, retry_for: float, discover: bool
+        self,
+        named: Sequence[Endpoint],
+        connector: Connector,
+        retry_for: float,
+        discover: bool,
+        fallback: Endpoint | None = None,
     ) -> None:
         self.retry_for = retry_for
         #: Other nodes of the cluster, which are tried after the named or local ones.
@@ -149,6 +155,10 @@ class Transport:
         #: The node that responded last.
         self.current: Endpoint | None = None
         self._named = list(named)
+        #: The local node that stands in for the named ones. It may be in another cluster, so the
+        #: first connection decides for good which of the two this client uses.
+        self._fallback = fallback
+        self._uses_fallback: bool | None = None
         self._connector = connector
         self._idle: list[Connection] = []
         self._failed_at: dict[Endpoint, float] = {}
@@ -210,10 +220,26 @@ class Transport:
             yield first
         else:
             first = None
-        # A local node is never the fallback for a named one, because it may be in another cluster.
         known = self._named or [Endpoint(path) for path in known_data_dirs()]
         others = [each for each in dict.fromkeys(known + self.learned) if each != first]
         yield from sorted(others, key=lambda each: self._failed_at.get(each, 0))[:_ENDPOINTS_MAX]
+        if self._fallback and self._fallback not in known and self._uses_fallback is not False:
+            yield self._fallback
+
+    def _choose(self, endpoint: Endpoint) -> bool:
+        """Notes a new connection, and returns whether it may be used."""
+        if self._fallback is None or endpoint.node_id:
+            return True
+        is_fallback = endpoint == self._fallback
+        with self._lock:
+            if self._uses_fallback is None:
+                self._uses_fallback = is_fallback
+                if is_fallback:
+                    self._named = [endpoint]
+                    logging.getLogger("skein").warning(
+                        "Using %s (SKEIN_DATA_DIR), because SKEIN_API cannot be reached", endpoint
+                    )
+            return self._uses_fallback == is_fallback
 
     def _with_failover(self, request: Request, read: Callable[[Response], _Answer]) -> _Answer:
         deadline: float | None = None
@@ -270,6 +296,9 @@ class Transport:
         except OSError as error:
             failure = _NotConnected if kept is None else BrokenConnection
             raise failure(_failure_text(error)) from error
+        if not self._choose(endpoint):
+            connection.close()
+            raise _NotConnected("another thread has already chosen a different node")
         return self._send_on(connection, request)
 
     def _send_on(self, connection: Connection, request: Request) -> Response:
