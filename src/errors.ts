@@ -85,7 +85,8 @@ export const errorCodes = {
     'The `if` condition of a module cannot be evaluated with the outputs of its dependencies.',
   MODULE_REJECTED: 'The approval was rejected.',
   MODULE_FOREACH: 'The `foreach` list is invalid, or one of its items failed.',
-  MODULE_INPUT: 'An input file of the module could not be fetched from any node.',
+  MODULE_INPUT:
+    'An input file of the module could not be fetched, or its name cannot be used on the node.',
   INPUT_MISSING:
     'No reachable node has an input file of the module. The module is requeued, and the module that produced the file may run again.',
   OUTPUT_LOST:

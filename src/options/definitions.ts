@@ -467,6 +467,7 @@ export const definitions: readonly OptionDefinition[] = optionDefinitions;
 export const otherVariables: readonly string[] = [
   'SKEIN_API',
   'SKEIN_TLS_FINGERPRINT',
+  'SKEIN_SYSTEM_FILES',
   'SKEIN_RUN_ID',
   'SKEIN_MODULE',
   'SKEIN_ATTEMPT',

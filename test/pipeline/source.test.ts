@@ -52,7 +52,7 @@ async function bed(t: TestContext, files: Readonly<Record<string, string>>): Pro
   ) => {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), `source: ${source}\n${more}\n`);
-    return compileRun(await loadPipeline(path.join(folder, file)), {}, { place });
+    return compileRun(await loadPipeline(path.join(folder, file)), {}, { place, onDoubt() {} });
   };
   return {
     folder,

@@ -5,10 +5,10 @@ import { Uploads } from '../../io/blobs/uploads.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import { isFileType } from '../../pipeline/params/given-files.ts';
-import { putFiles, findParamFiles } from '../../pipeline/files/submit-files.ts';
+import { putFiles, findParamFiles, paramNotices } from '../../pipeline/files/submit-files.ts';
 import { remoteBlobStore } from './blob.ts';
 import type { Client } from '../client/client.ts';
-import type { CliIo } from '../io.ts';
+import { line, type CliIo } from '../io.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 
 /**
@@ -32,6 +32,7 @@ export async function uploadParamFiles(
   const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
   const named = Object.fromEntries(files);
   const wanted = await findParamFiles(pipeline, named, named, { place, directory: io.cwd });
+  for (const notice of paramNotices(wanted)) line(io.stderr, `warning: ${notice}`);
   const put = await putFiles(wanted, place).finally(() => meter.end());
   return { ...given, ...put };
 }

@@ -27,6 +27,7 @@ import { newRequestKey } from '../client/request-key.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
+import { downloadedInto } from '../download/download-record.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
 import { action, collect, duration, wholeNumber, withNode, type AddCommand } from '../command.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
@@ -328,6 +329,7 @@ async function compileSource(
     ...options,
     directory: io.cwd,
     onDoubt,
+    ...(options.out !== undefined && { isDownloaded: downloadedInto(io.env, options.out) }),
     trigger: resumption?.trigger,
     ...(ref !== undefined && { fetch: { ref } }),
   });

@@ -18,6 +18,7 @@ import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { backUpExisting } from './backup-file.ts';
+import { distinctNames } from './distinct-names.ts';
 import { saveAll, treeOf } from './download.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, savingFiles, type FileSaver } from './save-file.ts';
@@ -119,11 +120,12 @@ async function download(
     for (const below of tree.folders) inner.push(below);
   }
   await ensureDirectory(folder);
+  const distinct = await distinctNames(io, folder, [{ path: RUN_FILE }, ...wanted], inner);
   await saver.saveStream(
     Readable.from([`${JSON.stringify(found, null, 2)}\n`]),
-    path.join(folder, RUN_FILE),
+    path.join(folder, distinct({ path: RUN_FILE }).path),
   );
-  await saveAll({ io, client, saver, folder }, wanted, inner);
+  await saveAll({ io, client, saver, folder }, wanted.map(distinct), inner.map(distinct));
   if (wanted.length === 0)
     line(
       io.stdout,

@@ -20,6 +20,8 @@ import { oneLine, size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
+import { distinctNames } from './distinct-names.ts';
+import { recordDownloads } from './download-record.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
 
 /**
@@ -102,21 +104,26 @@ export async function downloadResults(
       );
       if (tree !== undefined) artifacts.push({ ...artifact, folders: [], ...tree });
     }
-    const named = Map.groupBy(
-      layOutResults(spec, view.moduleList, artifacts),
-      ({ maker }) => maker,
+    const trees = layOutResults(spec, view.moduleList, artifacts);
+    const named = Map.groupBy(trees, ({ maker }) => maker);
+    const distinct = await distinctNames(
+      io,
+      folder,
+      trees.flatMap((tree) => tree.files),
+      trees.flatMap((tree) => [...tree.links, ...tree.folders]),
     );
     const temporary = path.join(folder, `.skein-${randomBytes(6).toString('hex')}`);
     const place: DownloadContext = { io, client, saver, folder: temporary };
     const made: BlobFolder[] = [];
     const saved: ModuleJson[] = [];
+    const placed: string[] = [];
     let files = 0;
     let bytes = 0;
     try {
       for (const [module, own] of named) {
         if (only?.has(module.name) === false) continue;
-        const wanted = own.flatMap((tree) => tree.files);
-        const links = own.flatMap((tree) => tree.links);
+        const wanted = own.flatMap((tree) => tree.files).map(distinct);
+        const links = own.flatMap((tree) => tree.links).map(distinct);
         const folders = own.flatMap((tree) => tree.folders);
         if (wanted.length + links.length + folders.length === 0) continue;
         try {
@@ -125,6 +132,7 @@ export async function downloadResults(
           for (const entry of [...wanted, ...links]) {
             saver.signal.throwIfAborted();
             await putInPlace(io, targetOf(temporary, entry), targetOf(folder, entry));
+            placed.push(targetOf(folder, entry));
           }
           saved.push(module);
           files += wanted.length;
@@ -137,6 +145,7 @@ export async function downloadResults(
       // Set the timestamps last, because adding files has changed them.
       await setDirectoryAttributes(folder, made);
     } finally {
+      recordDownloads(io.env, folder, placed);
       await rm(temporary, { recursive: true, force: true });
     }
     for (const text of collisionWarning(saved.flatMap((module) => named.get(module)!)))

@@ -4,6 +4,7 @@
 import { fileNames } from '../../core/cell/spec/file-names.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
+import { warnProcess } from '../../terminal/process-warning.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import type { CompileContext } from '../fields/module/field.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
@@ -12,10 +13,12 @@ import { compileOrder } from '../fields/module/order.ts';
 import { pipelineFields } from '../fields/pipeline/registry.ts';
 import type { Bundle } from '../files/bundle.ts';
 import { bundleFiles } from './function-files.ts';
+import type { FoundSource } from '../files/find-source.ts';
 import { checkMissingSources } from '../files/missing-sources.ts';
 import { unfetchedSources, withRemoteSource, type FetchOptions } from '../files/remote-source.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
 import {
+  paramNotices,
   pathsOfFiles,
   putFiles,
   findParamFiles,
@@ -85,8 +88,14 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
   /**
    * Called with each warning that can be detected only during compilation. The same warning may be
    * reported twice.
+   * @default warnings about which files are sent go to `process.emitWarning`, and others are dropped
    */
   readonly onDoubt?: (doubt: string) => void;
+  /**
+   * Whether a file in `out` is an artifact of an earlier run. Leaving it out then needs no warning.
+   * @default no file is
+   */
+  readonly isDownloaded?: (file: string) => boolean;
 }
 
 /**
@@ -189,9 +198,11 @@ async function compileWith(
   // Report every error that can be found locally before uploading any files.
   const source =
     (kept ?? sent) === undefined && !isUnfetched
-      ? await foundSource(pipeline, files.out, checkout?.directory)
+      ? await foundSource(pipeline, files, checkout?.directory)
       : undefined;
-  for (const warning of source?.warnings ?? []) onDoubt?.(`\`source\` ${warning}`);
+  // A run can succeed with the wrong local files, so even a program without `onDoubt` is warned.
+  const warn = onDoubt ?? (checkout === undefined ? warnProcess : undefined);
+  for (const warning of fileWarnings(wanted, source)) warn?.(warning);
   if (pipeline.generate === undefined) checkMissingSources(pipeline, source);
   const bundling = { warn: isOnlySeen ? undefined : (onDoubt ?? (() => undefined)) };
   const early =
@@ -281,6 +292,11 @@ async function compileWith(
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
   return spec;
+}
+
+function fileWarnings(wanted: readonly ParamFiles[], source: FoundSource | undefined): string[] {
+  const ofSource = source === undefined ? [] : [...source.notices, ...source.warnings];
+  return [...paramNotices(wanted), ...ofSource.map((warning) => `\`source\` ${warning}`)];
 }
 
 function compileModule(module: PipelineModule, context: CompileContext): ModuleSpec {

@@ -12,6 +12,7 @@ import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import { isFileName, type FileParamType } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
+import { listOfChanges } from './source-warnings.ts';
 
 /**
  * A local file and its metadata at the time it was found. The upload fails if the file changes
@@ -36,6 +37,8 @@ export interface FoundFile {
 export interface FoundTree {
   readonly files: readonly FoundFile[];
   readonly folders: readonly BlobFolder[];
+  /** The system files, such as `.DS_Store`, that were skipped although the user has not chosen so. */
+  readonly skipped?: readonly string[];
 }
 
 /** An error whose message continues a sentence that starts with "parameter NAME". */
@@ -86,7 +89,7 @@ export async function findFiles(
   const tree = found.tree();
   if (tree.files.length === 0)
     throw new FilesProblem(
-      `matches no files: ${paths.map(quote).join(', ')} ${paths.length === 1 ? 'has' : 'have'} none`,
+      `matches no files: ${paths.map(quote).join(', ')} ${paths.length === 1 ? 'has' : 'have'} none${skippedHint(tree)}`,
     );
   return tree;
 }
@@ -96,6 +99,14 @@ class Collection {
   /** The real location of each file, by its path in the tree. */
   readonly #real = new Map<string, string>();
   readonly #folders = new Map<string, BlobFolder>();
+  readonly #systemFiles = systemFilesChoice();
+  readonly #skipped = new Set<string>();
+
+  /** Returns whether to skip a system file, and notes it unless the user has chosen. */
+  skipsSystemFile(where: string): boolean {
+    if (this.#systemFiles === '') this.#skipped.add(where);
+    return this.#systemFiles !== 'send';
+  }
 
   /** @param real The file's location with all symlinks resolved. */
   add(file: FoundFile, real = file.file): void {
@@ -127,6 +138,7 @@ class Collection {
       folders: Array.from(this.#folders.values(), (folder) =>
         isThere(folder) ? folder : withoutLink(folder),
       ),
+      skipped: [...this.#skipped].filter((where) => !this.#files.has(where)),
     };
   }
 
@@ -134,6 +146,20 @@ class Collection {
     if (this.#files.size > FILES_COUNT_MAX || this.#folders.size > FILES_COUNT_MAX)
       throw new FilesProblem(`includes more than ${FILES_COUNT_MAX} files; put them in an archive`);
   }
+}
+
+function systemFilesChoice(): 'send' | 'skip' | '' {
+  const choice = process.env['SKEIN_SYSTEM_FILES'] ?? '';
+  if (choice === 'send' || choice === 'skip' || choice === '') return choice;
+  throw new FilesProblem(
+    `cannot be read, because SKEIN_SYSTEM_FILES is ${quote(choice)} instead of \`send\` or \`skip\``,
+  );
+}
+
+/** Returns a warning that continues a sentence that starts with "parameter NAME", or ''. */
+export function skippedNotice({ skipped = [] }: FoundTree): string {
+  if (skipped.length === 0) return '';
+  return `leaves out system files that some earlier versions of Skein sent: ${listOfChanges(skipped)}. To choose, set SKEIN_SYSTEM_FILES to \`send\` or \`skip\``;
 }
 
 function withoutLink<T extends { readonly link?: string }>(entry: T): Omit<T, 'link'> {
@@ -173,14 +199,21 @@ async function match(pattern: string, directory: string, found: Collection): Pro
     cwd: root,
     withFileTypes: true,
   })) {
-    const where = path.relative(root, path.join(entry.parentPath, entry.name));
-    if (where.split(path.sep).some((name) => isSystemFile(name) && !isNamed(name))) continue;
-    any = (await walk.fits(where.split(path.sep).join('/'))) || any;
+    const names = path.relative(root, path.join(entry.parentPath, entry.name)).split(path.sep);
+    const where = names.join('/');
+    const isSystem = names.some((name) => isSystemFile(name) && !isNamed(name));
+    if (isSystem && (entry.isDirectory() || found.skipsSystemFile(where))) continue;
+    any = (await walk.fits(where)) || any;
   }
   if (!any)
     throw new FilesMissing(
-      `refers to ${quote(pattern)}, which matches no files${path.isAbsolute(pattern) ? '' : ` in ${directory}`}`,
+      `refers to ${quote(pattern)}, which matches no files${path.isAbsolute(pattern) ? '' : ` in ${directory}`}${skippedHint(found.tree())}`,
     );
+}
+
+function skippedHint(tree: FoundTree): string {
+  const notice = skippedNotice(tree);
+  return notice === '' ? '' : `; it ${notice}`;
 }
 
 /**
@@ -210,9 +243,9 @@ class FolderWalk {
   ): Promise<void> {
     const names = await readdir(real).catch((error: unknown) => refuse(real, error));
     for (const name of names.toSorted()) {
-      if (isSystemFile(name)) continue;
       const file = path.join(real, name);
       const where = inTree === '' ? name : `${inTree}/${name}`;
+      if (isSystemFile(name) && this.#found.skipsSystemFile(where)) continue;
       const { behind, link, there } = await this.#lookAt(file);
       if (!there.isDirectory()) {
         this.#found.add(foundFile(behind, where, there, link));

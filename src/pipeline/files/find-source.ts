@@ -9,11 +9,13 @@ import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { normalizeRelativePath } from '../fields/module/source.ts';
 import { isWithin, realOf } from '../git/run-git.ts';
-import { exclusionsFrom, patternFrom, splitClimb } from './ignore-rules.ts';
+import { exclusionsFrom, patternFrom, splitClimb, splitGlob } from './ignore-rules.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
 import { largestDirectory } from './largest-directory.ts';
-import { SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
+import type { Selection } from './earlier-selection.ts';
+import { selectionNotices } from './selection-notices.ts';
+import { BY_OUT, SourceFilter, toSlashes, type DirectoryRules } from './source-filter.ts';
 import { SourceProblem } from './source-problem.ts';
 import { contentWarnings, isLfsPointer, listOfPaths } from './source-warnings.ts';
 
@@ -47,6 +49,8 @@ export interface FoundSource {
   readonly leftOut: readonly string[];
   /** Each warning continues a sentence that starts with "`source`". */
   readonly warnings: readonly string[];
+  /** Warnings of the same form about files that earlier releases treated differently. */
+  readonly notices: readonly string[];
   /**
    * Explains why a path is not among the source files. Returns the name of the ignore file that
    * excludes it, '' if no ignore file does, or undefined if the path is included.
@@ -54,6 +58,18 @@ export interface FoundSource {
    */
   readonly excludedBy: (where: string) => string | undefined;
 }
+
+export interface SourceOptions {
+  /** The directory for downloaded artifacts, which is left out. */
+  readonly out?: string | undefined;
+  /** Whether a file in `out` is an artifact of an earlier run, rather than the user's own. */
+  readonly isDownloaded?: ((file: string) => boolean) | undefined;
+  /** Whether Skein fetched the directory from a remote repository, so that git must work in it. */
+  readonly isFetched?: boolean;
+}
+
+/** `source`, or one of its patterns, selects no files. */
+class NothingSelected extends SourceProblem {}
 
 const isWindows = process.platform === 'win32';
 
@@ -68,13 +84,12 @@ const COUNTING_MS = 1500;
 /**
  * @param patterns The validated patterns of `source`.
  * @param directory The directory of the pipeline file.
- * @param out The directory for downloaded artifacts, which is left out.
  * @throws SourceProblem
  */
 export async function findSource(
   patterns: readonly string[],
   directory: string,
-  out?: string,
+  options: SourceOptions = {},
 ): Promise<FoundSource> {
   const wanted = patterns.filter((pattern) => !pattern.startsWith('!')).map(normalizeRelativePath);
   const excluded = patterns
@@ -88,18 +103,31 @@ export async function findSource(
   const root = realOf(written) ?? written;
   const base = path.join(root, path.relative(written, directory));
   const filter = await SourceFilter.of(root, base, excluded);
-  const search = new Search(root, base, filter, out === undefined ? undefined : realOf(out));
-  for (const pattern of wanted) await search.add(pattern);
-  const found = search.found();
-  const misplaced = root === base ? [] : misplacedExclusions(excluded, climb, found);
-  return { ...found, warnings: [...found.warnings, ...misplaced] };
+  const search = new Search(root, base, filter, options);
+  const places = { root: written, directory: path.resolve(directory) };
+  const compare = async (): Promise<string[]> =>
+    options.isFetched === true
+      ? []
+      : selectionNotices({ ...places, wanted, excluded, ...search.selection() });
+  try {
+    for (const pattern of wanted) await search.add(pattern);
+    if (options.isFetched === true && filter.failure !== undefined)
+      throw new SourceProblem(`cannot be listed, because ${filter.failure.message}`);
+    const found = search.found();
+    const misplaced = root === base ? [] : misplacedExclusions(excluded, climb, found);
+    return { ...found, warnings: [...found.warnings, ...misplaced], notices: await compare() };
+  } catch (error) {
+    if (!(error instanceof NothingSelected)) throw error;
+    const hints = (await compare()).map((notice) => `it ${notice}`);
+    throw new SourceProblem(error.message, hints.join('; '));
+  }
 }
 
 /** Warns about `!` patterns that look as if they were meant to be relative to the root. */
 function misplacedExclusions(
   excluded: readonly string[],
   climb: string,
-  { root, files }: FoundSource,
+  { root, files }: Pick<FoundSource, 'root' | 'files'>,
 ): string[] {
   const sent = [...files.values()];
   return excluded.flatMap((pattern) => {
@@ -118,8 +146,10 @@ class Search {
   readonly #filter: SourceFilter;
   /** The real path of the directory for downloaded artifacts. */
   readonly #out: string | undefined;
+  readonly #isDownloaded: (file: string) => boolean;
   /** What excludes each entry that the search skipped, by its path relative to the root. */
   readonly #skipped = new Map<string, string>();
+  readonly #mustBeNamed = new Set<string>();
   readonly #pointers: string[] = [];
   readonly #emptySubmodules = new Set<string>();
   readonly #files = new Map<string, LocalFile>();
@@ -131,11 +161,12 @@ class Search {
   #turnEnds = performance.now() + TURN_MS;
   #countingEnds = 0;
 
-  constructor(root: string, directory: string, filter: SourceFilter, out: string | undefined) {
+  constructor(root: string, directory: string, filter: SourceFilter, options: SourceOptions) {
     this.#root = root;
     this.#directory = directory;
     this.#filter = filter;
-    this.#out = out;
+    this.#out = options.out === undefined ? undefined : realOf(options.out);
+    this.#isDownloaded = options.isDownloaded ?? (() => false);
   }
 
   async add(pattern: string): Promise<void> {
@@ -153,25 +184,16 @@ class Search {
   }
 
   async #match(pattern: string): Promise<void> {
-    const parts = pattern.split('/');
-    const fixed = parts
-      .slice(
-        0,
-        parts.findIndex((part) => /[*?[{]/.test(part)),
-      )
-      .join('/');
+    const { fixed, rest } = splitGlob(pattern);
     const start = path.resolve(this.#directory, fixed);
     const before = this.#files.size + this.#links.size;
     if (lstatSync(start, { throwIfNoEntry: false })?.isDirectory() === true) {
       const where = this.#filter.below(start);
-      const fits = patternFrom(
-        parts.slice(fixed === '' ? 0 : fixed.split('/').length).join('/'),
-        where,
-      );
+      const fits = patternFrom(rest, where);
       await this.#walk(where, await this.#filter.above(where, false), fits);
     }
     if (this.#files.size + this.#links.size === before)
-      throw new SourceProblem(
+      throw new NothingSelected(
         `refers to ${quote(pattern)}, which matches no files in ${this.#directory}, or only ignored ones`,
       );
   }
@@ -196,13 +218,21 @@ class Search {
       const isSpecial = !isFolder && !entry.isFile() && !entry.isSymbolicLink();
       const by =
         this.#filter.excludedBy(inner, isFolder, isSpecial ? { ...open, isListed: false } : open) ??
-        (this.#isOut(file, entry) ? '`--out`' : undefined);
-      if (by !== undefined) this.#skipped.set(this.#inRoot(file), by);
+        (this.#isOut(file, entry) ? BY_OUT : undefined);
+      if (by !== undefined) this.#skip(file, by, where, open);
       else if (isFolder) await this.#walk(inner, open, fits);
       else if (fits?.(inner) === false) continue;
       else if (isSpecial) this.#leftOut.push(this.#inRoot(file));
       else this.#take(file, entry.isSymbolicLink());
     }
+  }
+
+  #skip(file: string, by: string, parent: string, { rules }: DirectoryRules): void {
+    const where = this.#inRoot(file);
+    this.#skipped.set(where, by);
+    // An ignored directory is entered for its tracked files, but `!` rules have no effect in it.
+    const isInIgnored = parent !== '' && rules.ignoredBy(parent, true) !== undefined;
+    if (by === BY_OUT || by === 'git' || isInIgnored) this.#mustBeNamed.add(where);
   }
 
   /** Whether an entry is the directory for downloaded artifacts, or a symlink to it. */
@@ -214,16 +244,34 @@ class Search {
   #outWarnings(): string[] {
     const out = this.#out;
     if (out === undefined) return [];
-    if ([...this.#files.values()].some(({ file }) => file.startsWith(path.join(out, path.sep))))
+    // Files that `source` names there are wanted, until artifacts are among them.
+    const isUnavoidable = isWithin(this.#directory, out);
+    const inside = path.join(out, path.sep);
+    const isDoubtful = ({ file }: LocalFile): boolean =>
+      file.startsWith(inside) && (isUnavoidable || this.#isDownloaded(file));
+    if ([...this.#files.values()].some(isDoubtful))
       return [
-        'includes files in the `--out` directory, so later runs may send the downloaded artifacts too; choose a separate directory',
+        'includes files in the `--out` directory, so later runs may send the downloaded artifacts too; exclude them, or choose a separate directory',
       ];
-    const isSkipped = this.#skipped.get(this.#inRoot(out)) === '`--out`';
+    const where = this.#inRoot(out);
+    const isSkipped = this.#skipped.get(where) === BY_OUT && !this.#folders.has(where);
     return isSkipped && this.#filter.git.isTracked(this.#filter.below(out))
-      ? [
-          `leaves out the tracked files in ${quote(this.#inRoot(out))}, which is the \`--out\` directory`,
-        ]
+      ? [`leaves out the tracked files in ${quote(where)}, which is the \`--out\` directory`]
       : [];
+  }
+
+  selection(): Pick<Selection, 'sent' | 'skipped' | 'mustBeNamed' | 'isUnwanted'> {
+    const out = this.#out === undefined ? undefined : `${this.#inRoot(this.#out)}/`;
+    return {
+      sent: new Set([...this.#files.keys(), ...this.#links.keys()]),
+      skipped: this.#skipped,
+      mustBeNamed: this.#mustBeNamed,
+      // Nobody misses a symlink to the `--out` directory, or the artifacts of earlier runs.
+      isUnwanted: (where) =>
+        out !== undefined &&
+        (this.#skipped.get(where) === BY_OUT ||
+          (where.startsWith(out) && this.#isDownloaded(path.join(this.#root, where)))),
+    };
   }
 
   async #turn(): Promise<void> {
@@ -290,12 +338,12 @@ class Search {
     );
   }
 
-  found(): FoundSource {
+  found(): Omit<FoundSource, 'notices'> {
     this.#checkLimits(true);
     this.#refuse(this.#unreadable, 'cannot be read: permission denied');
     const links = this.#linksInside();
     if (this.#files.size === 0 && links.size === 0)
-      throw new SourceProblem('matches no files that are not ignored');
+      throw new NothingSelected('matches no files that are not ignored');
     return {
       root: this.#root,
       files: this.#files,

@@ -29,7 +29,7 @@ export function rebased(line: string, folder: string): string {
 }
 
 /** Escapes a path so that, as a pattern, it matches only itself. */
-function literal(where: string): string {
+export function literal(where: string): string {
   return where.replaceAll(/[\\*?[\]!# ]/g, String.raw`\$&`);
 }
 

@@ -31,8 +31,12 @@ class RuleList {
 
   ignoredBy(where: string): string | undefined {
     if (this.rules.length === 0) return undefined;
-    const { ignored, rule } = (this.#matcher ??= ignore(options).add([...this.rules])).test(where);
+    const { ignored, rule } = this.test(where);
     return ignored ? (rule?.mark ?? '') : undefined;
+  }
+
+  test(where: string): ReturnType<Ignore['test']> {
+    return (this.#matcher ??= ignore(options).add([...this.rules])).test(where);
   }
 }
 
@@ -62,6 +66,12 @@ export class IgnoreRules {
       mark: '',
     }));
     return new IgnoreRules([], away, []);
+  }
+
+  /** Returns the rules with which releases up to level 4 began at the top directory. */
+  static ofEarlierReleases(top: string): IgnoreRules {
+    const exclude = rulesIfPresent(path.join(top, '.git', 'info', 'exclude'), '', '');
+    return new IgnoreRules(exclude, IgnoreRules.startingAt('').#away, []);
   }
 
   /**
@@ -108,6 +118,11 @@ export class IgnoreRules {
     // A file that git ignores is included only if `.skeinignore` overrides the rule.
     return this.#git.ignoredBy(tested) === undefined ? 'git' : undefined;
   }
+
+  /** Whether a `!` rule in a `.skeinignore` matches the file itself. */
+  asksFor(where: string): boolean {
+    return this.#own.test(where).unignored;
+  }
 }
 
 /** Returns the path of a checkout's `info/exclude`, which linked worktrees share. */
@@ -137,10 +152,21 @@ function rulesOf(file: string, folder: string, mark: string): Rule[] {
  * anchored to `folder`.
  */
 export function patternFrom(pattern: string, folder: string): (where: string) => boolean {
-  const matcher = ignore({ ...options, allowRelativePaths: true }).add(
-    withoutBraces(pattern).map((each) => rebased(`/${each}`, folder)),
-  );
+  return matcherOf(withoutBraces(pattern).map((each) => rebased(`/${each}`, folder)));
+}
+
+/** Returns a matcher for patterns in the syntax of ignore files. */
+export function matcherOf(patterns: readonly string[]): (where: string) => boolean {
+  if (patterns.length === 0) return () => false;
+  const matcher = ignore({ ...options, allowRelativePaths: true }).add(patterns);
   return (where) => matcher.ignores(where);
+}
+
+/** Splits a pattern into the directories before its first wildcard, and the rest. */
+export function splitGlob(pattern: string): { readonly fixed: string; readonly rest: string } {
+  const parts = pattern.split('/');
+  const first = parts.findIndex((part) => /[*?[{]/.test(part));
+  return { fixed: parts.slice(0, first).join('/'), rest: parts.slice(first).join('/') };
 }
 
 /**

@@ -4,10 +4,11 @@ import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../records/json.ts';
 import { SkeinError } from '../../errors.ts';
 import { withCheckout, type Checkout, type CheckoutRequest } from '../git/remote-checkout.ts';
-import { GitFailure, isWithin, realOf } from '../git/run-git.ts';
+import { GitFailure, isWithin, realOf, recordsOf, runGit } from '../git/run-git.ts';
 import type { Pipeline } from '../model.ts';
 import { quote } from '../text/problems.ts';
 import { findSource, type FoundSource } from './find-source.ts';
+import { clashText, findClashes, foldedPath, withParents } from './name-clashes.ts';
 import type { BlobPlace } from './param-files.ts';
 import { SourceProblem } from './source-problem.ts';
 import { putTree } from './submit-files.ts';
@@ -47,14 +48,29 @@ export async function findInCheckout(
   patterns: readonly string[],
   checkout: string,
 ): Promise<FoundSource> {
-  const found = await findSource(patterns, checkout);
+  const found = await findSource(patterns, checkout, { isFetched: true });
   const folders = new Set(Array.from(found.files.values(), ({ file }) => path.dirname(file)));
   for (const folder of folders)
     if (!isWithin(realOf(folder) ?? folder, checkout))
       throw new SourceProblem(
         `includes ${quote(path.relative(checkout, folder))}, which a symlink places outside the repository`,
       );
+  await refuseMergedNames(found, checkout);
   return found;
+}
+
+/** git checks out only one of two files that the disk cannot tell apart, and still succeeds. */
+async function refuseMergedNames({ files, links }: FoundSource, checkout: string): Promise<void> {
+  const tracked = recordsOf(await runGit(checkout, ['ls-files', '-z']), '\0');
+  const clashes = await findClashes(path.join(checkout, '.git'), tracked);
+  if (clashes.length === 0) return;
+  const sent = new Set(Array.from(withParents([...files.keys(), ...links.keys()]), foldedPath));
+  const clash = clashes.find(([where]) => sent.has(foldedPath(where!)));
+  if (clash !== undefined)
+    throw new SourceProblem(
+      `includes ${clashText(clash)}, which the disk that the repository was fetched to cannot tell apart`,
+      'rename one, exclude both, or set TMPDIR to a disk that tells them apart',
+    );
 }
 
 /** Returns empty source directories for a preview, which fetches nothing. */

@@ -11,6 +11,10 @@ import { quote } from '../text/problems.ts';
 import { exclusionsFrom, IgnoreRules, type GitView } from './ignore-rules.ts';
 import { SourceProblem } from './source-problem.ts';
 
+/** What excludes an entry, if it is not an ignore file. */
+export const BY_SOURCE = '`source`';
+export const BY_OUT = '`--out`';
+
 /** How the entries of one directory are judged. */
 export interface DirectoryRules {
   readonly rules: IgnoreRules;
@@ -27,6 +31,8 @@ export class SourceFilter {
   readonly top: string;
   readonly git: VisibleFiles;
   readonly warnings = new Set<string>();
+  /** The first error of git, after which the ignore files alone decided. */
+  failure: GitFailure | undefined;
   readonly #root: string;
   readonly #directory: string;
   readonly #isExcluded: (file: string, isFolder: boolean) => boolean;
@@ -116,12 +122,7 @@ export class SourceFilter {
       return true;
     } catch (error) {
       if (!(error instanceof GitFailure)) throw error;
-      // A stray `.git` among the files, as in a copied directory, is not part of the project.
-      if (!error.isMissing && (where === '' || this.git.isSubmodule(where)))
-        throw new SourceProblem(
-          `cannot be listed, because ${error.message}`,
-          'repair the checkout so that `git status` works in it',
-        );
+      this.failure ??= error;
       this.warnings.add(
         `follows the ignore files alone and may lack tracked files, because ${error.message}`,
       );
@@ -134,7 +135,7 @@ export class SourceFilter {
    * built-in rule, or undefined if the entry is included.
    */
   excludedBy(where: string, isFolder: boolean, parent: DirectoryRules): string | undefined {
-    if (this.#isExcluded(path.join(this.top, where), isFolder)) return '`source`';
+    if (this.#isExcluded(path.join(this.top, where), isFolder)) return BY_SOURCE;
     return parent.rules.ignoredBy(where, isFolder, this.#viewOf(where, parent));
   }
 

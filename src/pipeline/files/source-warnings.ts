@@ -1,9 +1,10 @@
 /** Detects source files that are probably not what the user expects. */
 import { readFileSync } from 'node:fs';
-import { quote } from '../text/problems.ts';
+import { printable, quote } from '../text/problems.ts';
 
 /** The maximum number of files that a message lists. */
 const NAMED_MAX = 3;
+const CHANGES_NAMED_MAX = 10;
 
 /** A Git LFS pointer has a version, a hash and a size, so only files of this size are read. */
 const POINTER_BYTES_MIN = 120;
@@ -13,6 +14,13 @@ const POINTER = /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\noid sha25
 export function listOfPaths(names: readonly string[]): string {
   const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
   return names.slice(0, NAMED_MAX).map(quote).join(', ') + more;
+}
+
+/** Lists paths that the user has to decide about, so more of them, and in full. */
+export function listOfChanges(names: readonly string[]): string {
+  const shown = names.slice(0, CHANGES_NAMED_MAX).map((name) => `\`${printable(name)}\``);
+  const more = names.length > shown.length ? ` and ${names.length - shown.length} more` : '';
+  return shown.join(', ') + more;
 }
 
 export function isLfsPointer(file: string, size: number): boolean {

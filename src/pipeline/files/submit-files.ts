@@ -14,7 +14,13 @@ import {
   type GivenFiles,
 } from '../params/given-files.ts';
 import { quote } from '../text/problems.ts';
-import { FilesProblem, findFiles, checkUnchanged, type FoundTree } from './find-files.ts';
+import {
+  FilesProblem,
+  findFiles,
+  checkUnchanged,
+  skippedNotice,
+  type FoundTree,
+} from './find-files.ts';
 import type { BlobPlace } from './param-files.ts';
 
 /** Controls how `compileRun` uploads files to a node. */
@@ -90,6 +96,14 @@ export async function findParamFiles(
       problems,
     });
   return wanted;
+}
+
+/** Returns warnings about files that earlier releases would have sent with these parameters. */
+export function paramNotices(wanted: readonly ParamFiles[]): string[] {
+  return wanted.flatMap(({ param, given }) => {
+    const notice = given.from === 'found' ? skippedNotice(given.found) : '';
+    return notice === '' ? [] : `parameter ${quote(param)} ${notice}`;
+  });
 }
 
 async function located(

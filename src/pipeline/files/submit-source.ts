@@ -5,7 +5,7 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SOURCE_DIRECTORIES_MAX } from '../limits.ts';
 import type { Pipeline } from '../model.ts';
 import { Problems, quote } from '../text/problems.ts';
-import { findSource, type FoundSource, type LocalFile } from './find-source.ts';
+import { findSource, type FoundSource, type LocalFile, type SourceOptions } from './find-source.ts';
 import type { BlobPlace, NamedBlob } from './param-files.ts';
 import { findInCheckout } from './remote-source.ts';
 import { SourceProblem } from './source-problem.ts';
@@ -18,13 +18,12 @@ export type { SourceProgress };
 /**
  * Finds the local files that the pipeline's `source` selects. Returns undefined if no module uses
  * source files.
- * @param out The directory for downloaded artifacts, which is left out.
  * @param checkout The directory with the pipeline's remote repository, if it has one.
  * @throws SkeinError PIPELINE_INVALID
  */
 export async function foundSource(
   pipeline: Pipeline,
-  out?: string,
+  options: SourceOptions,
   checkout?: string,
 ): Promise<FoundSource | undefined> {
   const { source, origin, modules, generate } = pipeline;
@@ -32,7 +31,7 @@ export async function foundSource(
   if (source.length === 0 || !isTaken) return undefined;
   try {
     if (checkout !== undefined) return await findInCheckout(source, checkout);
-    return await findSource(source, origin.directory ?? '.', out);
+    return await findSource(source, origin.directory ?? '.', options);
   } catch (error) {
     if (error instanceof SourceProblem) return refuse(pipeline, error.message, error.hint);
     throw error;

@@ -153,7 +153,7 @@ function lineStartsOf(text: string): number[] {
 }
 
 /** Replaces control characters, which would misalign the caret or move the terminal's cursor. */
-function printable(text: string): string {
+export function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, ' ');
 }
 

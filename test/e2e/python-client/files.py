@@ -63,6 +63,9 @@ class Files(ClientTest):
             subprocess.run(["git", *command.split()], cwd=self.root, check=True)
         self.write({".git/info/exclude": "m.h\n"})
         self.assert_same(pipeline)
+        self.write({".git/index": "damaged"})
+        with self.assertLogs("skein", "WARNING"):
+            self.assert_same(pipeline)
 
     def test_python_files(self):
         self.write({

@@ -8,12 +8,14 @@ import { byTier } from '../../support/tiers.ts';
 import { checkout, commit, git, home, skip, write } from './checkout.ts';
 
 async function sent(directory: string, patterns = ['.'], out?: string): Promise<string[]> {
-  const { files, links } = await findSource(patterns, directory, out);
+  const { files, links } = await findSource(patterns, directory, { out });
   return [...files.keys(), ...links.keys()].sort();
 }
 
 async function warned(directory: string, patterns = ['.'], out?: string): Promise<string> {
-  return (await findSource(patterns, directory, out)).warnings.join('\n');
+  return (await findSource(patterns, directory, { out, isDownloaded: () => true })).warnings.join(
+    '\n',
+  );
 }
 
 function seenByGit(directory: string): string[] {
@@ -125,7 +127,7 @@ test(
   },
 );
 
-test('a failing git is an error, and a missing one is a warning', { skip }, async (t) => {
+test('the ignore files decide, with a warning, if git fails or is missing', { skip }, async (t) => {
   const parent = await home(t);
   const top = checkout(parent, 'top', { '.gitignore': '*.log', 'a.log': '' });
   write(parent, { '.config/git/ignore': '.envrc', 'plain/.envrc': '', 'plain/b': '' });
@@ -135,7 +137,9 @@ test('a failing git is an error, and a missing one is a warning', { skip }, asyn
   assert.deepEqual(await sent(top), ['.gitignore', 'a.log'], 'variables of a hook are ignored');
   delete process.env['GIT_INDEX_FILE'];
   write(top, { '.git/index': 'damaged' });
-  await assert.rejects(sent(top), /cannot be listed, because git failed in .*index/);
+  assert.deepEqual(await sent(top), ['.gitignore']);
+  assert.match(await warned(top), /may lack tracked files, because git failed in .*index/);
+  await assert.rejects(findSource(['.'], top, { isFetched: true }), /cannot be listed/);
   const { PATH } = process.env;
   t.after(() => void (process.env['PATH'] = PATH));
   process.env['PATH'] = parent;

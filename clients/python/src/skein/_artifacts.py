@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import unicodedata
 import uuid
 from collections.abc import Mapping
 from pathlib import Path
@@ -55,8 +56,22 @@ class Artifact:
         Path(directory).mkdir(parents=True, exist_ok=True)
         for folder in listing.get("folders", []):
             _path_below(directory, folder["path"]).mkdir(parents=True, exist_ok=True)
+        saved: dict[str, list[str]] = {}
         for file in listing["files"]:
-            self._save(file, _path_below(directory, file["path"]))
+            target = _path_below(directory, file["path"])
+            similar = saved.setdefault(_folded_path(file["path"]), [])
+            for other in similar:
+                if (
+                    target.exists()
+                    and not target.is_symlink()
+                    and target.samefile(Path(directory, other))
+                ):
+                    raise ResultError(
+                        f"The disk of {directory} cannot tell {other!a} and {file['path']!a} of the"
+                        f" artifact {self.name} apart; use another disk, or read(path) for each"
+                    )
+            self._save(file, target)
+            similar.append(file["path"])
         return Path(directory) if self.is_tree else Path(directory, self._ref["name"])
 
     def _listing(self) -> Any:
@@ -85,6 +100,13 @@ class Artifact:
             os.replace(partial, target)
         finally:
             partial.unlink(missing_ok=True)
+
+
+def _folded_path(path: str) -> str:
+    """Removes the differences that some file system ignores, such as case and Unicode form."""
+    plain = unicodedata.normalize("NFKD", unicodedata.normalize("NFKD", path).lower().upper())
+    visible = "".join(sign for sign in plain if unicodedata.category(sign) != "Cf")
+    return "/".join(name.rstrip(". ") for name in visible.split("/"))
 
 
 def _path_below(directory: str | os.PathLike[str], relative: str) -> Path:

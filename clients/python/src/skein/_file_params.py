@@ -30,7 +30,7 @@ def _files_below(directory: Path, above: tuple[Path, ...] = ()) -> Iterator[Path
     if directory.resolve() in above:
         raise LocalFileError(f"{directory} is a symlink to one of its parents")
     for entry in sorted(directory.iterdir()):
-        if _SYSTEM_FILE.fullmatch(entry.name):
+        if _SYSTEM_FILE.fullmatch(entry.name) and os.environ.get("SKEIN_SYSTEM_FILES") != "send":
             continue
         if entry.is_dir():
             yield from _files_below(entry, (*above, directory.resolve()))

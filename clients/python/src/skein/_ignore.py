@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import shutil
 import subprocess
@@ -18,6 +19,15 @@ def checkout_around(directory: Path) -> Path | None:
 
 def _is_checkout(directory: Path) -> bool:
     return (directory / ".git").is_file() or (directory / ".git" / "HEAD").is_file()
+
+
+def _common_git_directory(checkout: Path) -> Path:
+    """Returns the `.git` directory, which linked worktrees share, without asking git."""
+    own = checkout / ".git"
+    if own.is_file():
+        own = checkout / os.fsdecode(own.read_bytes()).removeprefix("gitdir:").strip()
+    pointer = own / "commondir"
+    return own / os.fsdecode(pointer.read_bytes()).strip() if pointer.is_file() else own
 
 
 def _git(directory: Path, *arguments: str, may_fail: bool = False) -> str:
@@ -74,6 +84,16 @@ class IgnoreState:
         return replace(state, git=git, own=own)
 
     def _of_checkout(self, checkout: Path) -> IgnoreState:
+        try:
+            return self._as_git_sees(checkout)
+        except LocalFileError as error:
+            logging.getLogger("skein").warning(
+                "`source` follows the ignore files alone and may lack tracked files. %s", error
+            )
+        exclude = rules_in_file(_common_git_directory(checkout) / "info" / "exclude", checkout)
+        return replace(self, git=(*_global_rules(checkout), *exclude), untracked=None)
+
+    def _as_git_sees(self, checkout: Path) -> IgnoreState:
         if not shutil.which("git"):
             raise LocalFileError(f"git must be installed to list the source files in {checkout}")
         exclude = checkout / _git(checkout, "rev-parse", "--git-path", "info/exclude").strip()

@@ -157,11 +157,12 @@ async function withUploadedFiles(
   given: Readonly<Record<string, Json>>,
 ): Promise<Readonly<Record<string, Json>>> {
   if (Object.keys(given).length === 0) return given;
-  const [{ loadPipeline }, { findParamFiles, putFiles }, { resolveParams }] = await Promise.all([
-    import('../../../pipeline/load.ts'),
-    import('../../../pipeline/files/submit-files.ts'),
-    import('../../../pipeline/params/resolve.ts'),
-  ]);
+  const [{ loadPipeline }, { findParamFiles, paramNotices, putFiles }, { resolveParams }] =
+    await Promise.all([
+      import('../../../pipeline/load.ts'),
+      import('../../../pipeline/files/submit-files.ts'),
+      import('../../../pipeline/params/resolve.ts'),
+    ]);
   const text = await pipelineText(client, trigger);
   const pipeline = await loadPipeline({ text, directory: null, hasFiles: true });
   // The parameters that are not given keep their registered values.
@@ -171,6 +172,7 @@ async function withUploadedFiles(
   const values = resolveParams({ name: trigger, params: Object.fromEntries(specs) }, given);
   return uploading(io, client, async (place) => {
     const found = await findParamFiles(pipeline, values, given, { place, directory: io.cwd });
+    for (const notice of paramNotices(found)) line(io.stderr, `warning: ${notice}`);
     return { ...given, ...(await putFiles(found, place)) };
   });
 }

@@ -10,9 +10,11 @@ import type { ModuleJson } from '../../../io/http/views/runs.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
 import type { DownloadFile } from '../../../io/results/result-tree.ts';
 import { checkUnchanged, type FoundFile } from '../../../pipeline/files/find-files.ts';
+import { clashText, findOverwrites } from '../../../pipeline/files/name-clashes.ts';
 import type { Client } from '../../client/client.ts';
 import { backUpExisting } from '../../download/backup-file.ts';
-import { saveAll, treeOf } from '../../download/download.ts';
+import { distinctNames } from '../../download/distinct-names.ts';
+import { saveAll, targetOf, treeOf } from '../../download/download.ts';
 import { checkDestination, ensureDirectory, FileSaver } from '../../download/save-file.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
@@ -61,7 +63,9 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
   const setAside: string[] = [];
   try {
     await ensureDirectory(changes.length === 0 ? io.cwd : staging);
+    for (const change of await clashing(io, [...placed], problems)) placed.delete(change);
     const files: DownloadFile[] = [];
+    const unplaced: { readonly from: string; readonly path: string }[] = [];
     for (const [at, { file, link, target }] of changes.entries()) {
       const text = link && (path.relative(path.dirname(target), link) || '.');
       const isLinked = text && (await saver.link(text, path.join(staging, String(at)), !file));
@@ -80,9 +84,11 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
         }
       const own = change.task.item === undefined ? '' : String(change.position + 1);
       const parts = path.relative(plan.local.root, change.target).split(path.sep);
-      await move(from, path.join(io.cwd, aside, own, ...parts.map(withoutParent)));
+      unplaced.push({ from, path: path.posix.join(aside, own, ...parts.map(withoutParent)) });
       setAside.push(path.join(aside, own));
     }
+    const distinct = await distinctNames(io, io.cwd, unplaced);
+    for (const entry of unplaced) await move(entry.from, targetOf(io.cwd, distinct(entry)));
   } catch (error) {
     if (isSkeinError(error) || signal.aborted) throw error;
     throw new SkeinError('OPTION_INVALID', `A result cannot be saved: ${(error as Error).message}`);
@@ -148,7 +154,7 @@ function placeable(
   { io, plan }: Delivery,
   changes: readonly Change[],
   problems: string[],
-): ReadonlySet<Change> {
+): Set<Change> {
   const { root, files, outputs, directories, items = [] } = plan.local;
   const sent = [...files, ...items.flatMap(({ file }) => file ?? [])];
   const allowed = new Set(
@@ -177,6 +183,21 @@ function placeable(
     else for (const change of alike) placed.add(change);
   }
   return placed;
+}
+
+/** Returns the changes that would overwrite each other on this disk, although their paths differ. */
+async function clashing(
+  io: CliIo,
+  changes: readonly Change[],
+  problems: string[],
+): Promise<Change[]> {
+  const byPath = Map.groupBy(changes, ({ target }) =>
+    path.relative(io.cwd, target).replaceAll(path.sep, '/'),
+  );
+  const clashes = await findOverwrites(io.cwd, [...byPath.keys()]);
+  for (const clash of clashes)
+    problems.push(`this disk cannot tell ${clashText(clash)} apart; give them different names`);
+  return clashes.flat().flatMap((where) => byPath.get(where) ?? []);
 }
 
 function isBelowAny(directories: ReadonlySet<string>, file: string): boolean {

@@ -4,12 +4,19 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { clashText, findOverwrites, foldsNames } from '../../../pipeline/files/name-clashes.ts';
 import { removeTree } from '../../disk/remove-tree.ts';
 import type { JobHead } from '../shared/messages.ts';
 import { BuildInputs } from '../workdir/build-inputs.ts';
-import { mentionsOldDirectory, packCache, unpackCache } from '../workdir/cache-archive.ts';
+import {
+  listCache,
+  mentionsOldDirectory,
+  packCache,
+  unpackCache,
+} from '../workdir/cache-archive.ts';
 import { readOrigin, type CacheOrigin } from '../workdir/cache-origin.ts';
 import { copyFiles } from '../workdir/copy-files.ts';
+import type { TarNames } from '../workdir/tar-names.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 import type { Hook, HookFactory, HookTools, Variables } from './hook.ts';
 import { sourceFilesOf } from './source.ts';
@@ -21,7 +28,7 @@ export const cachesHook: HookFactory = (head, id, tools) =>
 
 /**
  * Why a cache that was found is not restored: it is `broken`, its path is `busy` for the moment, or
- * it is `misplaced` because this execution can never have its path.
+ * it is `misplaced` because this execution can never have its path or its file names.
  */
 type Refusal = 'broken' | 'busy' | 'misplaced';
 
@@ -78,12 +85,18 @@ class CachesHook implements Hook {
     const built = (this.#built = new BuildInputs(folder.path, this.#inputs));
     await built.stamp();
     const restored: number[] = [];
+    const unpacked: TarNames[] = [];
     let suspects: readonly number[] = [];
     try {
       for (const [cache, { archive }] of this.#caches.entries()) {
         suspects = [cache];
         if (archive === '' || this.#refused.has(cache)) continue;
         if (!(await this.#checkPath(cache, folder.path, over))) continue;
+        if (await foldsNames(folder.path)) {
+          const names = await listCache(archive, over);
+          if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
+          unpacked.push(names);
+        }
         await unpackCache(folder.work, archive, over);
         restored.push(cache);
       }
@@ -119,6 +132,19 @@ class CachesHook implements Hook {
       else this.#refuse(cache, 'busy', `${where}, which another module is using`);
     }
     return !this.#refused.has(cache);
+  }
+
+  /** Refuses a cache, and returns false, if it would overwrite a file of another spelling. */
+  async #checkNames(cache: number, path: string, lists: readonly TarNames[]): Promise<boolean> {
+    const files = lists.flatMap((names) => names.files);
+    const folders = lists.flatMap((names) => names.folders);
+    for (const file of sourceFilesOf(this.#inputs))
+      (file.source === '' && file.link === undefined ? folders : files).push(file.path);
+    const [clash] = await findOverwrites(path, files, folders);
+    if (clash === undefined) return true;
+    const why = `this node's disk cannot tell ${clashText(clash)} apart`;
+    this.#refuse(cache, 'misplaced', `not restored, because ${why}`);
+    return false;
   }
 
   #refuse(cache: number, refusal: Refusal, problem: string): void {

@@ -14,6 +14,7 @@ import { copyWithHoles } from '../../disk/sparse-files.ts';
 import { readFileMetadata } from '../../file-metadata.ts';
 import { inParallel } from '../../in-parallel.ts';
 import { CHECKPOINT_AGAIN_MS, FILE_LIST_LENGTH_MAX } from '../shared/limits.ts';
+import { checkNames } from '../workdir/check-names.ts';
 import { placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, StagedFile } from '../shared/messages.ts';
 import { CHECKPOINT_VARIABLE } from '../shared/messages.ts';
@@ -87,6 +88,7 @@ export class Checkpoints {
   async start(over: AbortSignal): Promise<void> {
     const { files, everyMs } = this.#init.head;
     over.throwIfAborted();
+    await checkNames('checkpoint', this.folder, files);
     // Never hard-link to the blob store, because the module writes to these files.
     await new Placer(false).place(this.folder, files, over);
     this.#seen = stateOf(await list(this.folder));

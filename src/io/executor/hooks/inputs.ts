@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { PlacedInput } from '../shared/messages.ts';
+import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 
@@ -46,10 +47,10 @@ export async function placeInputs(
   { platform = process.platform, placer = new Placer(!isRoot()) } = {},
 ): Promise<Placement> {
   const variables: Record<string, string> = {};
-  for (const input of inputs) {
-    const { variable, single, files } = input;
+  if (platform === 'win32') inputs.forEach(checkForWindows);
+  await checkInputNames(folder, inputs);
+  for (const { variable, single, files } of inputs) {
     over.throwIfAborted();
-    if (platform === 'win32') checkForWindows(input);
     const root = path.join(folder, variable);
     const [first] = files;
     variables[variable] = !single ? root : first === undefined ? '' : placeOf(root, first.path);

@@ -4,6 +4,7 @@
  */
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
 import type { PlacedFile, PlacedInput } from '../shared/messages.ts';
+import { checkNames } from '../workdir/check-names.ts';
 import { copyFiles } from '../workdir/copy-files.ts';
 import { checkForWindows } from '../workdir/place-files.ts';
 import type { SourceTree } from '../workdir/source-tree.ts';
@@ -17,8 +18,10 @@ export const sourceHook: HookFactory = ({ inputs }, id, { sources }) => {
     async beforeStart({ work }, over) {
       startedAt = Date.now();
       if (process.platform === 'win32') inputs.filter(isSource).forEach(checkForWindows);
-      if (sources === undefined) await copyFiles(work, sourceFilesOf(inputs), over);
-      else tree = await sources.place(work, sourceFilesOf(inputs), over);
+      const files = sourceFilesOf(inputs);
+      await checkNames('source', work, files);
+      if (sources === undefined) await copyFiles(work, files, over);
+      else tree = await sources.place(work, files, over);
       return undefined;
     },
     recycle() {

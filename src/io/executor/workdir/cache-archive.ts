@@ -14,6 +14,7 @@ import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
+import { TarNames } from './tar-names.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
 
 /** The magic number at the start of a zstd file. */
@@ -76,6 +77,14 @@ export async function unpackCache(work: string, archive: string, over: AbortSign
       if (!HUNG_UP.has(error.code ?? '')) throw error;
     }),
   );
+}
+
+/** Returns the paths in an archive. Throws if it is damaged. */
+export async function listCache(archive: string, over: AbortSignal): Promise<TarNames> {
+  const undoing = await decompressing(archive);
+  const names = new TarNames();
+  await pipeline([readContent(archive), ...undoing, names], { signal: over });
+  return names;
 }
 
 /** Whether an archive without a record of its origin mentions the directory that it was built in. */

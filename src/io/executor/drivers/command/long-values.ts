@@ -54,8 +54,9 @@ export function spillLongValues(
   const kept: Record<string, string> = { ...env };
   let read = '';
   let readInScript = '';
-  for (const name of long) {
-    const file = join(folder, `value-${name}`);
+  for (const [at, name] of long.entries()) {
+    // The number keeps `a` and `A` apart on a disk that ignores case.
+    const file = join(folder, `value-${at}-${name}`);
     writeFileSync(file, env[name]!, { mode: 0o600 });
     delete kept[name];
     kept[`${name}_FILE`] ??= file;

@@ -7,6 +7,7 @@ import importlib.util
 import json
 import os
 import posixpath
+import shutil
 import sys
 from collections.abc import Callable
 from types import FunctionType, ModuleType
@@ -53,9 +54,16 @@ class Bundle:
         return True
 
     def unpack(self, root: str) -> str:
+        # An earlier attempt to load the function may have left its files.
+        shutil.rmtree(root, ignore_errors=True)
         for name, text in self.files.items():
             path = os.path.join(root, name)
             os.makedirs(os.path.dirname(path), exist_ok=True)
+            if os.path.exists(path):
+                raise FileExistsError(
+                    f"this node's disk ignores case or Unicode form, and cannot tell {name!a} from"
+                    " another Python file. Rename one of them, or choose other nodes with `requires`"
+                )
             with open(path, "w", encoding="utf-8", newline="") as file:
                 file.write(text)
         return root
