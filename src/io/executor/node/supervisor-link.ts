@@ -30,6 +30,7 @@ import {
   supervisorDirectoryPath,
 } from '../workdir/working-directory.ts';
 import { sweepDrivers } from '../drivers/registry.ts';
+import { messageOfError } from '../shared/node-condition.ts';
 
 /**
  * After this many consecutive supervisors have died before becoming ready, the next start waits for
@@ -253,7 +254,7 @@ export class SupervisorLink {
       windowsHide: true,
     });
     const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
-    child.once('error', (error) => this.#ended(child, error.message));
+    child.once('error', (error) => this.#ended(child, messageOfError(error)));
     if (!(channel instanceof Socket)) throw new Error('out of file descriptors');
     // Node.js aborts if it lacks the threads or the memory to start.
     child.once('exit', (code, signal) =>

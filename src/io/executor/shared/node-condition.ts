@@ -3,6 +3,7 @@
  * the code is NODE_EXHAUSTED: the module is requeued without using an attempt, and the node takes
  * no work for a while.
  */
+import { existsSync } from 'node:fs';
 import { isSkeinError, type ErrorCode } from '../../../errors.ts';
 
 /**
@@ -24,7 +25,9 @@ const lacks: Readonly<Record<string, string>> = {
 
 /** Returns the message for an error that is the node's fault, or undefined for any other. */
 function lackOf(error: unknown): string | undefined {
-  const { code } = error as NodeJS.ErrnoException;
+  const { code, path } = error as NodeJS.ErrnoException;
+  if (code === 'ENOENT' && path === process.execPath && !existsSync(path))
+    return `${path} was removed while this node was running, probably by an upgrade: restart the node`;
   return code !== undefined && Object.hasOwn(lacks, code) ? lacks[code] : undefined;
 }
 

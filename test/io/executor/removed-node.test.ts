@@ -1,0 +1,15 @@
+/** An upgrade can delete the Node.js binary of a running node. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import test from 'node:test';
+import { codeOfError, messageOfError } from '../../../src/io/executor/shared/node-condition.ts';
+
+test('a removed Node.js requeues the module, unlike any other missing program', (t) => {
+  const { execPath } = process;
+  t.after(() => (process.execPath = execPath));
+  const { error } = spawnSync(`${execPath}-removed`);
+  assert.equal(codeOfError(error), 'MODULE_SPAWN');
+  process.execPath = `${execPath}-removed`;
+  assert.equal(codeOfError(error), 'NODE_EXHAUSTED');
+  assert.match(messageOfError(error), /was removed.*restart the node/);
+});
