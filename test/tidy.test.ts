@@ -188,10 +188,12 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/supported.ts': ['src/node-version.ts'],
   'src/records': [],
   'src/terminal': [],
+  'src/proxy': [],
   'src/core': ['src/records', 'src/errors.ts'],
   'src/ports': ['src/core'],
   'src/protocol': ['src/records', 'src/core', 'src/errors.ts'],
   'src/pipeline': [
+    'src/proxy',
     'src/terminal',
     'src/records',
     'src/programs.ts',
@@ -203,6 +205,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/options': ['src/runtime', 'src/pipeline', 'src/errors.ts'],
   'src/options.ts': ['src/options', 'src/runtime', 'src/pipeline', 'src/errors.ts'],
   'src/io': [
+    'src/proxy',
     'src/terminal',
     'src/records',
     'src/programs.ts',
@@ -218,6 +221,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/version.ts',
   ],
   'src/cli': [
+    'src/proxy',
     'src/programs.ts',
     'src/terminal',
     'src/io',

@@ -55,7 +55,13 @@ test('invalid receivers and literal secrets are refused without being repeated',
 });
 
 test('an address that is probably a secret gets a warning', async () => {
-  for (const url of ['https://ntfy.sh/mine', 'https://x.test/?token=1'])
+  for (const url of [
+    'https://ntfy.sh/mine',
+    'https://x.test/?token=1',
+    'https://prod-1.westus.logic.azure.com:443/workflows/1',
+    'https://a.b.environment.api.powerplatform.com/powerautomate/1',
+    'https://lab.webhook.office.com/webhookb2/1',
+  ])
     assert.match((await load(`{ url: "${url}" }`)).origin.doubts.join(), /every viewer can read/);
 });
 

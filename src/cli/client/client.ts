@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { TLSSocket } from 'node:tls';
+import type { Socket } from 'node:net';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import { STALENESS_HEADER } from '../../io/http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
@@ -19,6 +19,7 @@ import { Fallback } from './fallback.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
+import { routedSocket } from './routed-socket.ts';
 
 // An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
 const { request: httpRequest } = createRequire(import.meta.url)('node:http') as typeof Http;
@@ -424,11 +425,11 @@ export class Client {
     });
   }
 
-  /** Returns a verified connection to the endpoint, or undefined if it needs no TLS. */
-  async #secured({ url }: Endpoint, { signal }: Call): Promise<TLSSocket | undefined> {
+  /** Returns a connection to the endpoint, or undefined if it needs neither TLS nor a proxy. */
+  async #connect({ url }: Endpoint, { signal }: Call): Promise<Socket | undefined> {
     const { fingerprints = [], requestMs = REQUEST_MS } = this.#init;
-    if (url === undefined || (url.protocol === 'http:' && fingerprints.length === 0))
-      return undefined;
+    if (url === undefined) return undefined;
+    if (url.protocol === 'http:' && fingerprints.length === 0) return routedSocket(url, signal);
     return connectTls(url, fingerprints, requestMs, signal);
   }
 
@@ -445,13 +446,14 @@ export class Client {
     if (call.bytes !== undefined) headers['content-type'] = 'application/octet-stream';
     if ((endpoint.token ?? '') !== '') headers['authorization'] = `Bearer ${endpoint.token}`;
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    const secure = await this.#secured(endpoint, call);
+    const opened = await this.#connect(endpoint, call);
+    const defaultPort = endpoint.url?.protocol === 'https:' ? 443 : 80;
     const options: RequestOptions = {
       method,
       headers,
-      ...(secure === undefined
+      ...(opened === undefined
         ? PLAIN_HTTP
-        : { createConnection: () => secure, protocol: 'http:', defaultPort: 443 }),
+        : { createConnection: () => opened, protocol: 'http:', defaultPort }),
       ...(call.signal === undefined ? {} : { signal: call.signal }),
     };
     const request =
@@ -475,7 +477,7 @@ export class Client {
     const { bytes } = call;
     if (bytes === undefined) request.on('error', reject).end(body);
     const isOurTurn =
-      bytes === undefined ? () => false : sendBytes(request, secure !== undefined, bytes, reject);
+      bytes === undefined ? () => false : sendBytes(request, opened !== undefined, bytes, reject);
     // The timeout handler below restarts this timer if the client itself causes the idleness:
     // received data is still unread, or the upload is waiting for input.
     request.setTimeout(patience);

@@ -7,6 +7,7 @@ import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { SkeinError } from '../../errors.ts';
 import type { CliIo } from '../io.ts';
+import { routedSocket } from './routed-socket.ts';
 
 /** No request was sent, because the server is not trusted or does not speak TLS. */
 export class TlsRefusal extends Error {
@@ -58,7 +59,9 @@ export async function connectTls(
     );
   const { connect } = await import('node:tls');
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  const routed = await routedSocket(url, signal);
   const socket = connect({
+    ...(routed && { socket: routed }),
     host,
     port: url.port === '' ? 443 : Number(url.port),
     ...(isIP(host) === 0 ? { servername: host } : {}),

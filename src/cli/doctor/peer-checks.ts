@@ -55,7 +55,7 @@ function checksOf(address: string, result: ProbeResult, init: PeerChecksInit): C
   if ('hello' in result)
     return [dial, key, ...helloChecks(result.hello, init), ...linkChecks(result.measures, init)];
   const { failure } = result;
-  const { detail, advice } = explainFailure(failure, address);
+  const { detail, advice } = explainFailure(failure, address, result.reason);
   const failed = (check: string): Check => ({ ...fail(check, detail, advice), cause: failure });
   if (failure === 'version') return [dial, key, failed('versions')];
   return failure === 'key' ? [dial, failed('key')] : [failed('dial')];

@@ -5,6 +5,10 @@ import { hostPort, joinAddresses } from '../../io/libp2p/addresses.ts';
 import { P2P_PORT_DEFAULT } from '../../options/values.ts';
 import { VERSION } from '../../version.ts';
 
+/** A connection that macOS denies fails with EHOSTUNREACH, as if the host were missing. */
+const LOCAL_NETWORK_ADVICE =
+  'From macOS 15, Local Network Privacy causes the same error. Allow your terminal, and node or skein, in System Settings > Privacy & Security > Local Network.';
+
 export interface Explanation {
   readonly detail: string;
   readonly advice: string;
@@ -15,8 +19,16 @@ export function shownAddress(address: string): string {
   return joinAddresses([address])[0] ?? address;
 }
 
-/** @param address A multiaddr. */
-export function explainFailure(failure: ProbeFailure, address: string): Explanation {
+/**
+ * @param address A multiaddr.
+ * @param reason The error of the proxy.
+ */
+export function explainFailure(
+  failure: ProbeFailure,
+  address: string,
+  reason = '',
+  platform = process.platform,
+): Explanation {
   const { host, port } = hostPort(address) ?? { host: address, port: P2P_PORT_DEFAULT };
   const commands = Object.entries(openCommands)
     .map(
@@ -71,6 +83,10 @@ export function explainFailure(failure: ProbeFailure, address: string): Explanat
       `the server on port ${port} did not open a WebSocket`,
       'Check the scheme and path of the address, that the proxy forwards the Upgrade and Connection headers, and that the node runs with `--transport websocket`.',
     ],
+    proxy: [
+      reason,
+      `Check the address, the proxy's credentials, and that the proxy allows CONNECT to port ${port}. To bypass the proxy, add ${host} to NO_PROXY.`,
+    ],
     key: [
       'wrong key: a node responded, but the handshake failed because it has a different cluster key',
       `Run \`skein invite\` on ${host}, and run the line that it prints on this host.`,
@@ -81,5 +97,6 @@ export function explainFailure(failure: ProbeFailure, address: string): Explanat
     ],
   };
   const [detail, advice] = explanations[failure];
-  return { detail, advice };
+  const mayBeDenied = failure === 'no-host' && platform === 'darwin';
+  return { detail, advice: mayBeDenied ? `${advice}\n${LOCAL_NETWORK_ADVICE}` : advice };
 }

@@ -27,16 +27,19 @@ import { privateNetwork } from '../libp2p/protector.ts';
 import { webSocketDialer } from '../libp2p/websocket/dial.ts';
 import { knock, type KnockFailure } from './knock.ts';
 import { measureLink, type LinkMeasures } from './measure-link.ts';
+import { ProxyError } from '../../proxy/proxy-error.ts';
 
 export type ProbeFailure =
   | KnockFailure
+  /** Neither the proxy in HTTP_PROXY or HTTPS_PROXY nor a direct connection led to the node. */
+  | 'proxy'
   /** A node responded, but the handshake failed. */
   | 'key'
   /** The handshake succeeded, but the node sent no hello message that this version can read. */
   | 'version';
 
 export type ProbeResult =
-  | { readonly failure: ProbeFailure }
+  | { readonly failure: ProbeFailure; readonly reason?: string }
   | { readonly hello: Hello; readonly measures: LinkMeasures };
 
 /** One failed handshake does not prove a wrong key, because a busy node may time out. */
@@ -61,10 +64,11 @@ export async function probePeer(
 }
 
 /** Returns the multiaddr at which something like a node responded, or the failure. */
-async function reach(address: string): Promise<string | { readonly failure: KnockFailure }> {
+async function reach(address: string): Promise<string | ProbeResult> {
   const url = webSocketUrl(address);
   if (url !== undefined) {
     const failure = await (await import('./knock-websocket.ts')).knockWebSocket(url);
+    if (failure instanceof ProxyError) return { failure: 'proxy', reason: failure.message };
     return failure === undefined ? bareAddress(address)! : { failure };
   }
   const zones = listInterfaces().filter(({ internal, zone }) => !internal && zone !== '');

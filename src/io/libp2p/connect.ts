@@ -6,6 +6,7 @@ import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS, PROMPT_NONCE_MS } from './limits.ts';
 import { SOCKET_OPEN } from './protector.ts';
 import type { TransportLog } from './transport-log.ts';
 import { dialFailure, type DialFailure } from './dial-failure.ts';
+import { ProxyError } from '../../proxy/proxy-error.ts';
 
 export type DialResult = { readonly connection: Connection } | { readonly failure: DialFailure };
 
@@ -77,7 +78,7 @@ export class Connector {
       if (isSocketOpen) options.onHandshakeFailed?.();
       const failure = dialFailure(error, nonceMs < Infinity);
       this.#notes.limited(
-        'debug',
+        error instanceof ProxyError ? 'warn' : 'debug',
         'dial-failed',
         `${address} ${failure}`,
         `dialling ${address} failed: ${(error as Error).message}`,

@@ -1,6 +1,6 @@
 /** The JSON bodies of the formats that use HTTP. */
 import type { Notification } from '../../ports/notifier.ts';
-import { CHAT_TEXT_BYTES_MAX, NTFY_TEXT_BYTES_MAX } from './limits.ts';
+import { CHAT_TEXT_BYTES_MAX, NTFY_TEXT_BYTES_MAX, TEAMS_CARD_BYTES_MAX } from './limits.ts';
 import { bodyOf, messageOf, plainText } from './message.ts';
 
 const ZERO_WIDTH_SPACE = '\u200b';
@@ -33,6 +33,29 @@ export function webhookBody(notification: Notification): object {
     reason: orNull(notification.reason),
     error: error ? { code: error.code, message: plainText(error.message) } : null,
     failures,
+  };
+}
+
+/**
+ * Teams accepts any JSON, but shows only an Adaptive Card. The members of a JSON webhook remain for
+ * other workflows at the same hosts. Unlike a `TextBlock`, a `TextRun` has no Markdown.
+ */
+export function teamsBody(notification: Notification): object {
+  const message = messageOf(notification);
+  const row = (text: string, weight = 'Default'): object => ({
+    type: 'RichTextBlock',
+    spacing: 'None',
+    inlines: [{ type: 'TextRun', text, weight }],
+  });
+  const rowText = JSON.stringify(row(''));
+  const sizeOf = (text: string): number => Buffer.byteLength(text.replaceAll('\n', rowText));
+  const lines = bodyOf(message, TEAMS_CARD_BYTES_MAX, sizeOf).split('\n').filter(Boolean);
+  const body = [row(message.title, 'Bolder'), ...lines.map((line) => row(line))];
+  const content = { type: 'AdaptiveCard', version: '1.2', body };
+  return {
+    ...webhookBody(notification),
+    type: 'message',
+    attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', content }],
   };
 }
 

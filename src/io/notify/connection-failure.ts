@@ -1,5 +1,6 @@
 /** Describes a failed connection by its error code alone, because messages may quote the address. */
 import type { SendResult } from '../../ports/notifier.ts';
+import { ProxyError } from '../../proxy/proxy-error.ts';
 
 const reasons: readonly (readonly [RegExp, string])[] = [
   [/^ECONNREFUSED$/, 'the connection was refused'],
@@ -17,9 +18,12 @@ const reasons: readonly (readonly [RegExp, string])[] = [
   [/^(?:HPE_|EPROTOCOL$)/, 'the receiver speaks another protocol; check the scheme and the port'],
 ];
 
-export function connectionFailure(error: unknown): SendResult {
+/** @param via Names the proxy, if the connection passed through one. */
+export function connectionFailure(error: unknown, via = ''): SendResult {
+  if (error instanceof ProxyError) return { type: 'retry', error: error.message };
   const { code } = (error ?? {}) as { readonly code?: unknown };
-  if (typeof code !== 'string') return { type: 'retry', error: 'the connection failed' };
-  const reason = reasons.find(([pattern]) => pattern.test(code))?.[1];
-  return { type: 'retry', error: reason ?? `the connection failed (${code})` };
+  if (typeof code !== 'string') return { type: 'retry', error: `the connection failed${via}` };
+  const reason =
+    reasons.find(([pattern]) => pattern.test(code))?.[1] ?? `the connection failed (${code})`;
+  return { type: 'retry', error: via === '' ? reason : `${reason}; connected${via}` };
 }

@@ -8,3 +8,5 @@ export const NTFY_TEXT_BYTES_MAX = 4000;
 export const CHAT_TEXT_BYTES_MAX = 1900;
 /** The largest reply that is accepted from a mail server. */
 export const MAIL_REPLY_BYTES_MAX = 64 * 1024;
+/** This keeps the whole body well below the 28 KB that Teams allows. */
+export const TEAMS_CARD_BYTES_MAX = 4000;

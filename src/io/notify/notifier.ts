@@ -1,7 +1,7 @@
 /** The real notifier, which sends over HTTP and SMTP. */
-import { ADDRESS_FORMS, parseAddress } from '../../pipeline/text/notify-address.ts';
+import { ADDRESS_FORMS, isTeamsHook, parseAddress } from '../../pipeline/text/notify-address.ts';
 import type { Notification, Notifier, NotifyTarget, SendResult } from '../../ports/notifier.ts';
-import { chatBody, ntfyBody, webhookBody } from './bodies.ts';
+import { chatBody, ntfyBody, teamsBody, webhookBody } from './bodies.ts';
 import { connectionFailure } from './connection-failure.ts';
 import { bodyOf, messageOf } from './message.ts';
 import { post } from './post.ts';
@@ -38,6 +38,6 @@ async function deliver(
       ? ntfyBody(notification, address.topic)
       : address.format === 'slack'
         ? chatBody(notification)
-        : webhookBody(notification);
+        : (isTeamsHook(address.url.href) ? teamsBody : webhookBody)(notification);
   return post({ url: address.url, credentials: address.credentials, id, body }, signal);
 }

@@ -6,8 +6,10 @@ import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Credentials } from '../../pipeline/text/notify-address.ts';
 import type { SendResult } from '../../ports/notifier.ts';
+import type { Route } from '../../proxy/connect.ts';
 import { VERSION } from '../../version.ts';
 import { connectionFailure } from './connection-failure.ts';
+import { agentFor, mayBeFromProxy } from '../../proxy/agent.ts';
 
 /** Client errors that may pass: Request Timeout, Too Early and Too Many Requests. */
 const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 425, 429]);
@@ -19,7 +21,7 @@ export interface Post {
   readonly body: object;
 }
 
-export function post(
+export async function post(
   { url, credentials, id, body }: Post,
   signal: AbortSignal,
 ): Promise<SendResult> {
@@ -29,13 +31,14 @@ export function post(
     'webhook-id': id,
     ...(credentials && { authorization: authorization(credentials) }),
   };
+  const { agent, route, via } = await agentFor(url, { canForward: true, signal });
   return new Promise((resolve) => {
     (url.protocol === 'https:' ? https : http)
-      .request(url, { method: 'POST', headers, signal }, (reply) => {
-        resolve(resultOf(reply));
+      .request(url, { method: 'POST', headers, signal, agent }, (reply) => {
+        resolve(resultOf(reply, route, via));
         reply.destroy();
       })
-      .on('error', (error) => resolve(connectionFailure(error)))
+      .on('error', (error) => resolve(connectionFailure(error, via)))
       .end(JSON.stringify(body));
   });
 }
@@ -47,10 +50,18 @@ function authorization({ user, password }: Credentials): string {
     : `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }
 
-function resultOf({ statusCode: status = 0, headers }: IncomingMessage): SendResult {
+function resultOf(
+  { statusCode: status = 0, headers }: IncomingMessage,
+  route: Route,
+  via: string,
+): SendResult {
   if (status >= 200 && status < 300) return { type: 'delivered' };
-  const error = `the receiver answered ${status} ${http.STATUS_CODES[status] ?? ''}`.trim();
-  if (status < 500 && !TEMPORARY_STATUSES.has(status))
+  const isUnsure = mayBeFromProxy(route, status);
+  const answer = `${status} ${http.STATUS_CODES[status] ?? ''}`.trim();
+  const error = isUnsure
+    ? `the request${via} failed with ${answer}`
+    : `the receiver answered ${answer}${via}`;
+  if (status < 500 && !TEMPORARY_STATUSES.has(status) && !isUnsure)
     return { type: 'refused', error: `${error}; ${advice(status)}` };
   const afterMs = retryAfterMs(headers['retry-after'] ?? '');
   return { type: 'retry', error, ...(afterMs !== undefined && { afterMs }) };

@@ -1,5 +1,10 @@
 /** Sends spans to an OTLP collector. The exporter reads the variables for headers, TLS and timeouts. */
+import { readFileSync } from 'node:fs';
+import type { SecureContextOptions } from 'node:tls';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
+import { agentFor, mayBeFromProxy } from '../../proxy/agent.ts';
+import type { Route } from '../../proxy/connect.ts';
+import { ProxyError } from '../../proxy/proxy-error.ts';
 import { VERSION } from '../../version.ts';
 import type { TraceSettings } from './settings.ts';
 import type { Span } from './spans.ts';
@@ -19,10 +24,13 @@ export interface SendFailure {
 }
 
 export class Collector {
+  readonly #url: URL;
+  readonly #closed = new AbortController();
   readonly #exporter: OTLPTraceExporter;
   readonly #resource: ExportedSpan['resource'];
 
   constructor({ url, resource }: TraceSettings) {
+    this.#url = new URL(url);
     this.#exporter = new OTLPTraceExporter({ url });
     // The resource omits the node, so that a span is the same whichever leader sends it.
     this.#resource = {
@@ -33,16 +41,25 @@ export class Collector {
   }
 
   /** Resolves with undefined once the collector has accepted the spans. */
-  send(spans: readonly Span[]): Promise<SendFailure | undefined> {
+  async send(spans: readonly Span[]): Promise<SendFailure | undefined> {
+    const options = { canForward: true, tls: tlsFiles(), signal: this.#closed.signal };
+    const routed = await agentFor(this.#url, options).catch((error: Error) => error);
+    if (routed instanceof Error) return failureOf(routed);
+    const { agent, route, via } = routed;
+    // An exporter keeps its first agent, but the route is chosen for each batch.
+    const exporter = agent
+      ? new OTLPTraceExporter({ url: this.#url.href, httpAgentOptions: () => agent })
+      : this.#exporter;
     return new Promise((resolve) =>
-      this.#exporter.export(
+      exporter.export(
         spans.map((span) => this.#convert(span)),
-        ({ error }) => resolve(error && failureOf(error)),
+        ({ error }) => resolve(error && failureOf(error, route, via)),
       ),
     );
   }
 
   close(): Promise<void> {
+    this.#closed.abort();
     return this.#exporter.shutdown();
   }
 
@@ -87,7 +104,32 @@ function secondsAndNanos(ms: number): [number, number] {
   return [Math.floor(ms / 1000), Math.floor(ms % 1000) * 1e6];
 }
 
-function failureOf({ code }: Error & { readonly code?: unknown }): SendFailure {
-  if (typeof code === 'number') return { reason: `HTTP ${code}`, isFinal: true };
-  return { reason: typeof code === 'string' ? code : 'busy or not responding', isFinal: false };
+/** Reads the files for TLS, which the exporter does only for its own agent. */
+function tlsFiles(): SecureContextOptions {
+  const read = (name: string): Buffer | undefined => {
+    const file =
+      process.env[`OTEL_EXPORTER_OTLP_TRACES_${name}`] || process.env[`OTEL_EXPORTER_OTLP_${name}`];
+    try {
+      return file ? readFileSync(file) : undefined;
+    } catch {
+      // The exporter ignores an unreadable file too. The handshake then reports the failure.
+      return undefined;
+    }
+  };
+  return { ca: read('CERTIFICATE'), cert: read('CLIENT_CERTIFICATE'), key: read('CLIENT_KEY') };
+}
+
+function failureOf(
+  error: Error & { readonly code?: unknown },
+  route: Route = 'direct',
+  via = '',
+): SendFailure {
+  const { code } = error;
+  if (error instanceof ProxyError) return { reason: error.message, isFinal: false };
+  if (typeof code === 'number')
+    return { reason: `HTTP ${code}${via}`, isFinal: !mayBeFromProxy(route, code) };
+  return {
+    reason: (typeof code === 'string' ? code : 'busy or not responding') + via,
+    isFinal: false,
+  };
 }

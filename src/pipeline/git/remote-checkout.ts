@@ -6,6 +6,7 @@ import type { GitFacts } from '../../records/run.ts';
 import { isObjectId, isRefName, splitRef } from '../text/ref-names.ts';
 import { messageOf, repositoryOf, type ReadDetail } from './details.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
+import { gitRouteTo } from './proxy-route.ts';
 
 export interface CheckoutRequest {
   readonly url: string;
@@ -42,14 +43,17 @@ export async function withCheckout<T>(
   const { ref, commit, signal } = request;
   if (!isRefName(ref) || (commit !== undefined && !isObjectId(commit)))
     throw new GitFailure('the ref or the commit is not valid');
+  const route = await gitRouteTo(request.url, signal);
   const directory = await realpath(await mkdtemp(path.join(tmpdir(), 'skein-fetch-')));
-  const env = environmentOf(request, directory);
+  const env = { ...environmentOf(request, directory), ...route.env };
   const git: Git = (...args) => runGit(directory, args, { env, signal });
   try {
     const facts = await checkOut(git, request).catch((error: unknown) => {
       if (!(error instanceof GitFailure) || error.isMissing) throw error;
       const message = error.message.replace(`git failed in ${directory}: `, '');
-      throw new GitFailure(message + credentialsHint(message, request));
+      throw new GitFailure(
+        message + route.via + credentialsHint(message, request) + redirectHint(message, request),
+      );
     });
     const readDetail: ReadDetail = async (detail) => {
       if (detail === 'message') return messageOf(directory);
@@ -157,4 +161,11 @@ function credentialsHint(message: string, { credentials }: CheckoutRequest): str
   return credentials === undefined
     ? ' (the server requires credentials)'
     : ' (the server rejected the credentials)';
+}
+
+/** GitLab redirects a URL without `.git`. */
+function redirectHint(message: string, { url, credentials }: CheckoutRequest): string {
+  if (credentials === undefined || !/error: 30[1278]\b/.test(message)) return '';
+  const suffix = /\.git\/?$/.test(url) ? '' : ', which on GitLab ends with .git';
+  return ` (redirects are not followed with credentials, so use the final URL${suffix})`;
 }

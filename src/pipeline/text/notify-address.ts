@@ -67,6 +67,14 @@ export function impliedFormat(text: string): NotifyFormat | undefined {
   return formatsByStart.find(([start]) => start.test(text))?.[1];
 }
 
+const TEAMS_HOOK =
+  /^https:\/\/[\w.-]+\.(?:logic\.azure\.(?:com|us)|api\.powerplatform\.com|webhook\.office\.com)(?::\d+)?\//i;
+
+/** Whether an address is one of Microsoft's workflows or connectors, which post to Teams. */
+export function isTeamsHook(text: string): boolean {
+  return TEAMS_HOOK.test(text);
+}
+
 export function hasKnownScheme(text: string): boolean {
   return SCHEME.test(text);
 }

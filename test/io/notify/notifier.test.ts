@@ -8,6 +8,7 @@ import { realNotifier } from '../../../src/io/notify/notifier.ts';
 import { eventNames } from '../../../src/records/automation/notifications.ts';
 import { listen, startWebhook } from '../../support/receivers.ts';
 import { DELIVERED, errorOf, failure, filledWith, marked, send } from './support.ts';
+import { teamsBody } from '../../../src/io/notify/bodies.ts';
 
 interface ChatBody {
   readonly text: string;
@@ -153,4 +154,14 @@ test("users' text stays text in a chat", async (t) => {
       assert.doesNotMatch(shown, /[<>\u202e]|@\w|``|&(?!amp;|lt;|gt;)|[^\P{Cc}\n]|\p{Cs}/u);
     assert.ok(blocks.every((block) => block.text.type === 'plain_text'));
   }
+});
+
+test('the body for Teams adds a bounded Adaptive Card to the members of a webhook', () => {
+  assert.match(
+    JSON.stringify(teamsBody(failure)),
+    /"event":"failure".*"type":"message".*card\.adaptive.*"TextRun","text":"raw → clean failed"/,
+  );
+  const longest = JSON.stringify(teamsBody(filledWith('x\n')));
+  assert.ok(longest.slice(longest.indexOf('"attachments"')).length < 5000);
+  assert.ok(longest.length < 28_000);
 });

@@ -124,7 +124,7 @@ async function reachable(
   if (reached.length > 0) return reached.map(({ text }) => text);
   const failures = probes.map(({ text, address, result }) =>
     'failure' in result
-      ? { text, cause: result.failure, ...explainFailure(result.failure, address) }
+      ? { text, cause: result.failure, ...explainFailure(result.failure, address, result.reason) }
       : {
           text,
           cause: 'name',

@@ -4,11 +4,11 @@
  * why a connection failed.
  */
 import { once } from 'node:events';
-import { createServer, globalAgent, type IncomingMessage } from 'node:http';
-import { globalAgent as secureAgent } from 'node:https';
+import { createServer, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocket, WebSocketServer } from 'ws';
-import { CIPHER_CHUNK_BYTES, WEBSOCKET_CLOSE_MS } from '../limits.ts';
+import { CIPHER_CHUNK_BYTES, DIAL_TIMEOUT_MS, WEBSOCKET_CLOSE_MS } from '../limits.ts';
+import { agentFor } from '../../../proxy/agent.ts';
 
 export { webSockets } from '@libp2p/websockets';
 export type { WebSocket };
@@ -17,15 +17,16 @@ export type { WebSocket };
 const OPTIONS = { maxPayload: CIPHER_CHUNK_BYTES, perMessageDeflate: false };
 /** libp2p aborts a connection with this close code, which the protocol does not allow to be sent. */
 const ABNORMAL_CLOSURE = 1006;
+/** The search for a route ends before the dial does, so that the dial's error names the proxy. */
+const ROUTE_MS = DIAL_TIMEOUT_MS - 200;
 
 /**
- * Opens a WebSocket. The global agents verify certificates, and use a forward proxy if
- * NODE_USE_ENV_PROXY is set.
- * @throws The error of the socket, with the HTTP `status` if the server refused the upgrade.
+ * Opens a WebSocket.
+ * @throws ProxyError, or the error of the socket, with the HTTP `status` if the server refused the upgrade.
  */
 export async function openWebSocket(url: string, signal?: AbortSignal): Promise<WebSocket> {
   signal?.throwIfAborted();
-  const agent = url.startsWith('wss:') ? secureAgent : globalAgent;
+  const { agent } = await agentFor(new URL(url), { timeoutMs: ROUTE_MS, signal });
   const socket = guarded(new WebSocket(url, { ...OPTIONS, agent }));
   socket.once('unexpected-response', (_request: unknown, { statusCode: status }: IncomingMessage) =>
     socket.emit('error', Object.assign(new Error(`HTTP status ${status}`), { status })),

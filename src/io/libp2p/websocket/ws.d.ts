@@ -10,7 +10,7 @@ declare module 'ws' {
   }
 
   export class WebSocket extends EventEmitter {
-    constructor(url: string, options: Options & { readonly agent: Agent });
+    constructor(url: string, options: Options & { readonly agent: Agent | undefined });
     binaryType: string;
     close(code?: number): void;
     terminate(): void;

@@ -10,6 +10,7 @@ import {
   ADDRESS_FORMS,
   hasKnownScheme,
   impliedFormat,
+  isTeamsHook,
   parseAddress,
 } from '../../text/notify-address.ts';
 import type { InputNode } from '../../text/input.ts';
@@ -106,7 +107,7 @@ function readReceiver(node: InputNode, where: string, problems: Problems): RunRe
         hint: USE_SECRET,
       },
     );
-  else if (!url.includes('${{') && LIKELY_SECRET.test(url))
+  else if (!url.includes('${{') && (LIKELY_SECRET.test(url) || isTeamsHook(url)))
     problems.warn(map.keySpan('url'), `${where}: every viewer can read the address; ${USE_SECRET}`);
   return { url, format, on };
 }
