@@ -62,6 +62,8 @@ export interface RunningNode {
 /** The dependencies that the CLI passes in addition to the options. */
 export interface StartExtra {
   readonly observer: Observer;
+  /** Whether to fail instead of becoming a second node on this host (`--first-node`). */
+  readonly isFirstNode?: boolean;
   /** Called when a client requests that the node stop. */
   readonly onStopRequest?: (mode: StopMode) => void;
 }

@@ -69,6 +69,7 @@ import { parseStallTarget } from '../options/stall-target.ts';
 import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
 import type { ElasticInit } from '../ports/elastic.ts';
+import { GPU_PROBE } from '../core/cell/spec/probe-failures.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -98,6 +99,8 @@ export interface StartExtras {
    * and it detects only the tools that the run requires.
    */
   readonly isPrivate?: boolean;
+  /** Whether to fail instead of becoming a second node on this host (`--first-node`). */
+  readonly isFirstNode?: boolean;
   /** The search for other nodes, if it began before this file was loaded. */
   readonly earlySearch?: EarlySearch;
   /** Called before the node joins its cluster, while blocking the event loop is still harmless. */
@@ -302,7 +305,9 @@ async function settle(
 ): Promise<Basis> {
   const { observer } = extras;
   const elastic = await elasticInit(options);
-  const dataDir = await acquireDataDir(options.dataDir === '' ? {} : { dataDir: options.dataDir });
+  const dataDir = await acquireDataDir(
+    options.dataDir === '' ? { isFirstNode: extras.isFirstNode } : { dataDir: options.dataDir },
+  );
   opened.push(() => dataDir.release());
   if (dataDir.slot === undefined && extras.isPrivate !== true) rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
@@ -330,6 +335,11 @@ async function settle(
       tools: options.tools,
       gpus: options.gpus,
     }));
+  for (const [probe, message] of Object.entries(probed.probeFailures ?? {})) {
+    // A standard tool, such as Docker without its daemon, is a warning once a run requires it.
+    const level = probe === GPU_PROBE || options.tools.includes(probe) ? 'warn' : 'info';
+    observer.notify({ level, event: 'probe-failed', message, data: { probe } });
+  }
   const capabilities: Capabilities = {
     ...probed,
     functions: Object.keys(extras.modules ?? {}).sort(),

@@ -15,6 +15,9 @@ const names = values(name, limits.ENTRIES_PER_RECORD_MAX);
 const words = textMap(name, limits.ENTRIES_PER_RECORD_MAX, 0);
 
 export const HTTP_URLS_MAX = 4;
+/** These limits keep the errors of probes to a fraction of a beacon. */
+export const PROBE_FAILURES_MAX = 8;
+export const PROBE_FAILURE_LENGTH_MAX = 400;
 
 export const nodeCapabilities = struct({
   /** The operating system: `linux`, `darwin` or `win32`. */
@@ -47,6 +50,11 @@ export const nodeCapabilities = struct({
   cpuModel: added(5, name),
   /** `desktop`, `laptop`, `server` or `sbc` (single-board computer). Absent if it is unknown. */
   machineType: added(5, name),
+  /**
+   * Why installed tools do not work, by the tool's name, and under `gpu` why GPUs are unusable.
+   * Absent if no probe failed. Beacons carry it, but the log does not.
+   */
+  probeFailures: added(6, textMap(text(PROBE_FAILURE_LENGTH_MAX), PROBE_FAILURES_MAX)),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

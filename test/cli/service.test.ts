@@ -1,11 +1,14 @@
 /** The definitions that `skein service install` writes. test/hosts/systemd.e2e.ts runs them. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'node:test';
 import { baseEnvironment } from '../../src/io/executor/shared/environment.ts';
 import { launchdAgent } from '../../src/io/service/launchd-agent.ts';
 import { TestBed } from './harness.ts';
+import { launchd } from '../../src/io/service/launchd.ts';
+import { stablePath } from '../../src/io/service/stable-path.ts';
 
 const skip = process.platform === 'linux' ? false : 'prints a systemd unit only on Linux';
 const noPython = spawnSync('python3', ['--version']).status === 0 ? false : 'needs python3';
@@ -53,4 +56,42 @@ test('modules do not inherit the socket of the service manager', () => {
     CI: 'true',
     PYTHONUNBUFFERED: '1',
   });
+});
+
+test('install copies proxies without credentials, and names what it drops', { skip }, async (t) => {
+  const env = {
+    http_proxy: 'http://gate.test:3128',
+    HTTPS_PROXY: 'http://me:hush@gate.test',
+    CUDA_VISIBLE_DEVICES: '',
+    DOCKER_HOST: 'hush',
+  };
+  const { stdout, stderr } = await new TestBed(t).run(['service', 'install', '--print'], { env });
+  assert.match(stdout, /^Environment=http_proxy=http:\/\/gate\.test:3128$[^]*^EnvironmentFile=/m);
+  assert.match(stderr, /does not get .*CUDA_VISIBLE_DEVICES, DOCKER_HOST/);
+  assert.doesNotMatch(stdout + stderr, /hush/);
+});
+
+const noUnix = process.platform === 'win32' && 'needs file modes and symbolic links';
+
+test('a launchd agent with credentials is private', { skip: noUnix }, (t) => {
+  const manager = launchd({ HOME: new TestBed(t).home });
+  const definition = {
+    command: ['skein'],
+    environment: {},
+    secrets: { https_proxy: 'me:hush@gate' },
+  };
+  manager.save(definition);
+  assert.match(readFileSync(manager.file, 'utf8'), /me:hush@gate/);
+  assert.equal(statSync(manager.file).mode & 0o777, 0o600);
+  assert.doesNotMatch(manager.render(definition), /hush/);
+});
+
+test("Homebrew's link replaces a versioned path if it leads there", { skip: noUnix }, (t) => {
+  const { home } = new TestBed(t);
+  const binOf = (version: string): string => join(home, 'Cellar/node@24', version, 'bin');
+  for (const dir of [binOf('24.1.0'), binOf('24.2.0_1'), join(home, 'opt')])
+    mkdirSync(dir, { recursive: true });
+  symlinkSync('../Cellar/node@24/24.2.0_1', join(home, 'opt/node@24'));
+  assert.equal(stablePath(binOf('24.2.0_1')), join(home, 'opt/node@24/bin'));
+  assert.equal(stablePath(binOf('24.1.0')), binOf('24.1.0'));
 });

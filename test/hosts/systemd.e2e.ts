@@ -123,6 +123,22 @@ test('the node runs as a systemd service', { skip, timeout: TEST_MS_MAX }, async
   assert.ok(!existsSync(box.file('.config/systemd/user/skein.service')));
   assert.match(await box.skein('stop'), /No node is running/);
 
+  // In a shared home directory, another host has directory 0 and a unit that names it.
+  const first = '/mnt/home/.local/share/skein/0';
+  const share = `mkdir -p ${first} && echo '{"name":"branta"}' > ${first}/node.host &&
+    skein service install --print --data-dir ${first} > ${unit}`;
+  await box.run('user', 'sh', '-c', share);
+  const proxy = String.raw`https_proxy=http://me:hush%40"$a\n@127.0.0.1:1`;
+  const output = await box.run('user', 'env', proxy, 'skein', 'service', 'install');
+  assert.match(output, /share it: .*branta.*\n.*running in .*skein\/1/);
+  const environment = await box.run('user', 'cat', `/proc/${await box.pid()}/environ`);
+  assert.ok(environment.split('\0').includes(proxy));
+  assert.doesNotMatch(await box.run('user', 'systemctl', '--user', 'show', 'skein'), /hush/);
+  assert.equal(await box.run('user', 'stat', '-c%a', `${unit}.env`), '600\n');
+  assert.match(await box.skein('service', 'uninstall'), /other hosts still use/);
+  await box.run('user', 'systemctl', '--user', 'start', 'skein');
+  assert.match(await box.skein('stop'), /No node is running/);
+
   // A system service runs as the user who ran sudo, so it is the same node.
   await assert.rejects(box.skein(...install, '--system'), /Only root/);
   await box.run('root', 'env', 'SUDO_USER=tester', 'skein', ...install);

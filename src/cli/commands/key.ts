@@ -7,7 +7,7 @@ import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import type { RotationJson } from '../../io/http/routes/key.ts';
 import { acceptKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
 import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
-import { defaultDataDir } from '../../io/paths.ts';
+import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
 import { programName } from '../../io/program-name.ts';
 import { runningNodeKey } from '../client/node-key.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
@@ -134,7 +134,7 @@ function checkExists(dataDir: string): void {
 }
 
 function accept(io: CliIo, flags: KeyFlags): ExitCode {
-  const dataDir = namedDataDir(io, flags) ?? defaultDataDir(io.env, 0);
+  const dataDir = namedDataDir(io, flags) ?? firstDataDir(io.env);
   checkExists(dataDir);
   const key = givenKey(io, flags);
   try {

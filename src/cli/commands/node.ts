@@ -299,6 +299,10 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Labels', pairs(capabilities.labels)],
     ['Tools', toolsText(capabilities)],
     ...gpuRows(node),
+    ...Object.values(capabilities.probeFailures ?? {}).map((error): [string, string] => [
+      'Probe',
+      oneLine(error),
+    ]),
     ['Functions', oneLine(capabilities.functions.join(', '))],
     ...(node.transport === undefined ? [] : [['Transport', node.transport] as [string, string]]),
     ['Addresses', oneLine(node.addresses.join(', '))],

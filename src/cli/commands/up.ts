@@ -52,8 +52,16 @@ export function addUp(program: DocumentedCommand, context: UpContext): void {
   });
   for (const definition of definitions)
     if (definition.flag !== '') command.addOption(optionOf(definition));
+  command.addOption(
+    new Option(
+      '--first-node',
+      "Fail if this host's first default data directory is in use, instead of taking the next",
+    ).helpGroup('Storage options'),
+  );
   command.action(
-    action(context, (flags: Readonly<Record<string, unknown>>) => up(context, flagValues(flags))),
+    action(context, (flags: Readonly<Record<string, unknown>>) =>
+      up(context, flagValues(flags), flags['firstNode'] === true),
+    ),
   );
 }
 
@@ -88,7 +96,11 @@ function camel(flag: string): string {
   return flag.replaceAll(/-([a-z])/g, (_all, letter: string) => letter.toUpperCase());
 }
 
-async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<ExitCode> {
+async function up(
+  { io, startNode }: UpContext,
+  flags: FlagValues,
+  isFirstNode: boolean,
+): Promise<ExitCode> {
   const file = loadConfig(io.env, typeof flags.config === 'string' ? flags.config : undefined);
   const options = resolveOptions(flags, io.env, file);
   const isPretty =
@@ -107,7 +119,11 @@ async function up({ io, startNode }: UpContext, flags: FlagValues): Promise<Exit
   );
   try {
     const start = await startNode();
-    const node = await start(options, { observer, onStopRequest: (mode) => stopper.request(mode) });
+    const node = await start(options, {
+      observer,
+      isFirstNode,
+      onStopRequest: (mode) => stopper.request(mode),
+    });
     name = node.name;
     stopper.started(node);
     if (isPretty)

@@ -7,7 +7,7 @@ import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
 import type { NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { dialOrder, hostPort, isProxied, joinAddresses } from '../../io/libp2p/addresses.ts';
-import { defaultDataDir } from '../../io/paths.ts';
+import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
 import { defaultOptions, resolveOptions, type NodeOptions } from '../../options.ts';
 import { loadConfig } from '../../options/config-file.ts';
 import { parseAddress } from '../../options/values.ts';
@@ -22,11 +22,11 @@ import {
   freePortsCheck,
   listeningCheck,
   mdnsCheck,
-  toolsCheck,
   versionsCheck,
 } from './host-checks.ts';
 import { checkKey } from './key-check.ts';
 import { peerChecks } from './peer-checks.ts';
+import { programChecks } from './program-checks.ts';
 
 export interface ExamineInit {
   /** The multiaddrs of the peers to check. If it is empty, the known peers are checked. */
@@ -43,6 +43,7 @@ interface LocalNode {
   readonly others: readonly (readonly string[])[];
   /** The cluster key, or '' if the node's version is too old to report it. Secret. */
   readonly key: string;
+  readonly probeFailures: Readonly<Record<string, string>> | undefined;
 }
 
 /** Each link takes about a second, so only this many known peers are checked. */
@@ -54,7 +55,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
   const [config, options] = readOptions(io);
   const named = init.dataDir ?? (options.dataDir === '' ? undefined : options.dataDir);
   const [running, node] = await findNode(io, named);
-  const dataDir = resolve(io.cwd, node?.dataDir ?? named ?? defaultDataDir(io.env, 0));
+  const dataDir = resolve(io.cwd, node?.dataDir ?? named ?? firstDataDir(io.env));
   const [keyCheck, key] = checkKey(io, options, dataDir, node?.key ?? '');
   const clusterName = node?.status.clusterName ?? options.clusterName;
   const peers =
@@ -71,7 +72,7 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
           mdnsCheck(scan, node?.status.node.nodeId ?? '', peers.length > 0),
         )
       : Promise.resolve(skip('mdns', 'turned off')),
-    toolsCheck(options.tools, path),
+    programChecks(options.tools, path, node?.probeFailures ?? {}),
   ]);
   const disk = diskCheck(dataDir);
   // A node without a key generates one, so a random key predicts what would happen to it.
@@ -80,7 +81,15 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
     peers.length === 0
       ? [skip('dial', 'no other node is known; name one with --peer ADDR')]
       : await peerChecks({ peers, psk, clusterName, heartbeatMs: options.timing.heartbeatMs });
-  return [versionsCheck(node?.status.node), config, running, keyCheck, ...host, disk, ...links];
+  return [
+    versionsCheck(node?.status.node),
+    config,
+    running,
+    keyCheck,
+    ...host.flat(),
+    disk,
+    ...links,
+  ];
 }
 
 function readOptions({ env }: CliIo): [Check, NodeOptions] {
@@ -125,7 +134,8 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
       const others = nodes
         .filter(({ self }) => !self)
         .map((other) => dialOrder(other.addresses, addresses).slice(0, ADDRESSES_PER_PEER_MAX));
-      const node = { dataDir, status, addresses, others, key: shown?.key ?? '' };
+      const probeFailures = nodes.find(({ self }) => self)?.capabilities.probeFailures;
+      const node = { dataDir, status, addresses, others, probeFailures, key: shown?.key ?? '' };
       return [pass('node', `${status.node.name} is running in ${dataDir}`), node];
     } catch (error) {
       if (!isSkeinError(error)) throw error;

@@ -4,7 +4,6 @@ import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { buildText, type Build } from '../../core/lib/build-text.ts';
-import { probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
 import { checkFirewall, firewallHost } from '../../io/diagnosis/firewall.ts';
 import type { MdnsScan } from '../../io/diagnosis/mdns-scan.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
@@ -141,24 +140,4 @@ export function diskCheck(dataDir: string): Check {
       'Correct its permissions, or choose another directory with `skein config set data-dir DIR`.',
     );
   }
-}
-
-/** @param named The tools that the node is configured to offer. */
-export async function toolsCheck(named: readonly string[], path: string): Promise<Check> {
-  const names = [...new Set([...standardTools, ...named])];
-  const versions = await Promise.all(
-    names.map((name) => probeToolVersion(name, path, named.includes(name))),
-  );
-  const found = names.filter((_name, at) => versions[at] !== undefined);
-  const missing = named.filter((name) => !found.includes(name));
-  if (missing.length > 0)
-    return fail(
-      'tools',
-      `missing or not working: ${missing.join(', ')}`,
-      'Install each one in a directory on the PATH, or remove it from the `tool` option.',
-    );
-  return pass(
-    'tools',
-    found.length === 0 ? 'none of the common tools is on the PATH' : found.join(', '),
-  );
 }

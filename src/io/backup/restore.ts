@@ -80,10 +80,12 @@ export async function restoreBackup(
 }
 
 function refuseContents(dataDir: string): void {
-  // Sockets and symbolic links belong to the lock that this process holds.
+  // Sockets, symbolic links and host files belong to the lock that this process holds.
   const found = readdirSync(dataDir, { withFileTypes: true }).find(
     (entry) =>
-      (entry.isFile() || entry.isDirectory()) && ![STAGING, 'lost+found'].includes(entry.name),
+      (entry.isFile() || entry.isDirectory()) &&
+      ![STAGING, 'lost+found'].includes(entry.name) &&
+      !/^(?:node|lock-\w+)\.host$/.test(entry.name),
   );
   if (found !== undefined)
     throw new SkeinError(

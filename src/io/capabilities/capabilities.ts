@@ -8,6 +8,7 @@ import { probeHardware } from './hardware.ts';
 import { usesMusl } from './libc.ts';
 import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
+import { GPU_PROBE, withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
 
 export interface CapabilityOptions {
   /** Whether to skip the standard tools. The node still finds a tool when a run requires it. */
@@ -41,14 +42,15 @@ export interface CapabilityOptions {
  * @throws SkeinError OPTION_INVALID if `gpus` declares a device that the node cannot use
  */
 export async function probeCapabilities(options: CapabilityOptions): Promise<Capabilities> {
+  const failures: [string, string][] = [];
   const [tools, gpus] = await Promise.all([
-    probeTools([
-      ...(options.skipsStandardTools === true ? [] : standardTools),
-      ...(options.tools ?? []),
-    ]),
-    probeGpus(options.gpus),
+    probeTools(
+      [...(options.skipsStandardTools === true ? [] : standardTools), ...(options.tools ?? [])],
+      (name, error) => failures.push([name, error]),
+    ),
+    probeGpus(options.gpus, (error) => failures.unshift([GPU_PROBE, error])),
   ]);
-  return {
+  const capabilities: Capabilities = {
     os: process.platform,
     arch: process.arch,
     slots: options.slots ?? usableCores(),
@@ -63,6 +65,7 @@ export async function probeCapabilities(options: CapabilityOptions): Promise<Cap
     functions: [],
     ...probeHardware(),
   };
+  return withProbeFailures(capabilities, failures);
 }
 
 /**

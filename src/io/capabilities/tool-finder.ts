@@ -7,10 +7,11 @@ import { statSync } from 'node:fs';
 import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../ports/tools.ts';
-import { findEngine } from '../containers/engine.ts';
+import { engineError, findEngine } from '../containers/engine.ts';
 import { inParallel } from '../in-parallel.ts';
 import { canSandbox } from './bubblewrap.ts';
 import { probeToolVersion, findTool, isKnownTool } from './tools.ts';
+import type { OnProbeError } from './probe-error.ts';
 
 /**
  * A tool that failed its probe, such as docker without its daemon, is probed again after this long.
@@ -23,6 +24,7 @@ interface Answer {
   /** Identifies the executable that was probed; see `identityOf`. */
   readonly identity: string;
   readonly version: string | undefined;
+  readonly error: string | undefined;
   readonly askedAt: number;
 }
 
@@ -43,22 +45,33 @@ export class PathToolFinder implements ToolFinder {
     this.#init = init;
   }
 
-  find(tools: readonly WantedTool[], done: (found: ReadonlyMap<string, string>) => void): void {
+  find(
+    tools: readonly WantedTool[],
+    done: (found: ReadonlyMap<string, string>, failures: ReadonlyMap<string, string>) => void,
+  ): void {
+    const failures = new Map<string, string>();
     const found = new Map<string, string>();
     const look = async (tool: WantedTool): Promise<void> => {
-      const version = await this.#versionOf(tool);
+      const version = await this.#versionOf(tool, (error) => failures.set(tool.name, error));
       if (version !== undefined) found.set(tool.name, version);
     };
-    const end = (): void => done(found);
+    const end = (): void => done(found, failures);
     void inParallel(tools, look).then(end, end);
   }
 
   /** Returns the version of a tool, or undefined if the tool is not available. */
-  async #versionOf({ name, withVersion }: WantedTool): Promise<string | undefined> {
+  async #versionOf(
+    { name, withVersion }: WantedTool,
+    onError: OnProbeError,
+  ): Promise<string | undefined> {
     // The engine has no version, so that Docker and podman share cached results.
-    if (name === ENGINE_TOOL) return (await findEngine()) === undefined ? undefined : '';
+    if (name === ENGINE_TOOL) {
+      if ((await findEngine()) !== undefined) return '';
+      if (engineError() !== '') onError(engineError());
+      return undefined;
+    }
     const path = this.#init.path();
-    if (name === SANDBOX_TOOL) return (await canSandbox(path)) ? '' : undefined;
+    if (name === SANDBOX_TOOL) return (await canSandbox(path, onError)) ? '' : undefined;
     const file = findTool(name, path);
     const identity = file === undefined ? '' : identityOf(file);
     if (identity === '') return undefined;
@@ -67,13 +80,16 @@ export class PathToolFinder implements ToolFinder {
     if (
       known?.identity === identity &&
       (known.version !== undefined || now - known.askedAt < ASK_AGAIN_MS)
-    )
+    ) {
+      if (known.error !== undefined) onError(known.error);
       return known.version;
+    }
     const isNamed = this.#init.named.includes(name);
     if (!withVersion && !isNamed && !isKnownTool(name)) return '';
-    const version = await probeToolVersion(name, path, isNamed);
+    let error: string | undefined;
+    const version = await probeToolVersion(name, path, isNamed, (text) => onError((error = text)));
     if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear();
-    this.#answers.set(name, { identity, version, askedAt: now });
+    this.#answers.set(name, { identity, version, error, askedAt: now });
     return version;
   }
 }

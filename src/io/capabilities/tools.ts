@@ -2,13 +2,14 @@
 import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { baseEnvironment } from '../executor/shared/environment.ts';
 import {
   invocationOf,
   programFileNames,
   searchDirectories,
 } from '../executor/shared/search-path.ts';
+import { probeError, type OnProbeError } from './probe-error.ts';
 
 /**
  * Every node looks for these tools at startup. It looks for other tools only if they are named with
@@ -32,7 +33,7 @@ export const standardTools = [
 export const TOOLS_MAX = 256;
 /** A tool that does not respond within this time counts as unavailable. */
 const PROBE_MS = 5_000;
-/** How long the output of a tool is still read after its timeout. */
+/** How long the output of a tool is still read after its timeout or its failure. */
 const READ_GRACE_MS = 100;
 const ANSWER_BYTES_MAX = 64 * 1024;
 const VERSION_LENGTH_MAX = 64;
@@ -63,14 +64,19 @@ const usualQuestions = [['--version'], ['-version']] as const;
 const appleStubs: ReadonlySet<string> = new Set(['git', 'gcc', 'make', 'python3', 'clang', 'cc']);
 
 const probed = new Map<string, Promise<string | undefined>>();
+const probeErrors = new Map<string, string>();
 
 /**
  * Returns the version of each available tool by name. The version is '' if the tool does not report
  * one.
  */
-export async function probeTools(names: Iterable<string>): Promise<Record<string, string>> {
+export async function probeTools(
+  names: Iterable<string>,
+  onError: (name: string, error: string) => void,
+): Promise<Record<string, string>> {
   const asked = [...new Set(names)].slice(0, TOOLS_MAX).sort();
   const versions = await Promise.all(asked.map((name) => probeTool(name)));
+  for (const [name, error] of probeErrors) if (asked.includes(name)) onError(name, error);
   return Object.fromEntries(
     asked.flatMap((name, index) =>
       versions[index] === undefined ? [] : [[name, versions[index]]],
@@ -81,7 +87,9 @@ export async function probeTools(names: Iterable<string>): Promise<Record<string
 function probeTool(name: string): Promise<string | undefined> {
   let answer = probed.get(name);
   if (answer === undefined) {
-    answer = probeToolVersion(name, process.env['PATH'] ?? '');
+    answer = probeToolVersion(name, process.env['PATH'] ?? '', true, (error) =>
+      probeErrors.set(name, error),
+    );
     if (probed.size < TOOLS_MAX) probed.set(name, answer);
   }
   return answer;
@@ -97,6 +105,7 @@ export async function probeToolVersion(
   name: string,
   path: string,
   isNamed = true,
+  onError?: OnProbeError,
 ): Promise<string | undefined> {
   const file = findTool(name, path);
   if (file === undefined) return undefined;
@@ -105,17 +114,22 @@ export async function probeToolVersion(
     file.startsWith('/usr/bin/') &&
     appleStubs.has(name) &&
     (await runProbe('/usr/bin/xcode-select', ['-p'])) === undefined
-  )
+  ) {
+    onError?.(`${name} needs Apple's developer tools (run xcode-select --install)`);
     return undefined;
+  }
+  const errors: string[] = [];
   for (const question of questions[name] ?? [
     ...usualQuestions,
     ...(isNamed ? [['version']] : []),
   ]) {
-    const answer = await runProbe(file, question);
+    const answer = await runProbe(file, question, PROBE_MS, (error) => errors.push(error));
     if (answer !== undefined) return parseVersion(answer);
   }
   // An unknown tool counts as available even if it has no version option.
-  return isKnownTool(name) ? undefined : '';
+  if (!isKnownTool(name)) return '';
+  if (errors[0] !== undefined) onError?.(errors[0]);
+  return undefined;
 }
 
 /**
@@ -158,6 +172,7 @@ export function runProbe(
   file: string,
   args: readonly string[],
   timeoutMs = PROBE_MS,
+  onError?: OnProbeError,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
     const start = invocationOf(file, args);
@@ -169,28 +184,41 @@ export function runProbe(
       maxBuffer: ANSWER_BYTES_MAX,
       windowsHide: true,
     } as const;
+    const fail = (reason: string): void => {
+      onError?.(probeError(file, reason));
+      resolve(undefined);
+    };
     try {
-      const child = execFile(start.file, start.args, options, (error, stdout, stderr) =>
-        resolve(error === null ? `${stdout}\n${stderr}`.trim() : undefined),
-      );
+      const child = execFile(start.file, start.args, options, (error, stdout, stderr) => {
+        if (error === null) return resolve(`${stdout}\n${stderr}`.trim());
+        const { code, signal, killed } = error;
+        if (code === 'ENOENT')
+          return isAbsolute(file)
+            ? fail('its interpreter or loader does not exist (ENOENT)')
+            : resolve(undefined);
+        if (killed === true) return fail(`no answer within ${timeoutMs / 1000} s`);
+        const end = typeof code === 'number' ? `exit code ${code}` : String(signal ?? code);
+        fail(stderr.trim() || stdout.trim() || end);
+      });
       // Start-up may block the event loop past the timeout, so first read what has arrived by then.
-      let timer = setTimeout(() => {
+      const endSoon = (): void => {
+        clearTimeout(timer);
         timer = setTimeout(() => {
           child.stdout?.destroy();
           child.stderr?.destroy();
           child.kill('SIGKILL');
         }, READ_GRACE_MS);
-      }, timeoutMs);
+      };
+      let timer = setTimeout(endSoon, timeoutMs);
       child.once('close', () => clearTimeout(timer));
       child.stdin?.end();
-      // Report a failure as soon as the tool exits. A child process of a killed tool could keep the
-      // output pipes open.
+      // A child process of a failed tool could keep the output pipes open.
       child.once('exit', (code) => {
-        if (code !== 0) resolve(undefined);
+        if (code !== 0) endSoon();
       });
       child.stdin?.on('error', () => {});
-    } catch {
-      resolve(undefined);
+    } catch (error) {
+      fail((error as Error).message);
     }
   });
 }

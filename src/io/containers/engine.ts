@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { performance } from 'node:perf_hooks';
 import { findTool } from '../capabilities/tools.ts';
 import { baseEnvironment } from '../executor/shared/environment.ts';
+import { probeError, type OnProbeError } from '../capabilities/probe-error.ts';
 
 export interface Engine {
   /** The kind of engine. A `docker` command that is really podman counts as podman. */
@@ -30,6 +31,7 @@ const NOT_FOUND_MS = 4_000;
 let known: Engine | undefined;
 let search: Promise<Engine | undefined> | undefined;
 let validUntil = 0;
+let searchError = '';
 
 /** Returns an engine that has answered recently, or undefined if there is none. Never rejects. */
 export function findEngine(): Promise<Engine | undefined> {
@@ -47,6 +49,11 @@ export function knownEngine(): Engine | undefined {
   return known;
 }
 
+/** Returns why the last search that failed found no engine, or '' if none is installed. */
+export function engineError(): string {
+  return searchError;
+}
+
 /** Makes the next `findEngine` search again. Call it when the engine has failed. */
 export function forgetEngine(): void {
   if (validUntil !== Infinity) validUntil = 0;
@@ -56,38 +63,54 @@ async function searchEngines(): Promise<Engine | undefined> {
   // A container gets the execution's directory at the same path, which a Windows path cannot be.
   if (process.platform === 'win32') return undefined;
   const installed = ['docker', 'podman'].map((name) => findTool(name, process.env['PATH'] ?? ''));
+  const errors: string[] = [];
   // The engine in use comes first, because it has the images.
   for (const path of new Set([known?.path, ...installed])) {
-    const engine = path === undefined ? undefined : await probeEngine(path);
+    const engine =
+      path === undefined ? undefined : await probeEngine(path, (error) => errors.push(error));
     if (engine !== undefined) return engine;
   }
+  searchError = errors.join('; ');
   return undefined;
 }
 
 /** The parts of `info` that Docker (capitalised) or podman reports. */
 interface EngineInfo {
   readonly OSType?: string;
+  readonly ServerErrors?: readonly string[];
   readonly SecurityOptions?: readonly string[] | null;
   readonly host?: { readonly security?: { readonly rootless?: boolean } };
 }
 
 /** Returns the engine behind a client, or undefined if it cannot run Linux containers now. */
-export async function probeEngine(path: string): Promise<Engine | undefined> {
-  const { ok, stdout } = await callEngine({ path }, ['info', '--format', '{{json .}}']);
-  if (!ok) return undefined;
+export async function probeEngine(
+  path: string,
+  onError?: OnProbeError,
+): Promise<Engine | undefined> {
+  const { ok, stdout, stderr } = await callEngine({ path }, ['info', '--format', '{{json .}}']);
+  const failed = (reason: string): undefined => void onError?.(probeError(path, reason));
+  if (!ok) return failed(stderr.trim() || '`info` gave no answer');
   try {
-    const { OSType, SecurityOptions, host } = JSON.parse(stdout) as EngineInfo;
+    const {
+      OSType,
+      ServerErrors = [stderr],
+      SecurityOptions,
+      host,
+    } = JSON.parse(stdout) as EngineInfo;
     if (host !== undefined)
       return { name: 'podman', path, isRootless: host.security?.rootless === true };
     // Without its daemon, Docker's client still succeeds, but leaves the server's fields empty.
-    if (OSType !== 'linux') return undefined;
+    if (OSType !== 'linux')
+      return failed(
+        OSType ? `it runs ${OSType} containers, not Linux ones` : ServerErrors.join(' '),
+      );
     return {
       name: 'docker',
       path,
       isRootless: SecurityOptions?.includes('name=rootless') === true,
     };
   } catch {
-    return undefined;
+    return failed(`\`info\` printed no JSON: ${stderr || stdout}`);
   }
 }
 

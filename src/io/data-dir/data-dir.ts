@@ -14,21 +14,25 @@
  * Two processes that see each other both withdraw and retry after random delays.
  */
 import { randomInt } from 'node:crypto';
-import { mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '../../errors.ts';
-import {
-  dataRoot,
-  DEFAULT_DATA_DIRS_MAX,
-  defaultDataDir,
-  SOCKET_NAME,
-  socketPathOf,
-} from '../paths.ts';
+import { dataRoot, SOCKET_NAME, socketPathOf } from '../paths.ts';
 import { LockDirectory, type BoundLock } from './lock-directory.ts';
-import { isOnSharedFileSystem, thisHost, type LockHost } from './lock-host.ts';
+import type { LockHost } from './lock-host.ts';
 import { makePrivateDirectory, dataDirPermissionWarnings } from './ownership.ts';
+import {
+  defaultDirs,
+  HOST_FILE,
+  hostAt,
+  noFreeDirError,
+  otherHostOf,
+  recordHost,
+  recordLockHolder,
+  usableDirs,
+} from './host-dirs.ts';
 
 /**
  * Processes that start simultaneously can block each other from taking the lock. They keep retrying
@@ -46,6 +50,8 @@ export interface DataDirOptions {
    * @default the first free numbered directory under `$XDG_DATA_HOME/skein`
    */
   readonly dataDir?: string | undefined;
+  /** Whether to fail if this host's first default directory is in use, instead of taking the next. */
+  readonly isFirstNode?: boolean | undefined;
   /** @default process.env */
   readonly env?: Environment;
   /**
@@ -65,7 +71,7 @@ export interface DataDir {
   readonly slot: number | undefined;
   /** The socket on which the CLI reaches this node. */
   readonly socketPath: string;
-  /** Warnings about other users who could read or replace the directory's contents. */
+  /** Warnings about other users or hosts that have access to the directory. */
   readonly warnings: readonly string[];
   /**
    * The listening lock socket (mode 0600). It closes incoming connections immediately, until the
@@ -79,24 +85,72 @@ export interface DataDir {
 /** @throws SkeinError DATA_DIR_LOCKED, or OPTION_INVALID if the directory is unusable. */
 export async function acquireDataDir(options: DataDirOptions = {}): Promise<DataDir> {
   const env = options.env ?? process.env;
-  if (options.dataDir !== undefined) {
-    const path = resolve(options.dataDir);
-    const held = await tryAcquire(path, undefined, env, options.host);
-    if (typeof held === 'object') return held;
+  return options.dataDir === undefined
+    ? acquireDefault(env, options)
+    : acquireNamed(resolve(options.dataDir), env, options.host);
+}
+
+async function acquireNamed(path: string, env: Environment, host = hostAt(path)): Promise<DataDir> {
+  const isDefault = dirname(path) === resolve(dataRoot(env)) && /^\d+$/.test(basename(path));
+  if (isDefault) recordLockHolder(path);
+  const other = otherHostOf(path, host);
+  // Services of earlier versions name directory 0 on every host.
+  if (isDefault && other !== undefined)
     throw new SkeinError(
       'DATA_DIR_LOCKED',
-      `Another process is using the data directory ${path}${held === '' ? '' : `: ${held}`}`,
-      { path },
+      `The data directory ${path} belongs to the host ${other}`,
+      {
+        path,
+        hint: `To give this host its own, omit --data-dir, or run \`skein service install\` again. If this host replaces ${other}, delete ${join(path, HOST_FILE)}.`,
+      },
     );
+  const dir = await tryAcquire(path, undefined, env, host);
+  if (typeof dir === 'string') throw lockedError(path, dir);
+  if (isDefault || host.hasLocalDisk !== true || other !== undefined) recordHost(path, host);
+  if (other === undefined) return dir;
+  const warning = `${path} was last used on the host ${other}, so that node now runs here. If both hosts are to be nodes, give each its own data directory`;
+  return { ...dir, warnings: [...dir.warnings, warning] };
+}
+
+async function acquireDefault(env: Environment, options: DataDirOptions): Promise<DataDir> {
+  for (const { path, owner } of defaultDirs(env, options.host))
+    if (owner !== undefined) recordLockHolder(path);
+  for (const { path, slot } of usableDirs(env, options.host)) {
+    const host = options.host ?? hostAt(path);
+    const isNew = !existsSync(path);
+    const dir = await tryAcquire(path, slot, env, host);
+    // Another host may have taken the directory since it was listed.
+    const isOwn = otherHostOf(path, host) === undefined;
+    if (typeof dir === 'string') {
+      if (options.isFirstNode === true && dir === '' && isOwn) throw lockedError(path, dir);
+    } else if (isOwn) {
+      recordHost(path, host);
+      return {
+        ...dir,
+        warnings: [...dir.warnings, ...(isNew ? renameWarnings(path, env, host) : [])],
+      };
+    } else dir.release();
   }
-  for (let slot = 0; slot < DEFAULT_DATA_DIRS_MAX; slot++) {
-    const held = await tryAcquire(defaultDataDir(env, slot), slot, env, options.host);
-    if (typeof held === 'object') return held;
-  }
-  throw new SkeinError(
+  throw noFreeDirError(env);
+}
+
+/** A host that was renamed or reinstalled cannot be told from a clone, so it becomes a new node. */
+function renameWarnings(taken: string, env: Environment, host: LockHost): string[] {
+  const similar = defaultDirs(env, host).find(
+    ({ owner }) =>
+      owner !== undefined && (owner.name === host.name) !== (owner.machine === host.machine),
+  );
+  if (similar?.owner === undefined) return [];
+  return [
+    `this host starts as a new node, because ${similar.path} belongs to the host ${similar.owner.name}. If that is this host before it was renamed or reinstalled, stop the node, and delete ${taken} and ${join(similar.path, HOST_FILE)}`,
+  ];
+}
+
+function lockedError(path: string, holder: string): SkeinError {
+  return new SkeinError(
     'DATA_DIR_LOCKED',
-    `All ${DEFAULT_DATA_DIRS_MAX} data directories under ${dataRoot(env)} are in use; choose another one with --data-dir`,
-    { path: dataRoot(env) },
+    `Another process is using the data directory ${path}${holder === '' ? '' : `: ${holder}`}`,
+    { path },
   );
 }
 
@@ -108,13 +162,16 @@ async function tryAcquire(
   path: string,
   slot: number | undefined,
   env: Environment,
-  host: LockHost | undefined,
+  host: LockHost,
 ): Promise<DataDir | string> {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     const { socketPath, warnings } = socketPlace(path, env);
-    const own = host ?? (isOnSharedFileSystem(path) ? thisHost() : undefined);
-    const locks = new LockDirectory(path, socketPath, own);
+    const locks = new LockDirectory(
+      path,
+      socketPath,
+      host.hasLocalDisk === true ? undefined : host,
+    );
     try {
       const lock = await lockFolder(locks);
       if (lock !== undefined) return held(locks, lock, { path, slot, socketPath, warnings });

@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { dataRoot, defaultDataDirNames } from '../paths.ts';
+import { isDataRootShared, otherHostOf } from './host-dirs.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -22,8 +23,13 @@ const NOTES_FOLDER = 'named';
 /** The number of recorded paths to keep. The oldest are deleted first. */
 const NOTES_MAX = 64;
 
-/** Returns the default directories by number, then the explicit ones, most recently used first. */
+/** Returns the directories of this host's nodes. */
 export function knownDataDirs(env: Environment = process.env): string[] {
+  return dataDirsOfAllHosts(env).filter((dir) => otherHostOf(dir) === undefined);
+}
+
+/** Returns the default directories by number, then the explicit ones, most recently used first. */
+export function dataDirsOfAllHosts(env: Environment): string[] {
   const root = dataRoot(env);
   const usual = defaultDataDirNames(root).map((name) => join(root, name));
   return [...new Set([...usual, ...notesIn(join(root, NOTES_FOLDER)).map(({ dir }) => dir)])];
@@ -39,7 +45,11 @@ export function rememberDataDir(dir: string, env: Environment = process.env): vo
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const name = createHash('sha256').update(dir).digest('hex').slice(0, 24);
     writeFileSync(join(folder, name), `${dir}\n`);
-    const old = notesIn(folder).filter((note, at) => at >= NOTES_MAX || !existsSync(note.dir));
+    // In a shared home directory, a missing path may exist on another host.
+    const isShared = isDataRootShared(env);
+    const old = notesIn(folder).filter(
+      (note, at) => at >= NOTES_MAX || (!isShared && !existsSync(note.dir)),
+    );
     for (const { file } of old) rmSync(file, { force: true });
   } catch {
     // The home directory is read-only or missing.

@@ -12,8 +12,9 @@
  * a cloned disk is a separate disk.
  */
 import { randomUUID } from 'node:crypto';
-import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { dirname } from 'node:path';
 
 export interface LockHost {
   readonly name: string;
@@ -21,6 +22,8 @@ export interface LockHost {
   readonly machine: string;
   /** The kernel's boot ID. */
   readonly boot: string;
+  /** Whether the directory in question is on one of the host's own disks. */
+  readonly hasLocalDisk?: boolean;
 }
 
 /** The types (`f_type` of `statfs`) of file systems that several hosts can mount at once. */
@@ -36,13 +39,32 @@ const sharedKinds: ReadonlySet<number> = new Set([
   0x7461636f, // OCFS2
   0x19830326, // BeeGFS
   0x5346414f, // AFS
-  0x65735546, // FUSE: GlusterFS, sshfs and others
   0x01021997, // 9p
 ]);
 
-export function isOnSharedFileSystem(folder: string): boolean {
+/** FUSE serves GlusterFS, sshfs and others, but also local disks and encrypted home directories. */
+const FUSE = 0x65735546;
+const LOCAL_FUSE = /^(?:fuseblk|fuse\.(?:gocryptfs|encfs|cryfs|securefs|mergerfs|fuse-overlayfs))$/;
+
+/** @param path If it does not exist yet, its nearest parent decides. */
+export function isOnSharedFileSystem(path: string): boolean {
   if (process.platform !== 'linux') return false;
-  return sharedKinds.has(Number(statfsSync(folder, { bigint: true }).type & 0xffffffffn));
+  try {
+    const kind = Number(statfsSync(path, { bigint: true }).type & 0xffffffffn);
+    return kind === FUSE
+      ? !LOCAL_FUSE.test(mountTypeOf(realpathSync(path)))
+      : sharedKinds.has(kind);
+  } catch {
+    return dirname(path) !== path && isOnSharedFileSystem(dirname(path));
+  }
+}
+
+function mountTypeOf(path: string): string {
+  const escaped = `${path.replaceAll(' ', String.raw`\040`)}/`;
+  const mounts = readText('/proc/self/mounts')
+    .split('\n')
+    .map((row) => row.split(' '));
+  return mounts.findLast(([, at]) => at === '/' || escaped.startsWith(`${at}/`))?.[2] ?? '';
 }
 
 export function thisHost(): LockHost {
@@ -61,11 +83,11 @@ export function thisHost(): LockHost {
  * without this file.
  */
 export function writeHostFile(lock: string, host: LockHost): void {
-  writeFileSync(fileOf(lock), JSON.stringify(host), { mode: 0o600 });
+  writeFileSync(hostFileOf(lock), JSON.stringify(host), { mode: 0o600 });
 }
 
 export function removeHostFile(lock: string): void {
-  rmSync(fileOf(lock), { force: true });
+  rmSync(hostFileOf(lock), { force: true });
 }
 
 /**
@@ -73,35 +95,40 @@ export function removeHostFile(lock: string): void {
  * host, where connecting to the socket shows whether the holder is alive.
  */
 export function remoteLockHolder(lock: string, own: LockHost): string {
-  const holder = readHost(lock);
-  if (holder === undefined || holder.boot === own.boot) return '';
-  return holder.name === own.name && holder.machine === own.machine ? '' : holder.name;
+  const holder = readHost(hostFileOf(lock));
+  return holder === undefined || isSameHost(holder, own) ? '' : holder.name;
 }
 
-/**
- * Reads the file that names the host holding a lock. Returns undefined if there is none, as with
- * locks from older Skein versions.
- */
-function readHost(lock: string): LockHost | undefined {
+export function isSameHost(a: LockHost, b: LockHost): boolean {
+  return a.boot === b.boot || (a.name === b.name && a.machine === b.machine);
+}
+
+/** Reads a file that names a host. Returns undefined if there is none, as with older versions. */
+export function readHost(file: string): LockHost | undefined {
   try {
     const {
       name = '?',
       machine = '',
       boot = '',
-    } = JSON.parse(readFileSync(fileOf(lock), 'utf8')) as Partial<LockHost>;
-    return { name, machine, boot };
+      hasLocalDisk = false,
+    } = JSON.parse(readFileSync(file, 'utf8')) as Partial<LockHost>;
+    return { name, machine, boot, hasLocalDisk };
   } catch {
     return undefined;
   }
 }
 
-function fileOf(lock: string): string {
+export function hostFileOf(lock: string): string {
   return `${lock}.host`;
 }
 
 function firstLine(file: string): string {
+  return readText(file).split('\n')[0] ?? '';
+}
+
+function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8').split('\n')[0] ?? '';
+    return readFileSync(file, 'utf8');
   } catch {
     return '';
   }

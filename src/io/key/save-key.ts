@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SkeinError } from '../../errors.ts';
-import { knownDataDirs } from '../data-dir/known-dirs.ts';
+import { dataDirsOfAllHosts } from '../data-dir/known-dirs.ts';
 import { acceptKey } from './accepted-key.ts';
 import { defaultKeyFile, formatKey, parseKey } from './cluster-key.ts';
 import { replaceSecretFile } from './secret-file.ts';
@@ -34,7 +34,7 @@ export interface SavedKey {
 export function saveClusterKey({ key, keyFile = '', dataDir = '', env }: SaveKeyInit): SavedKey {
   const text = formatKey(parseKey(key, 'The key'));
   const path = resolve(keyFile === '' ? defaultKeyFile(env) : keyFile);
-  const dataDirs = dataDir === '' ? knownDataDirs(env) : [resolve(dataDir)];
+  const dataDirs = dataDir === '' ? dataDirsOfAllHosts(env) : [resolve(dataDir)];
   try {
     const before = existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
     const previousPath = before === '' || before === text ? '' : `${path}.previous`;

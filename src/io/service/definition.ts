@@ -6,6 +6,10 @@ export interface ServiceDefinition {
   readonly command: readonly string[];
   /** The environment variables. They never include secrets, because other users can read them. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Environment variables that contain passwords. They go into a file that only its owner reads. */
+  readonly secrets?: Readonly<Record<string, string>>;
+  /** The hosts to add to those that start the service, if its file is in a shared home directory. */
+  readonly hosts?: readonly string[];
   /** The account of a system service. It is undefined for a user's own service. */
   readonly user?: string;
 }

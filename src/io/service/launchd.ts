@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { STOP_TIMEOUT_S } from './definition.ts';
 import { LAUNCHD_LABEL, launchdAgent } from './launchd-agent.ts';
-import { control, type Environment, type ServiceManager } from './manager.ts';
+import { control, saveFile, type Environment, type ServiceManager } from './manager.ts';
 
 const POLL_MS = 250;
 
@@ -29,6 +29,11 @@ export function launchd(env: Environment): ServiceManager {
     file,
     bootCommand: '',
     render: (definition) => launchdAgent(definition, logFile),
+    save({ command, environment, secrets }) {
+      const text = launchdAgent({ command, environment: { ...environment, ...secrets } }, logFile);
+      saveFile(file, text, secrets === undefined ? 0o644 : 0o600);
+    },
+    hosts: () => [],
     async prepare() {
       await control(
         ['launchctl', 'print', domain],

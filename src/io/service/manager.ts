@@ -1,5 +1,8 @@
 /** The interface of a service manager, and a way to run its control program. */
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { SkeinError } from '../../errors.ts';
 import type { ServiceDefinition } from './definition.ts';
 
@@ -19,14 +22,19 @@ export interface ServiceManager {
   readonly file: string;
   /** The command that lets the service start at boot instead of at login, or '' if there is none. */
   readonly bootCommand: string;
+  /** Returns the text of `file`, without the secrets. */
   render(definition: ServiceDefinition): string;
+  /** Writes `file` and the secrets. */
+  save(definition: ServiceDefinition): void;
+  /** Returns the hosts that the service is restricted to, or none if it is not restricted. */
+  hosts(): string[];
   /** Fails if the service manager cannot be used. Nothing has been written at that point. */
   prepare(): Promise<void>;
   /** Makes the service that `file` describes start automatically. */
   enable(): Promise<void>;
   /** Starts the service, or restarts it if it is running. */
   start(): Promise<void>;
-  /** Stops the service, keeps it from starting again and deletes `file`. */
+  /** Stops the service, and deletes `file` unless other hosts still use it. */
   remove(): Promise<void>;
   state(): Promise<ServiceState>;
   /** Returns the command that prints the node's log. */
@@ -51,4 +59,17 @@ export function control(
       reject(new SkeinError('SERVICE_FAILED', message, hint === undefined ? {} : { hint }));
     });
   });
+}
+
+/** @throws SkeinError SERVICE_FAILED */
+export function saveFile(file: string, text: string, mode = 0o644): void {
+  const temporary = `${file}.${randomUUID()}`;
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(temporary, text, { mode, flush: true });
+    renameSync(temporary, file);
+  } catch (cause) {
+    const message = `Cannot write ${file}: ${(cause as Error).message}`;
+    throw new SkeinError('SERVICE_FAILED', message, {}, { cause });
+  }
 }

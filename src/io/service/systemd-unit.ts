@@ -6,7 +6,10 @@ import {
   type ServiceDefinition,
 } from './definition.ts';
 
-export function systemdUnit({ command, environment, user }: ServiceDefinition): string {
+export function systemdUnit(
+  { command, environment, secrets, user }: ServiceDefinition,
+  secretsFile: string,
+): string {
   // systemd expands `$NAME` in the arguments, but not in the path of the program.
   const words = command.map((word, at) => quoted(at === 0 ? word : word.split('$').join('$$')));
   const isSystem = user !== undefined;
@@ -28,6 +31,7 @@ export function systemdUnit({ command, environment, user }: ServiceDefinition): 
     ...Object.entries(environment).map(
       ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
     ),
+    ...(secrets === undefined ? [] : [`EnvironmentFile=-${secretsFile.replaceAll('%', '%%')}`]),
     'SyslogIdentifier=skein',
     'Restart=on-failure',
     `RestartSec=${RESTART_DELAY_S}`,
@@ -41,6 +45,18 @@ export function systemdUnit({ command, environment, user }: ServiceDefinition): 
     `WantedBy=${isSystem ? 'multi-user' : 'default'}.target`,
     '',
   ].join('\n');
+}
+
+/** Returns a drop-in that lets a host start the unit. If a unit has any, other hosts do not start it. */
+export function hostDropIn(host: string): string {
+  return `# ${GENERATED_MARK}.\n[Unit]\nConditionHost=|${host}\n`;
+}
+
+/** Returns the text of an `EnvironmentFile`, which is quoted as in a shell. */
+export function environmentFile(variables: Readonly<Record<string, string>>): string {
+  return Object.entries(variables)
+    .map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, String.raw`\$&`)}"\n`)
+    .join('');
 }
 
 /** Quotes a word as systemd.syntax(7) describes, and keeps `%` from starting a specifier. */

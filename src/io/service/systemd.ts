@@ -1,9 +1,9 @@
 /** Controls the node's service through systemd, either the system's instance or the user's. */
-import { rmSync } from 'node:fs';
-import { homedir, userInfo } from 'node:os';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { homedir, hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { control, type Environment, type ServiceManager } from './manager.ts';
-import { systemdUnit } from './systemd-unit.ts';
+import { control, saveFile, type Environment, type ServiceManager } from './manager.ts';
+import { environmentFile, hostDropIn, systemdUnit } from './systemd-unit.ts';
 
 const UNIT = 'skein.service';
 
@@ -13,6 +13,7 @@ export function systemd(isSystem: boolean, given: Environment): ServiceManager {
   const env = { XDG_RUNTIME_DIR: `/run/user/${uid}`, ...given };
   const configHome = given['XDG_CONFIG_HOME'] || join(given['HOME'] ?? homedir(), '.config');
   const file = join(isSystem ? '/etc/systemd/system' : join(configHome, 'systemd', 'user'), UNIT);
+  const secretsFile = `${file}.env`;
   const systemctl = (args: readonly string[], hint?: string): Promise<string> =>
     control(['systemctl', ...(isSystem ? [] : ['--user']), ...args], env, hint);
   const lingers = async (): Promise<boolean> =>
@@ -24,7 +25,14 @@ export function systemd(isSystem: boolean, given: Environment): ServiceManager {
     get bootCommand() {
       return `sudo loginctl enable-linger ${userInfo().username}`;
     },
-    render: systemdUnit,
+    render: (definition) => systemdUnit(definition, secretsFile),
+    hosts: () => hostsOf(file),
+    save(definition) {
+      for (const host of definition.hosts ?? []) saveFile(dropInOf(file, host), hostDropIn(host));
+      if (definition.secrets === undefined) rmSync(secretsFile, { force: true });
+      else saveFile(secretsFile, environmentFile(definition.secrets), 0o600);
+      saveFile(file, systemdUnit(definition, secretsFile));
+    },
     async prepare() {
       // Lingering starts the user's instance at boot and keeps it after logout. If it is refused,
       // `state` reports that the service starts only at login.
@@ -45,8 +53,14 @@ export function systemd(isSystem: boolean, given: Environment): ServiceManager {
       await systemctl(['restart', UNIT]);
     },
     async remove() {
-      await systemctl(['disable', '--now', UNIT]);
-      rmSync(file);
+      if (hostsOf(file).some((host) => host !== hostname())) {
+        await systemctl(['stop', UNIT]);
+      } else {
+        await systemctl(['disable', '--now', UNIT]);
+        rmSync(file);
+        rmSync(secretsFile, { force: true });
+      }
+      rmSync(dropInOf(file, hostname()), { force: true });
       await systemctl(['daemon-reload']);
     },
     async state() {
@@ -73,4 +87,14 @@ export function systemd(isSystem: boolean, given: Environment): ServiceManager {
       ...(follow ? ['--follow'] : []),
     ],
   };
+}
+
+/** Each host has its own file, so that hosts can install a shared unit at the same time. */
+function dropInOf(unit: string, host: string): string {
+  return join(`${unit}.d`, `skein-host-${host}.conf`);
+}
+
+function hostsOf(unit: string): string[] {
+  const names = existsSync(`${unit}.d`) ? readdirSync(`${unit}.d`) : [];
+  return names.flatMap((name) => /^skein-host-(.+)\.conf$/.exec(name)?.[1] ?? []).sort();
 }

@@ -16,6 +16,7 @@ import type {
 } from '../../protocol/messages.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
+import { withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
 
 /** The maximum number of known nodes. The least recently seen is dropped first. */
 const NODES_MAX = 10_000;
@@ -313,7 +314,10 @@ export class Discovery {
       votes: init.vote,
       // When shrinking the beacon, omit the tools found since startup. The leader also learns of
       // them through the session.
-      capabilities: troublesMax === 0 ? abridged(init.capabilities) : this.#context.capabilities,
+      capabilities:
+        troublesMax === 0
+          ? abridged(withProbeFailures(init.capabilities, []))
+          : this.#context.capabilities,
       load,
       receiveBytesPerSecond,
       slotsUsed,

@@ -14,6 +14,7 @@ import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderSessions, SoftSession } from './leader-sessions.ts';
 import type { Replica } from '../member/replica.ts';
+import { withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
 
 type SessionOpen = Extract<WorkMessage, { type: 'sessionOpen' }>;
 
@@ -105,7 +106,10 @@ export class SessionOpenings {
       member,
       bootId,
       name,
-      capabilities: atLevel(nodeCapabilities, replica.state.level)(capabilities),
+      capabilities: atLevel(
+        nodeCapabilities,
+        replica.state.level,
+      )(withProbeFailures(capabilities, [])),
       running,
       write: new Hasher().text(from).text(bootId).number(id).hex(),
     };

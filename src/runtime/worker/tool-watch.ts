@@ -6,6 +6,7 @@ import { jsonText } from '../../core/lib/json-text.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
 import { TOOLS_KEPT_MAX } from '../limits.ts';
+import { withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
 
 /** The interval between searches for the same tools. */
 const LOOK_AGAIN_MS = 5000;
@@ -16,6 +17,8 @@ export class ToolWatch {
   #asked = '';
   #lookedAt = -Infinity;
   #looking = false;
+  /** The errors of the last search, without the times and IDs that differ in every attempt. */
+  #errors = new Set<string>();
 
   /** @param changed Called when the node's capabilities have changed. */
   constructor(context: NodeContext, changed: () => void) {
@@ -33,15 +36,33 @@ export class ToolWatch {
     this.#asked = asked;
     this.#lookedAt = now;
     this.#looking = true;
-    toolFinder.find(tools, (found) => {
+    toolFinder.find(tools, (found, failures = new Map()) => {
       this.#looking = false;
-      if (!this.#context.stopped) this.#found(tools, found);
+      if (this.#context.stopped) return;
+      this.#failed(tools, failures);
+      this.#found(tools, found);
     });
   }
 
   /** Makes the next call of `want` search again. */
   expire(): void {
     this.#lookedAt = -Infinity;
+  }
+
+  #failed(asked: readonly WantedTool[], failures: ReadonlyMap<string, string>): void {
+    const { capabilities } = this.#context;
+    const gistOf = (failure: readonly string[]): string =>
+      failure.join(' ').replaceAll(/\w*\d\w*/g, '');
+    const fresh = [...failures].filter((failure) => !this.#errors.has(gistOf(failure)));
+    this.#errors = new Set(Array.from(failures, gistOf));
+    for (const [probe, error] of fresh)
+      this.#context.note('warn', 'probe-failed', error, { probe });
+    const names = new Set(asked.map(({ name }) => name));
+    const before = Object.entries(capabilities.probeFailures ?? {});
+    const hasRecovered = before.some(([name]) => names.has(name) && !failures.has(name));
+    if (fresh.length === 0 && !hasRecovered) return;
+    const others = before.filter(([name]) => !names.has(name));
+    this.#context.capabilities = withProbeFailures(capabilities, [...failures, ...others]);
   }
 
   #found(asked: readonly WantedTool[], found: ReadonlyMap<string, string>): void {

@@ -115,8 +115,8 @@ test('the socket of a killed process is stale: nobody answers, and the next take
   assert.equal(await LockDirectory.probe(socket), 'alive');
   assert.equal(
     fs.readdirSync(dir.path).length,
-    2,
-    'the dead lock is gone, its own lock and the link are there',
+    3,
+    'the stale lock is gone; the new lock, the link and the host file remain',
   );
 });
 

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { localSocketOf } from '../../../io/data-dir/local-socket.ts';
-import { defaultDataDir } from '../../../io/paths.ts';
+import { firstDataDir } from '../../../io/data-dir/host-dirs.ts';
 import { clientFor } from '../../command.ts';
 import type { CliIo } from '../../io.ts';
 
@@ -14,7 +14,7 @@ export const DATA_DIR_DEFAULT = 'default: the configured data directory, or the 
 
 /** Returns the absolute path of the data directory that the user's first node uses. */
 export function dataDirOf({ env, cwd }: Pick<CliIo, 'env' | 'cwd'>, flag?: string): string {
-  return resolve(cwd, flag ?? (env['SKEIN_DATA_DIR'] || defaultDataDir(env, 0)));
+  return resolve(cwd, flag ?? (env['SKEIN_DATA_DIR'] || firstDataDir(env)));
 }
 
 /** Whether a process holds the lock of the data directory. */

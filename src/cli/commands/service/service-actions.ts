@@ -1,8 +1,8 @@
 /** The implementation of `skein service install|status|logs|uninstall`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { SkeinError } from '../../../errors.ts';
 import { GENERATED_MARK } from '../../../io/service/definition.ts';
 import { launchd } from '../../../io/service/launchd.ts';
@@ -12,7 +12,8 @@ import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { printOne, type Format } from '../../output/output.ts';
 import { isRunning, stopNode } from './local-node.ts';
-import { planService, type PlanFlags } from './service-plan.ts';
+import { planService, type PlanFlags, type ServicePlan } from './service-plan.ts';
+import { defaultDirs, firstDataDir, otherHostOf } from '../../../io/data-dir/host-dirs.ts';
 
 export interface ScopeFlags {
   readonly system?: boolean;
@@ -36,19 +37,26 @@ export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode>
   const isSystem = flags.system === true || (process.platform === 'linux' && isRoot());
   const manager = managerOf(io, isSystem);
   const plan = await planService(io, flags, isSystem);
-  const text = manager.render(plan);
+  for (const warning of plan.warnings) line(io.stderr, `warning: ${warning}`);
   if (flags.print === true) {
-    io.stdout.writeData(text);
+    io.stdout.writeData(manager.render(plan));
+    for (const name of Object.keys(plan.secrets ?? {}))
+      line(
+        io.stderr,
+        `${name} contains credentials, so it is not printed. Without --print, it is saved in a private file.`,
+      );
     return exitCodes.ok;
   }
   if (isSystem) requireRoot('install');
   refuseHandwritten(manager.file);
-  if (flags.dataDir === undefined) refuseOtherDataDir(manager.file, text, plan.dataDir);
+  if (flags.dataDir === undefined) refuseOtherDataDir(manager, plan);
   await manager.prepare();
   const isOutside = (await manager.state()).pid === 0 && (await isRunning(plan.dataDir, io.env));
-  save(manager.file, text);
+  manager.save({ ...plan, hosts: isSystem ? [] : hostsToAdd(manager, plan) });
   await manager.enable();
   line(io.stdout, `Installed ${manager.file}`);
+  const hosts = manager.hosts();
+  if (hosts.length > 1) line(io.stdout, `These hosts share it: ${hosts.join(', ')}`);
   if (isOutside && flags.replace !== true) {
     line(
       io.stdout,
@@ -134,7 +142,9 @@ export async function uninstall(io: CliIo, flags: ScopeFlags): Promise<ExitCode>
   if (found.isSystem) requireRoot('uninstall');
   refuseHandwritten(found.manager.file);
   await found.manager.remove();
-  line(io.stdout, `Removed ${found.manager.file}. The node's data and keys were kept.`);
+  const { file } = found.manager;
+  const removed = existsSync(file) ? `this host from ${file}, which other hosts still use` : file;
+  line(io.stdout, `Removed ${removed}. The node's data and keys were kept.`);
   return exitCodes.ok;
 }
 
@@ -165,7 +175,20 @@ function installed(
   const scopes = system === true ? [true] : process.platform === 'linux' ? [false, true] : [false];
   return scopes
     .map((isSystem) => ({ manager: managerOf(io, isSystem), isSystem }))
-    .find(({ manager }) => existsSync(manager.file));
+    .find(({ manager }) => existsSync(manager.file) && isForThisHost(manager.hosts()));
+}
+
+function isForThisHost(hosts: readonly string[]): boolean {
+  return hosts.length === 0 || hosts.includes(hostname());
+}
+
+/** A shared unit lists its hosts, or a node would start on every host that the user logs in to. */
+function hostsToAdd(manager: ServiceManager, { environment, isHomeShared }: ServicePlan): string[] {
+  if (manager.hosts().length > 0) return [hostname()];
+  if (!isHomeShared) return [];
+  // A unit without a list may be in use on any host that has a data directory.
+  const earlier = existsSync(manager.file) ? defaultDirs(environment) : [];
+  return [...earlier.flatMap(({ owner }) => owner?.name ?? []), hostname()];
 }
 
 function isRoot(): boolean {
@@ -187,25 +210,26 @@ function refuseHandwritten(file: string): void {
 }
 
 /** Another data directory would turn the installed service into another node, without its runs. */
-function refuseOtherDataDir(file: string, text: string, dataDir: string): void {
+function refuseOtherDataDir(manager: ServiceManager, plan: ServicePlan): void {
+  const { file } = manager;
+  if (!existsSync(file)) return;
   const dataDirIn = (unit: string): string | undefined => /--data-dir\S*\s+(.*)/.exec(unit)?.[1];
-  if (existsSync(file) && dataDirIn(readFileSync(file, 'utf8')) !== dataDirIn(text))
-    throw new SkeinError(
-      'SERVICE_FAILED',
-      `The installed service uses another data directory than ${dataDir}`,
-      {
-        hint: `Nothing was changed. Choose the directory with --data-dir; ${file} names the current one.`,
-      },
+  const current = dataDirIn(readFileSync(file, 'utf8'));
+  const isCurrent = (dir: string): boolean =>
+    current === dataDirIn(manager.render({ ...plan, command: ['skein', '--data-dir', dir] }));
+  if (isCurrent(plan.dataDir)) return;
+  // A shared unit names no directory, or that of another host, which will find it again.
+  const isPerHost =
+    current === undefined ||
+    defaultDirs(plan.environment).some(
+      ({ path }) => isCurrent(path) && otherHostOf(path) !== undefined,
     );
-}
-
-function save(file: string, text: string): void {
-  try {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(`${file}.new`, text, { mode: 0o644, flush: true });
-    renameSync(`${file}.new`, file);
-  } catch (cause) {
-    const message = `Cannot write ${file}: ${(cause as Error).message}`;
-    throw new SkeinError('SERVICE_FAILED', message, {}, { cause });
-  }
+  if (isPerHost && plan.dataDir === firstDataDir(plan.environment)) return;
+  throw new SkeinError(
+    'SERVICE_FAILED',
+    `The installed service uses another data directory than ${plan.dataDir}`,
+    {
+      hint: `Nothing was changed. Choose the directory with --data-dir; ${current === undefined ? `the current one is ${firstDataDir(plan.environment)}` : `${file} names the current one`}.`,
+    },
+  );
 }

@@ -3,16 +3,30 @@ import { userInfo } from 'node:os';
 import { delimiter, isAbsolute, resolve } from 'node:path';
 import { isSea } from 'node:sea';
 import { SkeinError } from '../../../errors.ts';
-import { defaultDataDir } from '../../../io/paths.ts';
+import { firstDataDir, isDataRootShared } from '../../../io/data-dir/host-dirs.ts';
+import { isOnSharedFileSystem } from '../../../io/data-dir/lock-host.ts';
 import type { ServiceDefinition } from '../../../io/service/definition.ts';
 import { control, type Environment } from '../../../io/service/manager.ts';
-import { resolveOptions } from '../../../options.ts';
+import { resolveOptions, type NodeOptions } from '../../../options.ts';
 import { isPathOption, loadConfig } from '../../../options/config-file.ts';
 import { definitions } from '../../../options/definitions.ts';
 import type { CliIo } from '../../io.ts';
+import { stablePath } from '../../../io/service/stable-path.ts';
 
 /** The variables through which the service finds the same files as the user's shell. */
 const DIRECTORY_VARIABLES = ['HOME', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_CACHE_HOME'];
+const PROXY_VARIABLES = [
+  'http_proxy',
+  'HTTP_PROXY',
+  'https_proxy',
+  'HTTPS_PROXY',
+  'no_proxy',
+  'NO_PROXY',
+  'NODE_USE_ENV_PROXY',
+];
+/** Variables that change what a node or its modules do, but often apply only to one shell. */
+const NOTABLE_VARIABLE =
+  /^(?:\w+_VISIBLE_DEVICES|(?:CUDA|DOCKER|CONTAINERS?|OTEL|SSL_CERT|GIT_SSL)_\w+|\w+_CA_(?:CERTS|BUNDLE)|NODE_(?:OPTIONS|USE_SYSTEM_CA)|(?:DY)?LD_LIBRARY_PATH|PYTHONPATH|VIRTUAL_ENV|CONDA_PREFIX|JAVA_HOME|GIT_SSH_COMMAND|SSH_AUTH_SOCK|ALL_PROXY|all_proxy)$/;
 
 export interface PlanFlags {
   readonly runAs?: string;
@@ -21,6 +35,9 @@ export interface PlanFlags {
 
 export interface ServicePlan extends ServiceDefinition {
   readonly dataDir: string;
+  /** Whether other hosts use the same home directory. */
+  readonly isHomeShared: boolean;
+  readonly warnings: readonly string[];
 }
 
 /** @throws SkeinError OPTION_INVALID */
@@ -36,17 +53,63 @@ export async function planService(
   const directories = isOwn
     ? variablesOf(given, DIRECTORY_VARIABLES)
     : { HOME: await homeOf(user, given) };
-  const environment = { ...directories, ...pathOf(given), ...optionsOf(given, cwd) };
+  const secretNames = PROXY_VARIABLES.filter((name) => given[name]?.includes('@') === true);
+  const proxies = variablesOf(
+    given,
+    PROXY_VARIABLES.filter((name) => !secretNames.includes(name)),
+  );
+  const environment = { ...directories, ...pathOf(given), ...proxies, ...optionsOf(given, cwd) };
   // Reject invalid options now, instead of in a service that fails at every start.
   const options = resolveOptions({}, environment, loadConfig(environment));
-  // With an explicit directory, the service never becomes a second node beside a running one.
-  const dataDir = resolve(
-    cwd,
-    flags.dataDir ?? (options.dataDir || defaultDataDir(environment, 0)),
-  );
+  const named = flags.dataDir ?? (options.dataDir || undefined);
+  const dataDir = resolve(cwd, named ?? firstDataDir(environment));
+  const isHomeShared = isDataRootShared(environment);
+  // With either flag, the service never becomes a second node beside a running one.
+  const place = isHomeShared && named === undefined ? ['--first-node'] : ['--data-dir', dataDir];
   const program = isSea() ? [process.execPath] : [process.execPath, resolve(process.argv[1] ?? '')];
-  const command = [...program, 'up', '--data-dir', dataDir];
-  return { command, environment, dataDir, ...(user === undefined ? {} : { user }) };
+  return {
+    command: [...program.map(stablePath), 'up', ...place],
+    environment,
+    ...(secretNames.length > 0 && { secrets: variablesOf(given, secretNames) }),
+    ...(user !== undefined && { user }),
+    dataDir,
+    isHomeShared,
+    warnings: [
+      ...droppedWarnings(given, isSystem),
+      ...(isHomeShared ? sharedWarnings(options, named === undefined ? '' : dataDir) : []),
+    ],
+  };
+}
+
+function droppedWarnings(env: Environment, isSystem: boolean): string[] {
+  const names = Object.keys(env).filter(
+    (name) => env[name] !== undefined && NOTABLE_VARIABLE.test(name),
+  );
+  if (names.length === 0) return [];
+  const remedy =
+    process.platform === 'darwin'
+      ? 'run `launchctl setenv NAME VALUE` and install the service again'
+      : `add Environment=NAME=VALUE with \`systemctl ${isSystem ? '' : '--user '}edit skein\``;
+  return [
+    `the service does not get these variables of your shell: ${names.sort().join(', ')}. If it needs one, ${remedy}`,
+  ];
+}
+
+/** Warns about options that suit only one of the hosts that share them. */
+function sharedWarnings({ name, announce }: NodeOptions, namedDir: string): string[] {
+  const start = 'the home directory is shared, and';
+  return [
+    ...(namedDir !== '' && isOnSharedFileSystem(namedDir)
+      ? [
+          `${start} only one host can use ${namedDir}. For a node on each host, remove the data-dir option, or point it at a local disk`,
+        ]
+      : []),
+    ...(name !== '' || announce.length > 0
+      ? [
+          `${start} hosts must not share the options name and announce. For a node on each host, remove them`,
+        ]
+      : []),
+  ];
 }
 
 function variablesOf(env: Environment, names: readonly string[]): Record<string, string> {
@@ -55,7 +118,12 @@ function variablesOf(env: Environment, names: readonly string[]): Record<string,
 
 /** Returns `PATH` without duplicates and relative entries. */
 function pathOf(env: Environment): Record<string, string> {
-  const entries = new Set((env['PATH'] ?? '').split(delimiter).filter((path) => isAbsolute(path)));
+  const entries = new Set(
+    (env['PATH'] ?? '')
+      .split(delimiter)
+      .filter((path) => isAbsolute(path))
+      .map(stablePath),
+  );
   return entries.size === 0 ? {} : { PATH: [...entries].join(delimiter) };
 }
 

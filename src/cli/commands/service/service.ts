@@ -20,7 +20,7 @@ export const addService: AddCommand = (program, context) => {
     .document({
       summary: 'Set up and start the service',
       details: [
-        'The service runs this program with your cluster key, data directory and configuration file. It records your `PATH` and your `SKEIN_*` options, but never a secret. Run the command again to update and restart the service.',
+        'The service runs this program with your cluster key, data directory and configuration file. It records your `PATH`, your proxy variables and your `SKEIN_*` options, but never a secret where other users can read it. Run the command again to update and restart the service.',
         'If a node is already running in a terminal, it is left alone and the service starts at the next boot. With `--replace`, that node is drained and the service takes over.',
       ],
       examples: [

@@ -219,10 +219,11 @@ export class Explainer {
     if (isForWorkers(module)) return [];
     if (phase !== 'claimed') {
       const places = openNeeds(module) > 0 ? undefined : inputLocations(module);
-      return this.#view(module).stands.map(({ node, nodeId, verdict, text }) => ({
+      return this.#view(module).stands.map(({ node, nodeId, verdict, text, probes }) => ({
         node,
         nodeId,
         verdict,
+        ...(probes && { probes }),
         text: `${text}${verdict === 'unfit' ? '' : `${failedText(module, nodeId)}${fetchText(places, nodeId)}`}`,
       }));
     }

@@ -21,6 +21,7 @@ import type { Competition } from './competition.ts';
 import { formatCount, formatList, formatSpan } from './format.ts';
 import { isResting } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
+import { probesOf } from '../../cell/spec/probe-failures.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
 export interface SessionStatus {
@@ -84,6 +85,8 @@ export interface NodeExplanation {
   readonly verdict: NodeVerdict;
   /** The verdict as text, shown after the node name and a colon. */
   readonly text: string;
+  /** The probes whose errors would explain why the node is unfit. Only its beacon has the errors. */
+  readonly probes?: readonly string[];
 }
 
 /**
@@ -124,6 +127,7 @@ export function assessNodes(
   outlook: ReadonlyMap<SessionId, SessionStatus> | undefined,
   rank: Rank,
 ): NodeAssessment[] {
+  const probes = probesOf(requirement);
   const stands = Array.from(state.sessions.values(), (session): NodeAssessment => {
     const lacks = lacking(requirement, session.capabilities);
     const soft =
@@ -134,6 +138,7 @@ export function assessNodes(
       node: session.name,
       nodeId: session.nodeId,
       lacks,
+      ...(lacks.length > 0 && probes.length > 0 && { probes }),
       ahead: 0,
       ...verdictOf(state, session, requirement, lacks, soft, rank),
     };

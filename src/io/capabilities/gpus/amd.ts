@@ -2,9 +2,10 @@
  * Detects AMD GPUs from the topology that the kernel's compute driver publishes. ROCm numbers its
  * devices from the same files, whereas `rocm-smi` and `amd-smi` can list them in another order.
  */
-import { accessSync, constants, readdirSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GpuDevice } from '../../../records/gpus.ts';
+import type { OnProbeError } from '../probe-error.ts';
 
 const TOPOLOGY = 'sys/class/kfd/kfd/topology/nodes';
 /** The values of `heap_type` for a device's own memory, public and private. */
@@ -18,14 +19,19 @@ export interface DetectedAmdGpu extends GpuDevice {
 }
 
 /** @param root The root of the file system. */
-export function detectAmd(root = '/'): DetectedAmdGpu[] {
+export function detectAmd(root = '/', onError?: OnProbeError): DetectedAmdGpu[] {
   const devices: DetectedAmdGpu[] = [];
   for (const node of numberedDirectories(join(root, TOPOLOGY))) {
     const properties = readProperties(node);
     const minor = properties.get('drm_render_minor');
     const path = `/dev/dri/renderD${minor}`;
     // ROCm gives no index to a processor, or to a device that this user or container cannot open.
-    if (!(Number(properties.get('simd_count')) > 0) || !canOpen(join(root, path))) continue;
+    if (!(Number(properties.get('simd_count')) > 0)) continue;
+    if (!canOpen(join(root, path))) {
+      if (existsSync(join(root, path)))
+        onError?.(`the AMD GPU ${path} cannot be opened (add the node's user to the group render)`);
+      continue;
+    }
     const architecture = architectureOf(Number(properties.get('gfx_target_version') ?? 0));
     const product = readText(join(root, `sys/class/drm/renderD${minor}/device/product_name`));
     const serial = BigInt(properties.get('unique_id') ?? 0);

@@ -1,6 +1,7 @@
 /** Detects NVIDIA GPUs and their MIG slices with `nvidia-smi`. */
 import type { GpuDevice } from '../../../records/gpus.ts';
 import { runProbe } from '../tools.ts';
+import type { OnProbeError } from '../probe-error.ts';
 
 /** Without persistence mode, `nvidia-smi` initialises each GPU first, which takes seconds. */
 const NVIDIA_SMI_MS = 30_000;
@@ -11,14 +12,14 @@ export interface DetectedGpu extends GpuDevice {
   readonly parent?: { readonly id: string; readonly uuid: string };
 }
 
-export async function detectNvidia(): Promise<DetectedGpu[]> {
-  const list = await runProbe('nvidia-smi', ['-L'], NVIDIA_SMI_MS);
+export async function detectNvidia(onError: OnProbeError): Promise<DetectedGpu[]> {
+  const list = await runProbe('nvidia-smi', ['-L'], NVIDIA_SMI_MS, onError);
   if (list === undefined) return [];
   const query = [
     '--query-gpu=index,memory.total,mig.mode.current',
     '--format=csv,noheader,nounits',
   ];
-  return parseNvidia(list, (await runProbe('nvidia-smi', query, NVIDIA_SMI_MS)) ?? '');
+  return parseNvidia(list, (await runProbe('nvidia-smi', query, NVIDIA_SMI_MS, onError)) ?? '');
 }
 
 /**

@@ -5,8 +5,10 @@ import { detectAmd } from './amd.ts';
 import { declaredDevices, detectedDevices, type Detected } from './devices.ts';
 import { probeGpuNames } from './names.ts';
 import { detectNvidia } from './nvidia.ts';
+import type { OnProbeError } from '../probe-error.ts';
 
 let detected: Promise<Detected> | undefined;
+let detectionError: string | undefined;
 
 /**
  * Detection never fails; it finds no GPUs instead. Its result is cached per process.
@@ -15,13 +17,17 @@ let detected: Promise<Detected> | undefined;
  */
 export async function probeGpus(
   option: readonly string[] = [],
+  onError?: OnProbeError,
 ): Promise<Pick<Capabilities, 'gpus' | 'gpuDevices' | 'hidesGpus'>> {
   const declared = parseGpus(option);
-  detected ??= detectNvidia().then((nvidia) => ({ nvidia, amd: detectAmd() }));
+  const failed: OnProbeError = (error) => (detectionError ??= error);
+  detected ??= detectNvidia(failed).then((nvidia) => ({ nvidia, amd: detectAmd('/', failed) }));
   const [found, names] = await Promise.all([
     detected,
     declared === undefined ? probeGpuNames() : [],
   ]);
+  const isOff = Array.isArray(declared) && declared.length === 0;
+  if (detectionError !== undefined && !isOff) onError?.(detectionError);
   const devices =
     declared === undefined || declared === 'auto'
       ? detectedDevices(found, process.env)

@@ -71,8 +71,8 @@ export function* runExplanation(
 }
 
 /**
- * Adds information from gossip to an explanation: node conditions, and nodes that have no session
- * with the leader.
+ * Adds information from gossip to an explanation: node conditions, failed probes, and nodes that
+ * have no session with the leader.
  */
 export function withGossip<
   E extends {
@@ -88,14 +88,15 @@ export function withGossip<
     )
   )
     return explained;
-  const troubles = new Map(members.map((node) => [node.nodeId, node.troubles ?? []]));
-  const nodes = explained.nodes.map((answer): NodeExplanation => {
-    const texts = (troubles.get(answer.nodeId) ?? []).flatMap((one) =>
-      isNotice(one) ? [] : one.text,
-    );
-    return texts.length === 0 || answer.verdict === 'unfit'
-      ? answer
-      : { ...answer, text: [answer.text, ...texts].join('; ') };
+  const views = new Map(members.map((node) => [node.nodeId, node]));
+  const nodes = explained.nodes.map(({ probes = [], ...answer }): NodeExplanation => {
+    const { troubles = [], capabilities } = views.get(answer.nodeId) ?? {};
+    const failures = new Map(Object.entries(capabilities?.probeFailures ?? {}));
+    const texts =
+      answer.verdict === 'unfit'
+        ? probes.flatMap((probe) => failures.get(probe) ?? [])
+        : troubles.flatMap((one) => (isNotice(one) ? [] : one.text));
+    return { ...answer, text: [answer.text, ...texts].join('; ') };
   });
   const known = new Set(nodes.map(({ nodeId }) => nodeId));
   const strangers = members

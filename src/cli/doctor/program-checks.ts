@@ -1,0 +1,77 @@
+/** The checks of `skein doctor` that run the programs that modules depend on. */
+import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { GPU_PROBE } from '../../core/cell/spec/probe-failures.ts';
+import { canSandbox } from '../../io/capabilities/bubblewrap.ts';
+import { probeGpus } from '../../io/capabilities/gpus/probe.ts';
+import { findTool, probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';
+import { probeEngine } from '../../io/containers/engine.ts';
+import { fail, pass, warn, type Check } from './check.ts';
+
+/**
+ * @param named The tools that the node is configured to offer.
+ * @param reported The failed probes of the running node, whose environment may differ from ours.
+ */
+export async function programChecks(
+  named: readonly string[],
+  path: string,
+  reported: Readonly<Record<string, string>>,
+): Promise<Check[]> {
+  const errors = new Map<string, string>();
+  const record = (probe: string) => (error: string) => errors.set(probe, error);
+  const names = [...new Set([...standardTools, ...named])];
+  const podman = findTool('podman', path);
+  const [versions, bash] = await Promise.all([
+    Promise.all(
+      names.map((name) => probeToolVersion(name, path, named.includes(name), record(name))),
+    ),
+    probeToolVersion('bash', path, false),
+    canSandbox(path, record(SANDBOX_TOOL)),
+    probeGpus(['auto'], record(GPU_PROBE)),
+    // Docker is among the standard tools.
+    podman === undefined ? undefined : probeEngine(podman, record(ENGINE_TOOL)),
+  ]);
+  const found = names.filter((_name, at) => versions[at] !== undefined);
+  return [
+    toolsCheck(named, found),
+    ...[...errors.values()]
+      .sort()
+      .map((error) =>
+        warn('probe', error, 'Modules that need it do not run on this host until it works.'),
+      ),
+    ...Object.entries(reported)
+      .filter(([probe]) => !errors.has(probe) && !(probe === ENGINE_TOOL && errors.has('docker')))
+      .map(([, error]) =>
+        warn(
+          'probe',
+          `in the running node, ${error}`,
+          "If you have corrected this, restart the node. Otherwise compare its environment with your shell's.",
+        ),
+      ),
+    ...bashChecks(bash ?? ''),
+  ];
+}
+
+function toolsCheck(named: readonly string[], found: readonly string[]): Check {
+  const missing = named.filter((name) => !found.includes(name));
+  if (missing.length > 0)
+    return fail(
+      'tools',
+      `missing or not working: ${missing.join(', ')}`,
+      'Install each one in a directory on the PATH, or remove it from the `tool` option.',
+    );
+  return pass(
+    'tools',
+    found.length === 0 ? 'none of the common tools is on the PATH' : found.join(', '),
+  );
+}
+
+function bashChecks(version: string): Check[] {
+  if (!/^[23]\./.test(version)) return [];
+  return [
+    warn(
+      'bash',
+      `bash ${version} does not stop at a failed [[ … ]], so a module can succeed despite an error`,
+      "Install a newer bash, for example with `brew install bash`, put it first on the node's PATH, and restart the node.",
+    ),
+  ];
+}

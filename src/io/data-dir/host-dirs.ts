@@ -1,0 +1,116 @@
+/**
+ * Assigns data directories to hosts, for home directories that several hosts share. A directory
+ * records the host that last used it. The record counts only if that host or this one reaches the
+ * directory over the network, so a directory on a local disk survives any change of the host.
+ */
+import { existsSync, readlinkSync, renameSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { SkeinError } from '../../errors.ts';
+import { dataRoot, DEFAULT_DATA_DIRS_MAX, defaultDataDir, SOCKET_NAME } from '../paths.ts';
+import {
+  hostFileOf,
+  isOnSharedFileSystem,
+  isSameHost,
+  readHost,
+  thisHost,
+  type LockHost,
+} from './lock-host.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+export const HOST_FILE = 'node.host';
+
+interface DefaultDir {
+  readonly path: string;
+  readonly slot: number;
+  readonly owner: LockHost | undefined;
+}
+
+/** Returns this host, and whether it has `path` on a local disk. */
+export function hostAt(path: string): LockHost {
+  return { ...thisHost(), hasLocalDisk: !isOnSharedFileSystem(path) };
+}
+
+/** Returns the host that last used a directory, or undefined if it is unknown or does not matter. */
+function ownerOf(dir: string, self: LockHost): LockHost | undefined {
+  const owner = readHost(join(dir, HOST_FILE)) ?? lockHolderOf(dir);
+  return owner?.hasLocalDisk === true && self.hasLocalDisk === true ? undefined : owner;
+}
+
+/** Earlier versions name their host only while they hold the lock. */
+function lockHolderOf(dir: string): LockHost | undefined {
+  try {
+    return readHost(hostFileOf(join(dir, basename(readlinkSync(join(dir, SOCKET_NAME))))));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the name of the other host that a directory belongs to, if there is one. */
+export function otherHostOf(dir: string, self = hostAt(dir)): string | undefined {
+  const owner = ownerOf(dir, self);
+  return owner === undefined || isSameHost(owner, self) ? undefined : owner.name;
+}
+
+/** Records that a directory belongs to a host. */
+export function recordHost(dir: string, host: LockHost): void {
+  const file = join(dir, HOST_FILE);
+  try {
+    writeFileSync(`${file}.new`, JSON.stringify(host), {
+      mode: 0o644,
+      flush: host.hasLocalDisk !== true,
+    });
+    renameSync(`${file}.new`, file);
+  } catch {
+    // A node must start on a full disk. Its lock still keeps other hosts away while it runs.
+  }
+}
+
+/** Records the host of an earlier version's node, so that it keeps its directory when it restarts. */
+export function recordLockHolder(dir: string): void {
+  const holder = existsSync(join(dir, HOST_FILE)) ? undefined : lockHolderOf(dir);
+  if (holder !== undefined) recordHost(dir, holder);
+}
+
+/** Returns all default directories, including those that do not exist yet. */
+export function defaultDirs(env: Environment, self = hostAt(dataRoot(env))): DefaultDir[] {
+  return Array.from({ length: DEFAULT_DATA_DIRS_MAX }, (_, slot) => {
+    const path = defaultDataDir(env, slot);
+    return { path, slot, owner: ownerOf(path, self) };
+  });
+}
+
+/** Returns the default directories that a host may use: its own, and then those without an owner. */
+export function usableDirs(env: Environment, self = hostAt(dataRoot(env))): DefaultDir[] {
+  const all = defaultDirs(env, self);
+  if (all.every(({ owner }) => owner === undefined)) return all;
+  const usable = all.filter(({ owner }) => owner === undefined || isSameHost(owner, self));
+  const rankOf = ({ path, owner }: DefaultDir): number =>
+    owner !== undefined || existsSync(join(path, HOST_FILE)) ? 0 : 1;
+  return usable.sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/**
+ * Returns the directory of this host's first node.
+ * @throws SkeinError DATA_DIR_LOCKED
+ */
+export function firstDataDir(env: Environment): string {
+  const [first] = usableDirs(env);
+  if (first === undefined) throw noFreeDirError(env);
+  return first.path;
+}
+
+export function noFreeDirError(env: Environment): SkeinError {
+  return new SkeinError(
+    'DATA_DIR_LOCKED',
+    `All ${DEFAULT_DATA_DIRS_MAX} data directories under ${dataRoot(env)} are in use; choose another one with --data-dir`,
+    { path: dataRoot(env) },
+  );
+}
+
+/** Whether other hosts may use the default directories. A file server can tell only by their records. */
+export function isDataRootShared(env: Environment): boolean {
+  return (
+    isOnSharedFileSystem(dataRoot(env)) || defaultDirs(env).some(({ owner }) => owner !== undefined)
+  );
+}

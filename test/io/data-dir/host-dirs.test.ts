@@ -1,0 +1,88 @@
+/** Data directories in a home directory that several hosts share. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'node:test';
+import { planService } from '../../../src/cli/commands/service/service-plan.ts';
+import { acquireDataDir, type DataDir } from '../../../src/io/data-dir/data-dir.ts';
+import {
+  dataDirsOfAllHosts,
+  knownDataDirs,
+  rememberDataDir,
+} from '../../../src/io/data-dir/known-dirs.ts';
+import type { LockHost } from '../../../src/io/data-dir/lock-host.ts';
+
+const home = mkdtempSync(join(tmpdir(), 'skein-'));
+const env = { HOME: home, XDG_DATA_HOME: home };
+const dirOf = (name: string): string => join(home, 'skein', name);
+test.afterEach(() => rmSync(home, { recursive: true, force: true }));
+
+const anser = { name: 'anser', machine: 'a', boot: 'a1' };
+const branta = { name: 'branta', machine: 'b', boot: 'b1' };
+
+/** Takes and releases a directory, like a node that starts and stops. */
+async function visit(host: LockHost, dataDir?: string): Promise<DataDir> {
+  const dir = await acquireDataDir({ env, host, dataDir });
+  dir.release();
+  return dir;
+}
+
+test('each host returns to its own directory, even if an earlier one is free', async () => {
+  const server = { name: 'files', machine: 'f', boot: 'f1', hasLocalDisk: true };
+  const slots = [];
+  for (const host of [anser, server, branta, { ...branta, boot: 'b2' }, server, anser])
+    slots.push((await visit(host)).slot);
+  assert.deepEqual(slots, [0, 1, 2, 2, 1, 0]);
+  rmSync(dirOf('0'), { recursive: true });
+  assert.equal((await visit(branta)).slot, 2);
+  assert.equal((await visit(server)).slot, 1);
+});
+
+test('a directory on a local disk survives a new host name and machine ID', async () => {
+  await visit({ ...anser, hasLocalDisk: true });
+  const { slot, warnings } = await visit({ ...branta, hasLocalDisk: true });
+  assert.deepEqual([slot, warnings], [0, []]);
+});
+
+test('a clone gets its own directory, and is told what to do if it was only renamed', async () => {
+  await visit(anser);
+  const clone = { ...branta, machine: anser.machine };
+  assert.match((await visit(clone)).warnings.join(), /belongs to the host anser.*renamed/);
+  for (const name of ['1', '0/node.host']) rmSync(dirOf(name), { recursive: true });
+  assert.equal((await visit(clone)).slot, 0);
+});
+
+test("another host's default directory is refused, and any other moves with a warning", async () => {
+  await visit(anser, dirOf('0'));
+  await assert.rejects(visit(branta, dirOf('0')), /belongs to the host anser/);
+  await visit(anser, dirOf('volume'));
+  assert.match(
+    (await visit(branta, dirOf('volume'))).warnings.join(),
+    /last used on the host anser/,
+  );
+});
+
+test('the CLI and the service use the first directory of their own host', async (t) => {
+  await visit(anser);
+  const own = await acquireDataDir({ env, isFirstNode: true });
+  t.after(() => own.release());
+  await assert.rejects(acquireDataDir({ env, isFirstNode: true }), /Another process is using/);
+  assert.deepEqual(knownDataDirs(env), [dirOf('1')]);
+  const { command, dataDir } = await planService({ env, cwd: home }, {}, false);
+  assert.deepEqual([command.slice(-2), dataDir], [['up', '--first-node'], dirOf('1')]);
+  const elsewhere = join(home, 'only-on-anser');
+  rememberDataDir(elsewhere, env);
+  assert.deepEqual(dataDirsOfAllHosts(env), [dirOf('0'), dirOf('1'), elsewhere]);
+});
+
+test("an earlier version's node keeps its directory once another host has seen its lock", async () => {
+  const earlier = await acquireDataDir({ env, host: anser });
+  rmSync(dirOf('0/node.host'));
+  await assert.rejects(
+    visit(branta, dirOf('0')).finally(() => earlier.release()),
+    /host anser/,
+  );
+  await assert.rejects(visit(branta, dirOf('0')), /host anser/);
+  assert.equal((await visit(anser)).slot, 0);
+});
