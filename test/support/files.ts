@@ -12,6 +12,7 @@ const TIMED = [
   'test/docs/',
   'test/io/',
   'test/bench.test.ts',
+  'test/exported-types.test.ts',
   'test/time-limits.test.ts',
   'test/pipeline/import/quirks.test.ts',
   'test/sim/browser/engines.test.ts',
