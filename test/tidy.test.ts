@@ -110,6 +110,15 @@ test('no address of a package registry, no path of one machine', () => {
   );
 });
 
+test('the program avoids the functions that Node.js 22.0 lacks or gets wrong', () => {
+  const newer =
+    /\b(?:URL\.parse|Promise\.try|RegExp\.escape|Error\.isError|globSync)\(|\.(?:glob|matchesGlob)\(/;
+  const program = sources.filter(
+    ({ file }) => file.startsWith('src/') && file !== 'src/pipeline/files/glob.ts',
+  );
+  assert.deepEqual(linesWith(program, newer), []);
+});
+
 /** Comments and strings may speak of clocks. */
 function code(line: string): string {
   return line

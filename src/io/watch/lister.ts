@@ -4,9 +4,10 @@
  */
 import { constants, type BigIntStats } from 'node:fs';
 import { lstat, open, readdir, stat, statfs } from 'node:fs/promises';
-import { join, posix } from 'node:path';
+import { join } from 'node:path';
 import { Hasher } from '../../core/lib/hash.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
+import { matchesGlob } from '../../pipeline/files/glob.ts';
 import type { FilesTrigger } from '../../records/automation/files.ts';
 import { READ_BYTES, WATCHED_ENTRIES_MAX } from './limits.ts';
 
@@ -114,7 +115,7 @@ export class DirectoryLister {
   }
 
   #isMatch(path: string): boolean {
-    const matches = (pattern: string): boolean => posix.matchesGlob(path, pattern);
+    const matches = (pattern: string): boolean => matchesGlob(path, pattern);
     return this.#included.some(matches) && !this.#excluded.some(matches);
   }
 

@@ -2,7 +2,7 @@
  * Finds the local files that a parameter names, and their paths in a module's working directory.
  */
 import type { BigIntStats } from 'node:fs';
-import fs, { lstat, readdir, realpath, stat } from 'node:fs/promises';
+import { lstat, readdir, realpath, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { marksOf } from '../../core/cell/spec/files.ts';
@@ -10,6 +10,7 @@ import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import { isFileName, type FileParamType } from '../params/given-files.ts';
+import { globEntries } from './glob.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
 import { listOfChanges } from './source-warnings.ts';
@@ -195,11 +196,8 @@ async function match(pattern: string, directory: string, found: Collection): Pro
   const isNamed = (name: string): boolean =>
     name.startsWith('.') || pattern.toLowerCase().includes(name.toLowerCase());
   let any = false;
-  for await (const entry of fs.glob(parts.slice(first).join('/'), {
-    cwd: root,
-    withFileTypes: true,
-  })) {
-    const names = path.relative(root, path.join(entry.parentPath, entry.name)).split(path.sep);
+  for await (const [file, entry] of globEntries(parts.slice(first).join('/'), root)) {
+    const names = path.relative(root, file).split(path.sep);
     const where = names.join('/');
     const isSystem = names.some((name) => isSystemFile(name) && !isNamed(name));
     if (isSystem && (entry.isDirectory() || found.skipsSystemFile(where))) continue;

@@ -87,7 +87,8 @@ export function parseAddress(text: string, wanted: NotifyFormat = 'json'): Addre
   if (/[\s\p{Cc}]/u.test(text)) return { fault: 'contains a space or a control character' };
   const [start, web, mail] = SCHEME.exec(text) ?? [];
   if (start === undefined) return { fault: 'does not start with a known scheme and a host' };
-  const url = URL.parse(`${web ?? mail}://${text.slice(start.length)}`);
+  const plain = `${web ?? mail}://${text.slice(start.length)}`;
+  const url = URL.canParse(plain) ? new URL(plain) : null;
   // A fragment is never sent, so a `#` is most likely part of a password.
   if (url === null || url.hostname === '' || text.includes('#'))
     return { fault: 'is not a valid URL; write @ # / ? in a password as %40 %23 %2F %3F' };

@@ -7,11 +7,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';
-import fs, { lstat, open, rm, stat } from 'node:fs/promises';
+import { lstat, open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Transform, Writable, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
+import { globPaths } from '../../../pipeline/files/glob.ts';
 import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
 import { TarNames } from './tar-names.ts';
@@ -153,7 +154,7 @@ async function namesOf(work: string, patterns: readonly string[]): Promise<strin
     const named = namedPath(pattern);
     const there = named !== undefined && (await isThere(path.join(work, named)));
     if (there) names.add(`./${named}`);
-    else for await (const name of fs.glob(pattern, { cwd: work })) names.add(`./${name}`);
+    else for await (const name of globPaths(pattern, work)) names.add(`./${name}`);
   }
   return [...names];
 }

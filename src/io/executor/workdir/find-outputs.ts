@@ -3,10 +3,11 @@
  * used. Otherwise the path is treated as a glob pattern.
  */
 import type { Dirent } from 'node:fs';
-import fs, { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
+import { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
+import { globEntries, type FileKind } from '../../../pipeline/files/glob.ts';
 import { isWithin, linkTarget } from '../../../pipeline/files/links.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
@@ -36,8 +37,6 @@ export interface FoundOutput {
   readonly files: ReadonlyMap<string, FoundFile>;
   readonly folders: ReadonlyMap<string, FoundFolder>;
 }
-
-type Kind = Pick<Dirent, 'isFile' | 'isDirectory' | 'isSymbolicLink'>;
 
 /**
  * Glob characters that also occur in ordinary file names. They match literally when enclosed in
@@ -129,7 +128,7 @@ export class OutputFinder {
    * Returns the type of the entry at this path, if any. A symlink to a directory counts as a
    * directory.
    */
-  async #kindOf(where: string): Promise<Kind | undefined> {
+  async #kindOf(where: string): Promise<FileKind | undefined> {
     const file = this.#absolute(where);
     const behind = await stat(file).catch(() => undefined);
     return behind?.isDirectory() === true ? behind : await lstat(file).catch(() => undefined);
@@ -140,11 +139,8 @@ export class OutputFinder {
     const globs = globsOf(pieces);
     const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
     for (const tried of globs) {
-      for await (const entry of fs.glob(tried, { cwd: this.#root, withFileTypes: true })) {
-        const where = path
-          .relative(this.#root, path.join(entry.parentPath, entry.name))
-          .split(path.sep)
-          .join('/');
+      for await (const [file, entry] of globEntries(tried, this.#root)) {
+        const where = path.relative(this.#root, file).split(path.sep).join('/');
         if (!entry.isDirectory()) await this.#add(found, where, entry);
         else if (isDeep && where !== '') await this.#addFolder(found, where);
       }
@@ -166,7 +162,7 @@ export class OutputFinder {
    * Adds a file or symlink. A symlink must resolve inside the working directory, so that a module
    * cannot publish other files.
    */
-  async #add(found: Findings, where: string, kind: Kind): Promise<void> {
+  async #add(found: Findings, where: string, kind: FileKind): Promise<void> {
     found.check(where);
     const folder = await this.#above(found, where);
     const file = path.join(folder, path.posix.basename(where));

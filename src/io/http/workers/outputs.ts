@@ -1,8 +1,8 @@
 /** Assigns the files that an HTTP worker uploaded to the declared outputs of its module. */
-import { posix } from 'node:path';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { matchesGlob } from '../../../pipeline/files/glob.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import type { ResolvedOutput } from '../../executor/shared/computed-outputs.ts';
@@ -31,7 +31,7 @@ function matchersOf({
   const globs = globsOf(pieces).map((glob) => glob.replace(/^(?:\.\/)+/, ''));
   return [
     (path) => named !== undefined && (named === '' || `${path}/`.startsWith(`${named}/`)),
-    ...globs.map((glob) => (path: string) => posix.matchesGlob(path, glob)),
+    ...globs.map((glob) => (path: string) => matchesGlob(path, glob)),
   ];
 }
 
