@@ -8,14 +8,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { styleText } from 'node:util';
-import { compileRun, loadPipeline, type RunSpec } from '../../src/index.ts';
+import { compileRun, loadPipeline } from '../../src/index.ts';
+import type { LoginLinkJson } from '../../src/io/http/routes/session.ts';
 import type { StatusJson } from '../../src/io/http/views/cluster.ts';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson, RunJson } from '../../src/io/http/views/runs.ts';
 import { gatherEvidence, type Evidence } from './count.ts';
 import { NodeProcess, type LogLine } from './node-process.ts';
+import { until } from './until.ts';
 
 const NAMES = ['anser', 'branta', 'chen'];
-const DEADLINE_MS = 60_000;
 const TO_OPEN_MS = 5000;
 
 const began = performance.now();
@@ -26,19 +27,6 @@ const colour = (style: Parameters<typeof styleText>[0], text: string): string =>
 function say(text: string): void {
   const seconds = ((performance.now() - began) / 1000).toFixed(1).padStart(5);
   process.stdout.write(`${colour('gray', `${seconds} s`)}  ${text}\n`);
-}
-
-async function until<T>(
-  what: string,
-  check: () => Promise<T | undefined> | T | undefined,
-): Promise<T> {
-  for (;;) {
-    const found = await Promise.resolve(check()).catch(() => undefined);
-    if (found !== undefined) return found;
-    if (performance.now() - began > DEADLINE_MS)
-      throw new Error(`timed out after ${DEADLINE_MS / 1000} s waiting for ${what}`);
-    await sleep(25);
-  }
 }
 
 /** Prints the events of a node's log that are interesting in the demo. */
@@ -77,14 +65,10 @@ async function threeVoters(nodes: readonly NodeProcess[]): Promise<StatusJson> {
   });
 }
 
-async function submit(node: NodeProcess, spec: RunSpec): Promise<string> {
-  const response = await fetch(`${await node.url()}/api/v1/runs`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ spec }),
-  });
-  if (!response.ok) throw new Error(`submit: ${response.status} ${await response.text()}`);
-  return ((await response.json()) as { runId: string }).runId;
+/** Returns a link that logs one browser in to the node's web UI. */
+async function loginLink(node: NodeProcess): Promise<string> {
+  const { login } = await node.post<LoginLinkJson>('/api/v1/session:link');
+  return `${await node.url()}/#login=${login}`;
 }
 
 const done = (run: RunJson): number =>
@@ -162,10 +146,10 @@ async function run(root: string, nodes: NodeProcess[]): Promise<boolean> {
   const leader = nodes.find((node) => node.name === status.leader)!;
   const others = nodes.filter((node) => node !== leader);
   const contact = others[0]!;
-  say(`web UI: ${colour('bold', await contact.url())}`);
+  say(`web UI: ${colour('bold', await loginLink(contact))}`);
   // Give the user time to open the web UI.
   if (process.stdout.isTTY) await sleep(TO_OPEN_MS);
-  const runId = await submit(contact, spec);
+  const { runId } = await contact.post<AcceptedJson>('/api/v1/runs', { spec });
   say(
     `submitted the audit through ${colour('cyan', contact.name)}: ${spec.modules.length} modules`,
   );

@@ -1,9 +1,16 @@
 /** Runs one node of the demo: `dist/node.js` in a child process with its own data directory. */
 import { spawn, type ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 const script = fileURLToPath(new URL('../../dist/node.js', import.meta.url));
+/** Only on Linux does a node recognise its own user, so requests carry a token. */
+const token = randomBytes(32).toString('hex');
+/** The user's settings are meant for another cluster, and could make these nodes join it. */
+const inherited = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !name.startsWith('SKEIN_')),
+);
 
 export interface LogLine {
   readonly time: string;
@@ -47,7 +54,7 @@ export class NodeProcess {
     ];
     this.#child = spawn(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...init.env, SKEIN_LOG_FORMAT: 'json' },
+      env: { ...inherited, ...init.env, SKEIN_HTTP_TOKEN: token, SKEIN_LOG_FORMAT: 'json' },
     });
     const started = Promise.withResolvers<LogLine>();
     const exited = Promise.withResolvers<void>();
@@ -100,9 +107,18 @@ export class NodeProcess {
     return addresses.find((address) => address.includes('/127.0.0.1/')) ?? addresses[0] ?? '';
   }
 
-  async get<T>(path: string): Promise<T> {
+  get<T>(path: string): Promise<T> {
+    return this.#request(path, { signal: AbortSignal.timeout(5000) });
+  }
+
+  post<T>(path: string, body: object = {}): Promise<T> {
+    return this.#request(path, { method: 'POST', body: JSON.stringify(body) });
+  }
+
+  async #request<T>(path: string, init: RequestInit): Promise<T> {
     const response = await fetch(`${await this.url()}${path}`, {
-      signal: AbortSignal.timeout(5000),
+      ...init,
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     });
     if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
     return (await response.json()) as T;
