@@ -10,6 +10,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export const DEFAULT_DATA_DIRS_MAX = 64;
 /** Linux allows 107 bytes in a Unix socket path, and macOS 103. */
 const SOCKET_PATH_BYTES_MAX = 100;
+const MAC_SOCKET_PATH_BYTES_MAX = 103;
 /** The name of the socket in the data directory. */
 export const SOCKET_NAME = 'node.sock';
 
@@ -64,7 +65,11 @@ export function socketPathOf(dataDir: string, env: Environment = process.env): s
   const name = createHash('sha256').update(folder).digest('hex').slice(0, 24);
   if (process.platform === 'win32') return `\\\\.\\pipe\\skein-${name}`;
   if (Buffer.byteLength(inside) <= SOCKET_PATH_BYTES_MAX) return inside;
-  return join(privateFolder(env), `${name}.sock`);
+  const outside = join(privateFolder(env), `${name}.sock`);
+  // Linux does not depend on this path, because it can reach the data directory through /proc.
+  if (process.platform === 'linux' || Buffer.byteLength(outside) <= MAC_SOCKET_PATH_BYTES_MAX)
+    return outside;
+  return `/tmp/skein-${userInfo().uid}/${name}.sock`;
 }
 
 /**

@@ -167,6 +167,7 @@ async function tryAcquire(
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     const { socketPath, warnings } = socketPlace(path, env);
+    if (await isLockedOutside(path, socketPath)) return '';
     const locks = new LockDirectory(
       path,
       socketPath,
@@ -215,6 +216,15 @@ function socketPlace(path: string, env: Environment): Pick<DataDir, 'socketPath'
       `${problem}, so this node's socket exists only in its data directory. The CLI can reach it there, but other programs need a shorter --data-dir`,
     ],
   };
+}
+
+/**
+ * Whether a node answers on a socket outside the data directory. On macOS, versions before 0.3.0 keep
+ * the lock of a long path there.
+ */
+async function isLockedOutside(path: string, socketPath: string): Promise<boolean> {
+  if (['linux', 'win32'].includes(process.platform) || dirname(socketPath) === path) return false;
+  return (await LockDirectory.probe(socketPath)) === 'alive';
 }
 
 async function lockFolder(locks: LockDirectory): Promise<BoundLock | undefined> {

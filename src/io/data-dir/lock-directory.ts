@@ -3,7 +3,18 @@
  * algorithm.
  */
 import { randomBytes } from 'node:crypto';
-import { chmodSync, closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+} from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { removeHostFile, remoteLockHolder, writeHostFile, type LockHost } from './lock-host.ts';
@@ -37,24 +48,17 @@ export class LockDirectory {
   elsewhere = '';
 
   /**
-   * Chooses where the lock sockets are created. A long data directory path does not fit in a socket
-   * address. In that case, Linux reaches the directory through a file descriptor, and other systems
-   * put the locks beside the shorter `socketPath`.
+   * The locks are always in the data directory, whose path may be too long for a socket address. In
+   * that case, Linux reaches it through a file descriptor, and other systems through a symbolic link.
    * @param host The identity of this host, if other hosts may share the directory.
    */
   constructor(dataDir: string, socketPath: string, host: LockHost | undefined) {
     this.#host = host;
     const fits = Buffer.byteLength(dataDir) + 1 + LOCK_NAME_BYTES <= SOCKET_PATH_BYTES_MAX;
-    const inside = fits || process.platform === 'linux';
-    this.#folder = inside ? dataDir : dirname(socketPath);
-    this.#prefix =
-      process.platform === 'win32'
-        ? basename(socketPath)
-        : inside
-          ? 'lock-'
-          : `${basename(socketPath, '.sock').slice(0, 8)}-`;
-    this.holderLink = inside ? join(dataDir, 'node.sock') : socketPath;
-    this.#descriptor = !fits && inside ? openSync(dataDir, 'r') : undefined;
+    this.#folder = dataDir;
+    this.#prefix = process.platform === 'win32' ? basename(socketPath) : 'lock-';
+    this.holderLink = join(dataDir, 'node.sock');
+    this.#descriptor = !fits && process.platform === 'linux' ? openSync(dataDir, 'r') : undefined;
     this.#reach =
       this.#descriptor === undefined ? this.#folder : `/proc/self/fd/${this.#descriptor}`;
   }
@@ -71,10 +75,7 @@ export class LockDirectory {
     const server = createServer();
     const path = this.#pathTo(name);
     if (this.#host !== undefined) writeHostFile(path, this.#host);
-    const error = await new Promise<NodeJS.ErrnoException | undefined>((resolve) => {
-      server.once('error', resolve);
-      server.listen(path, () => resolve(undefined));
-    });
+    const error = await withShortPath(path, (short) => listen(server, short));
     if (error === undefined) {
       server.removeAllListeners('error');
       if (process.platform !== 'win32') makePrivate(path);
@@ -109,7 +110,7 @@ export class LockDirectory {
     this.elsewhere = '';
     for (const name of others) {
       const path = this.#pathTo(name);
-      const state = await LockDirectory.probe(path);
+      const state = await withShortPath(path, (short) => LockDirectory.probe(short));
       const host = state === 'dead' && this.#host ? remoteLockHolder(path, this.#host) : '';
       if (host !== '')
         this.elsewhere = `it is locked by a node on host ${host}. If that host is permanently gone, remove ${join(this.#folder, name)}`;
@@ -158,6 +159,31 @@ export class LockDirectory {
 
   #pathTo(name: string): string {
     return process.platform === 'win32' ? `\\\\.\\pipe\\${name}` : `${this.#reach}/${name}`;
+  }
+}
+
+function listen(server: Server, path: string): Promise<NodeJS.ErrnoException | undefined> {
+  return new Promise((resolve) => {
+    server.once('error', resolve);
+    server.listen(path, () => resolve(undefined));
+  });
+}
+
+/** Calls `use` with a path to the same file that fits in a socket address. */
+async function withShortPath<T>(path: string, use: (short: string) => Promise<T>): Promise<T> {
+  if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return await use(path);
+  // TMPDIR may be too long itself.
+  const temporary = mkdtempSync('/tmp/skein-');
+  const link = join(temporary, 'data');
+  try {
+    symlinkSync(dirname(path), link);
+    try {
+      return await use(join(link, basename(path)));
+    } finally {
+      unlinkSync(link);
+    }
+  } finally {
+    rmdirSync(temporary);
   }
 }
 

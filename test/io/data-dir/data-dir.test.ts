@@ -218,6 +218,19 @@ test('a path that is too long for a socket address works too', async (t) => {
   assert.ok('path' in (await starter!.ask({ type: 'acquire', dataDir })));
 });
 
+test('a directory is locked and reachable at every length near the socket limit', async (t) => {
+  const parent = temporaryFolder(t);
+  const env = { XDG_RUNTIME_DIR: temporaryFolder(t) };
+  for (let bytes = Math.max(78, parent.length + 2); bytes <= 110; bytes++) {
+    const dataDir = `${parent}/`.padEnd(bytes, 'x');
+    await acquire(t, { dataDir, env });
+    const socket = net.connect(localSocketOf(dataDir, env).path);
+    await once(socket, 'connect');
+    socket.destroy();
+    await assert.rejects(acquire(t, { dataDir, env: {} }), { code: 'DATA_DIR_LOCKED' });
+  }
+});
+
 const only = (isThere: boolean, why: string): string | false => (isThere ? false : why);
 const linux = only(process.platform === 'linux', 'elsewhere such a start is refused');
 const root = only(process.geteuid?.() === 0, 'only root can give files away');

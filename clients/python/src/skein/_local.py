@@ -17,6 +17,7 @@ from ._errors import ConfigurationError
 
 _SOCKET_NAME = "node.sock"
 _SOCKET_PATH_BYTES_MAX = 100
+_MAC_SOCKET_PATH_BYTES_MAX = 103
 _TCP_LISTENING = "0A"
 
 
@@ -56,10 +57,13 @@ def _socket_path(data_dir: Path) -> Iterator[Path]:
         runtime = os.environ.get("XDG_RUNTIME_DIR")
         shared = Path(tempfile.gettempdir(), f"skein-{os.getuid()}")
         directory = Path(runtime, "skein") if runtime else shared
+        name = f"{hashlib.sha256(os.fsencode(data_dir)).hexdigest()[:24]}.sock"
+        if len(os.fsencode(directory / name)) > _MAC_SOCKET_PATH_BYTES_MAX:
+            directory = Path("/tmp", shared.name)
         found = directory.lstat()
         if not stat.S_ISDIR(found.st_mode) or found.st_mode & 0o077 or found.st_uid != os.geteuid():
             raise PermissionError(f"{directory} is not a private directory of this user")
-        yield directory / f"{hashlib.sha256(os.fsencode(data_dir)).hexdigest()[:24]}.sock"
+        yield directory / name
 
 
 def connect_to_data_dir(data_dir: Path, timeout: float) -> socket.socket:
