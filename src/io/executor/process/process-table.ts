@@ -43,6 +43,7 @@ export class ProcessTable {
   readonly rows: readonly ProcessRow[];
   readonly #children = new Map<number, ProcessRow[]>();
   readonly #marks = new Map<number, string>();
+  #listedMarks: ReadonlyMap<number, string> | undefined;
 
   constructor(rows: readonly ProcessRow[] = readProcesses()) {
     this.rows = rows;
@@ -58,6 +59,7 @@ export class ProcessTable {
    * be read.
    */
   mark(pid: number): string {
+    if (process.platform !== 'linux') return (this.#listedMarks ??= listMarks()).get(pid) ?? '';
     let mark = this.#marks.get(pid);
     if (mark === undefined) this.#marks.set(pid, (mark = readMark(pid)));
     return mark;
@@ -176,20 +178,28 @@ function readStat(pid: string): string {
   }
 }
 
-function readPs(): ProcessRow[] {
-  const listed = spawnSync('ps', ['-A', '-o', 'pid=,ppid=,pgid=,rss=,stat=,lstart='], {
-    encoding: 'utf8',
+/** Returns the lines that `ps` prints. Throws if it fails, because they may be incomplete. */
+function runPs(...args: string[]): string[] {
+  const { error, status, stdout, stderr } = spawnSync('ps', args, {
+    encoding: 'latin1',
+    maxBuffer: Infinity,
   });
-  if (listed.error !== undefined) throw listed.error;
+  if (error !== undefined) throw error;
+  if (status !== 0) throw new Error(`ps ${args.join(' ')} failed: ${stderr.trim()}`);
+  return stdout.split('\n');
+}
+
+function readPs(): ProcessRow[] {
   const rows: ProcessRow[] = [];
-  for (const line of (listed.stdout ?? '').split('\n')) {
+  for (const line of runPs('-A', '-o', 'pid=,ppid=,pgid=,rss=,stat=,lstart=')) {
     const [pid, ppid, group, kib, state, ...started] = line.trim().split(/\s+/);
     if (pid === undefined || group === undefined || state?.startsWith('Z') === true) continue;
     rows.push({
       pid: Number(pid),
       ppid: Number(ppid),
       group: Number(group),
-      session: 0,
+      // The `ps` of macOS shows no sessions. The root of a tree leads both a session and a group.
+      session: Number(group),
       startedAt: started.join(' '),
       memory: 1024 * Number(kib),
     });
@@ -197,10 +207,22 @@ function readPs(): ProcessRow[] {
   return rows;
 }
 
+/** `ps` prints the environment after the arguments, so this matches the last mark of a line. */
+const listedMarkPattern = new RegExp(`^ *(\\d+) .* ${MARKER_VARIABLE}=(\\S*)`);
+
+/** Returns the marks of this user's processes by process ID, on a system without /proc. */
+function listMarks(): Map<number, string> {
+  const marks = new Map<number, string>();
+  for (const line of runPs('xeww', '-o', 'pid=,command=')) {
+    const found = listedMarkPattern.exec(line);
+    if (found !== null) marks.set(Number(found[1]), found[2]!);
+  }
+  return marks;
+}
+
 const markPattern = new RegExp(`(?:^|\\0)${MARKER_VARIABLE}=([^\\0]*)`);
 
 function readMark(pid: number): string {
-  if (process.platform !== 'linux') return '';
   try {
     const environment = withSpareDescriptors(() => readFileSync(`/proc/${pid}/environ`, 'latin1'));
     return markPattern.exec(environment)?.[1] ?? '';
