@@ -16,7 +16,7 @@ import { defineModule, definePipeline, type ModuleDefinition } from 'skein';
  * reproducible.
  */
 const COMPILE = 'gcc -std=c99 -Wall -O2 -ffile-prefix-map="$SOURCES"=.';
-const LINK = 'gcc -Wl,--build-id=none -o lisp';
+const LINK = 'gcc -o lisp';
 
 const units = readdirSync(path.join(import.meta.dirname, 'src'))
   .filter((name) => name.endsWith('.c'))
@@ -81,7 +81,8 @@ export default definePipeline({
         "$LINKED" < "$PROGRAM" > answer || exit 1
         cat answer
         cp "$LINKED" lisp
-        echo "sha256=$(sha256sum < lisp | cut -d ' ' -f 1)" >> "$SKEIN_OUTPUT"`,
+        sum=$(sha256sum lisp 2> /dev/null || shasum -a 256 lisp)
+        echo "sha256=\${sum%% *}" >> "$SKEIN_OUTPUT"`,
       outputs: { program: 'lisp', answer: 'answer' },
     }),
   },

@@ -134,8 +134,9 @@ modules:
   package:
     needs: [lint, test]
     run: |
-      mkdir results
-      tar -czf results/project.tar.gz --exclude ./results .
+      staging=$(mktemp -d)
+      tar -czf "$staging/project.tar.gz" .
+      mv "$staging" results
     outputs: { archive: results/project.tar.gz }
 `;
 

@@ -72,6 +72,15 @@ jobs:
         with: { name: hidden, path: 'out/*/.e*', include-hidden-files: true }
       - uses: actions/upload-artifact@v4
         with: { name: none, path: out/empty }
+      - uses: actions/upload-artifact@v4
+        with:
+          name: nested
+          path: |
+            **/web/**/*.js
+            o*/**/b.txt
+            out/web/**/index
+            missing/**/index
+            **/*env
   between:
     needs: [build, site]
     runs-on: self-hosted
@@ -174,6 +183,9 @@ scenario('imported actions', { slots: 4 }, async (cluster) => {
     'all/app-arm64/app:arm64',
     'all/hidden/web/.env:site',
     'all/late/app:later',
+    'all/nested/out/the docs/b.txt:site',
+    'all/nested/out/web/deep/a.js:site',
+    'all/nested/out/web/index:site',
     'all/site/the docs/index:site',
     'all/site/web/deep/a.js:site',
     'all/site/web/index:site',

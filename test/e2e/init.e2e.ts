@@ -1,7 +1,7 @@
 /** Runs each example of `skein init` on a real node, with the command that `init` prints. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
@@ -36,9 +36,17 @@ scenario('init', {}, async (cluster, step, t) => {
   });
 
   await step('ci packages a good project and fails a broken one', async () => {
+    mkdirSync(join(cluster.root, 'ci/src/results'), { recursive: true });
+    writeFileSync(join(cluster.root, 'ci/src/results/table.c'), '');
     await initAndRun('ci');
     const listed = execFileSync('tar', ['-tzf', join(results('ci'), 'project.tar.gz')]);
-    assert.equal(listed.toString(), './\n./pipeline.yaml\n');
+    assert.deepEqual(listed.toString().trim().split('\n').sort(), [
+      './',
+      './pipeline.yaml',
+      './src/',
+      './src/results/',
+      './src/results/table.c',
+    ]);
     writeFileSync(join(cluster.root, 'ci', 'broken.sh'), 'if then\n');
     assert.equal((await run('ci', join(cluster.root, 'ci'))).code, 1);
   });

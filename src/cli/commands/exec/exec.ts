@@ -32,7 +32,7 @@ export const addExec: AddCommand = (program, context) => {
           'skein exec --in train.py --in data --out model.pt -- python3 train.py',
         ],
         ['Convert each file that a list names', 'skein exec -- flac {} < files.txt'],
-        ['Use a shell, without a cluster', 'skein exec --local --shell -- "uname -a; nproc"'],
+        ['Use a shell, without a cluster', 'skein exec --local --shell -- "uname -a; uptime"'],
       ],
     })
     .option('--in <path>', 'Send this file or directory to the command (repeatable)', collect)

@@ -87,6 +87,18 @@ export function filesOf(template: InputNode, directory: string, scope: Scope): F
   return files;
 }
 
+/**
+ * Returns a portable `cp -RT`: a directory is merged into the target, and nothing is put below it
+ * under its own name.
+ */
+function copyCommand(source: string, target: string): string {
+  return [
+    `if test -d ${source}; then cp -R ${source}/. ${target}`,
+    `elif test -d ${target}; then echo ${target} is a directory, but its artifact is not >&2; exit 1`,
+    `else cp ${source} ${target}; fi`,
+  ].join('; ');
+}
+
 function placeInput(files: Files, name: string, node: InputNode, path: string, scope: Scope): void {
   const { fields, notes } = scope.workflow;
   const given = scope.artifacts.get(name);
@@ -99,7 +111,7 @@ function placeInput(files: Files, name: string, node: InputNode, path: string, s
     while (Object.hasOwn(files.inputs, variable)) variable += '_';
     files.inputs[variable] = `\${{ ${given.output} }}`;
     source = `"$${variable}"/${word(given.path)}`;
-    commands.push(`cp -RT ${source} ${word(path)}`);
+    commands.push(copyCommand(source, word(path)));
   } else if (raw !== undefined) commands.push(`printf %s ${shellWord(raw)} > ${word(path)}`);
   else if (!optional)
     notes.attention(

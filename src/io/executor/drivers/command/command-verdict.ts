@@ -17,7 +17,7 @@ import type { CommandExit } from './launcher.ts';
 import type { MemoryUse } from '../../process/memory-watch.ts';
 import type { JobHead, StagedFile } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
-import { hasBomBeforeShebang, whyNotExecuted } from './exec-failure.ts';
+import { hasBomBeforeShebang, isExecFailure, whyNotExecuted } from './exec-failure.ts';
 import { readOutput } from '../../workdir/output-file.ts';
 import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
 
@@ -137,7 +137,7 @@ function stoppedFromOutside({ tools, startedAt }: Circumstances): boolean {
 function exitMessage(code: number, { files, printed, image }: EndedCommand): string {
   if (hasBomBeforeShebang(printed()))
     return `exit code ${code}: a script has a byte order mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
-  const why = code === 126 || code === 127 ? whyNotExecuted(printed(), files, image) : undefined;
+  const why = isExecFailure(code, printed()) ? whyNotExecuted(printed(), files, image) : undefined;
   if (why !== undefined) return `exit code ${code}: ${why}`;
   if (code === 126) return 'exit code 126: the command was found but cannot be executed';
   if (code === 127)

@@ -8,10 +8,13 @@ import { isAbsolute, resolve } from 'node:path';
 
 /** Matches a shell's `NAME: line 3: FILE: reason` in any locale. dash omits the word "line". */
 const COMPLAINT = /: (?:\S+ )?\d+ ?: (.+?) ?: /;
-/** Matches BusyBox's message, which has no line number for a simple command. */
-const BUSYBOX_COMPLAINT = /^\S*sh: (\S+): (?:not found|Permission denied)$/;
+/** Matches the messages of BusyBox and bash 3.2 that have no line number. */
+const UNNUMBERED_COMPLAINT =
+  /^\S*sh: (.+?): (?:not found|Permission denied|.*: bad interpreter: .*)$/s;
 /** Matches the error of `env` for a `#!` line with a Windows line ending: env: ‘python3\r’: … */
-const ENV_COMPLAINT = /\benv: .*\\r\W/;
+const ENV_COMPLAINT = /\benv: .*(?:\\r|\r)\W/;
+/** Matches bash's message at the end of the output. After `exec`, bash adds one more line. */
+const BAD_INTERPRETER = /: bad interpreter: .*\n(?:\S*sh: .*\n)?$/;
 /**
  * How many lines at the end of the output are searched for the shell's error. Only output from
  * background processes can follow that error.
@@ -35,7 +38,7 @@ export function whyNotExecuted(
 ): string | undefined {
   for (const line of printed.trimEnd().split('\n').slice(-LINES_MAX).toReversed()) {
     if (ENV_COMPLAINT.test(line)) return `a script ${windowsLines}`;
-    const name = (COMPLAINT.exec(line) ?? BUSYBOX_COMPLAINT.exec(line))?.[1];
+    const name = (COMPLAINT.exec(line) ?? UNNUMBERED_COMPLAINT.exec(line))?.[1];
     if (name === undefined) continue;
     const file = isAbsolute(name) ? name : resolve(work, name);
     if (image !== undefined && file !== script && !file.startsWith(`${work}/`)) continue;
@@ -43,6 +46,14 @@ export function whyNotExecuted(
     if (why !== undefined) return `${file === script ? 'the command' : name} ${why}`;
   }
   return undefined;
+}
+
+/**
+ * Whether the shell may have failed to execute a program. With `-e`, bash 3.2 exits with 1 in that
+ * case, so only its message tells.
+ */
+export function isExecFailure(code: number, printed: string): boolean {
+  return code === 126 || code === 127 || (code === 1 && BAD_INTERPRETER.test(printed));
 }
 
 /**

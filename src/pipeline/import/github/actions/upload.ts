@@ -81,10 +81,6 @@ function copyScript(call: ActionCall): string[] {
         .replace(/^\/\.$/, '.'),
     ),
   );
-  const options = [
-    ...(searched.some((segments) => segments.includes('**')) ? ['globstar'] : []),
-    ...(hasHidden && searched.flat().some(isWild) ? ['dotglob'] : []),
-  ];
   const computed = included.filter((segments) => isComputed(call, segments));
   if (computed.length > 0)
     call.mention(
@@ -100,16 +96,46 @@ function copyScript(call: ActionCall): string[] {
   const isVariable = mayBeFile || root.some((segment) => hasExpression(segment) || segment === '~');
   const prefix = isVariable ? '"${root%/}"/' : `${word(root).replace(/^\/$/, '')}/`;
   return [
-    ...(options.length > 0 ? [`shopt -s ${options.join(' ')}`] : []),
+    ...(hasHidden && searched.flat().some(isWild) ? ['shopt -s dotglob'] : []),
     ...computed.map((segments) => `ls -d ${word(segments)}`),
     ...(isVariable ? [`root=${word(root)}`] : []),
     ...(mayBeFile ? ['[ -d "$root" ] || root=$(dirname "$root")'] : []),
-    `for path in ${searched.map(word).join(' ')}; do`,
+    ...loopOver(searched, word, skipped),
     `  [ ! -e "$path" ] || find -L "$path" -name ${skipped} -prune -o -type f -print`,
     `done${filters.join('')} | while IFS= read -r file; do`,
     `  copy=$artifact/\${file#${prefix}}`,
     '  mkdir -p "${copy%/*}"; cp -f "$file" "$copy"',
     'done',
+  ];
+}
+
+/**
+ * Opens a loop that sets `path` to each match of the patterns. `find` expands `**`, because the
+ * bash 3.2 of macOS has no `globstar`.
+ * @param skipped A pattern for the names of directories that are not searched.
+ */
+function loopOver(
+  patterns: readonly Segments[],
+  word: (segments: Segments) => string,
+  skipped: string,
+): string[] {
+  if (!patterns.flat().includes('**')) return [`for path in ${patterns.map(word).join(' ')}; do`];
+  const print = String.raw`printf '%s\n'`;
+  const each = 'while IFS= read -r path; do';
+  const list = (segments: Segments): string => {
+    const at = segments.lastIndexOf('**');
+    if (at === -1) return `${print} ${word(segments)}`;
+    const rest = word(['', ...segments.slice(at + 1)]);
+    return `${list(segments.slice(0, at))} | directories | ${each} ${print} "$path"${rest}; done`;
+  };
+  return [
+    `directories() { ${each}`,
+    '  [ -d "$path" ] || continue',
+    `  ${print} "$path"; find -H "$path" -mindepth 1 -name ${skipped} -prune -o ! -type f -print || :`,
+    'done; }',
+    '{',
+    ...patterns.map((segments) => `  ${list(segments)}`),
+    `} | ${each}`,
   ];
 }
 
