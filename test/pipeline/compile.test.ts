@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { bundleBlobs } from '../../src/core/cell/spec/files.ts';
@@ -66,7 +67,10 @@ test('one bundle a file, named by its hash', async (t) => {
 });
 
 test('the same files give the same bundle in another folder', async (t) => {
-  const [one, two] = [await folderWith(t, files), await folderWith(t, files)];
+  const [one, two] = [
+    realpathSync(await folderWith(t, files)),
+    realpathSync(await folderWith(t, files)),
+  ];
   assert.deepEqual(
     await compileRun(await loadPipeline(one)),
     await compileRun(await loadPipeline(two)),

@@ -33,6 +33,7 @@ import type { BlobPlace } from '../../src/pipeline/files/param-files.ts';
 import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { decodeDetailsInSlices } from '../../src/protocol/details-codec.ts';
 import { testBlobs } from '../support/node-blobs.ts';
+import { allowsAnyBytesInNames } from '../support/portable.ts';
 import { failure, folderWith, load } from './helpers.ts';
 
 const pipeline = `
@@ -263,6 +264,8 @@ const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?
 ];
 for (const [param, given, says, arrange] of bad) {
   test(`refused: ${param} = ${JSON.stringify(given)} ${says.source.slice(0, 60)}`, async (t) => {
+    if (says.source.includes('not UTF-8') && !allowsAnyBytesInNames())
+      return t.skip('this file system allows only UTF-8 names');
     const { compile, folder } = await bed(t);
     arrange?.(folder);
     const error = await failure(compile({ [param]: given }), 'PARAM_INVALID');

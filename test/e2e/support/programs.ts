@@ -2,12 +2,12 @@
  * A starting node runs every known tool to get its version, which doubles its startup time. Test
  * nodes therefore get a PATH with all system programs except those tools.
  */
-import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { standardTools } from '../../../src/io/capabilities/tools.ts';
 
-const FOLDERS = ['/usr/sbin', '/usr/bin'];
+const FOLDERS = ['/sbin', '/bin', '/usr/sbin', '/usr/bin'].filter((path) => existsSync(path));
 const tools: ReadonlySet<string> = new Set(standardTools);
 let made: string | undefined;
 

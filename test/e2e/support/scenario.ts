@@ -2,7 +2,8 @@
 import test, { after, type TestContext } from 'node:test';
 import { TEST_MS_MAX } from '../../support/time-limits.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
-import { skip } from './processes.ts';
+
+const skip = process.platform === 'win32' && 'needs a POSIX system';
 
 export interface ScenarioOptions extends ClusterOptions {
   /** The number of nodes to start before the test. @default 0 */

@@ -40,7 +40,11 @@ interface Lab extends TestBlobs {
 function lab(
   t: TestContext,
   more: Partial<HousekeeperInit> = {},
-  known?: { readonly folder: string; readonly needs: Map<string, Partial<Need>> },
+  known?: {
+    readonly folder: string;
+    readonly needs: Map<string, Partial<Need>>;
+    readonly oldLists?: Map<string, number>;
+  },
 ): Lab {
   const folder = known?.folder ?? mkdtempSync(join(tmpdir(), 'skein-keeper-'));
   if (known === undefined) t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -57,18 +61,24 @@ function lab(
     });
     setImmediate(() => done(undefined, { cell: 'cell', founded: 1, needs: answer }));
   };
+  const oldLists = known?.oldLists ?? new Map<string, number>();
+  // A sweep reads the lists, and only Linux can promise that this leaves their access times alone.
+  if (process.platform !== 'linux')
+    for (const [file, usedAt] of oldLists) if (existsSync(file)) utimesSync(file, usedAt, SEAL);
   const blobs = testBlobs(folder, { read, retentionMs: RETENTION_MS, ...more });
   const put = async (content: string | Uint8Array, agoMs = 0): Promise<Cid> => {
     const { cid } = await blobs.node.put(Readable.from([Buffer.from(content)]));
-    if (agoMs > 0)
-      utimesSync(blobs.store.fileOf(wholeFile(cid)), (Date.now() - agoMs) / 1000, SEAL);
+    const file = blobs.store.fileOf(wholeFile(cid));
+    const usedAt = (Date.now() - agoMs) / 1000;
+    if (agoMs > 0) utimesSync(file, usedAt, SEAL);
+    if (agoMs > 0 && typeof content !== 'string') oldLists.set(file, usedAt);
     return cid;
   };
   return {
     ...blobs,
     needs,
     put,
-    again: () => lab(t, more, { folder, needs }),
+    again: () => lab(t, more, { folder, needs, oldLists }),
     here: () => blobs.node.list().map(({ cid }) => cid),
   };
 }

@@ -15,6 +15,7 @@ import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts'
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { ExecutionCache, ExecutionInput } from '../../../src/ports/executor.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
+import { PRINT_MODE } from '../../support/portable.ts';
 import { bench, bundled, command, temporaryFolder, type ExecutionOptions } from './harness.ts';
 
 interface Kept {
@@ -71,7 +72,7 @@ test('links out of the work folder, modes, empty folders and odd names come back
   );
   assert.equal(problem, '');
   const { outcome } = await run(
-    `echo "$SKEIN_CACHE_HIT"; cat "deps/-a b/é"; readlink deps/bin/env deps/dead; stat -c %a deps/bin; ls deps/empty | wc -l`,
+    `echo "$SKEIN_CACHE_HIT"; cat "deps/-a b/é"; readlink deps/bin/env; readlink deps/dead; ${PRINT_MODE} deps/bin; ls deps/empty | wc -l | xargs`,
     { archive, hit: true, keep: undefined },
   );
   assert.equal(outcome.tail, 'true\nx\n/usr/bin/env\nnowhere\n700\n0\n');

@@ -38,14 +38,15 @@ test('a command gets its environment and gives values, tail and exit code', asyn
   );
 });
 
+/** With `-e`, bash 3.2 exits with 1 instead of 126 or 127 if a path cannot be executed. */
 const scriptNotExecuted: readonly (readonly [string, RegExp])[] = [
   [
-    'echo echo > x.sh; ./x.sh',
+    'set +e; echo echo > x.sh; ./x.sh',
     /^exit code 126: \.\/x\.sh is not executable: run `chmod \+x` on it$/,
   ],
   [
     "printf '#!/bin/sh\\r\\n' > 'a b.sh'; chmod +x *; './a b.sh'",
-    /^exit code 12[67]: \.\/a b\.sh has Windows line endings \(CRLF\): save it with Unix line endings/,
+    /^exit code (?:1|12[67]): \.\/a b\.sh has Windows line endings \(CRLF\): save it with Unix line endings/,
   ],
   [
     "printf '#!/usr/bin/env sh\\r\\n' > x.sh; chmod +x x.sh; ./x.sh",
@@ -57,13 +58,13 @@ const scriptNotExecuted: readonly (readonly [string, RegExp])[] = [
   ],
   [
     "printf '#!/opt/none/python9 -u\\n' > x.py; chmod +x x.py; ./x.py",
-    /^exit code 12[67]: \.\/x\.py needs the interpreter \/opt\/none\/python9, which is not installed on this node$/,
+    /^exit code (?:1|12[67]): \.\/x\.py needs the interpreter \/opt\/none\/python9, which is not installed on this node$/,
   ],
   [
     asScriptFile('#!/opt/none/python9\nimport sys'),
-    /^exit code 12[67]: the command needs the interpreter \/opt\/none\/python9, which/,
+    /^exit code (?:1|12[67]): the command needs the interpreter \/opt\/none\/python9, which/,
   ],
-  ['./gone.sh', /^exit code 127: command not found$/],
+  ['set +e; ./gone.sh', /^exit code 127: command not found$/],
 ];
 
 for (const [script, says] of scriptNotExecuted)
@@ -142,13 +143,15 @@ test('values that no environment holds reach the command, and its programs as fi
   );
   const outcome = await run(
     command(
-      `printf %s "$ONE" | cmp - "$ONE_FILE" && wc -c < "$ONE_FILE"
+      `printf %s "$ONE" | cmp - "$ONE_FILE" && wc -c < "$ONE_FILE" | xargs
       echo "\${#V0} \${#V39} $LINENO"`.replaceAll('\\$', '$'),
       { env: { ONE: one, ...many } },
     ),
   );
   assert.equal(outcome.error, null, outcome.tail);
-  assert.equal(outcome.tail, `${Buffer.byteLength(one)}\n120000 120000 2\n`);
+  // Shells differ in how they number lines, so compare with a command that has no long values.
+  const { tail: line } = await run(command(':\necho "$LINENO"'));
+  assert.equal(outcome.tail, `${Buffer.byteLength(one)}\n120000 120000 ${line}`);
 });
 
 test('what cannot be started is an outcome with a reason', async (t) => {

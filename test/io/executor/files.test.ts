@@ -31,6 +31,7 @@ import { placeInputs } from '../../../src/io/executor/hooks/inputs.ts';
 import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
 import { BLOB_BYTES_MAX } from '../../../src/protocol/limits.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
+import { allowsAnyBytesInNames } from '../../support/portable.ts';
 import { bench, bundled, command } from './harness.ts';
 
 interface Lab extends TestBlobs {
@@ -138,7 +139,7 @@ test('inputs lie where their variables say, and the blob is never changed throug
     ],
   };
   const outcome = await one.execute(
-    '"$TOOL"; cat "$ALL/deep/with space"; echo; wc -c < "$ALL/big"; ls "$SKEIN_INPUT_DIR"; rm -f "$ALL/big"; echo new > "$ALL/big"; echo more >> "$TOOL"',
+    '"$TOOL"; cat "$ALL/deep/with space"; echo; wc -c < "$ALL/big" | xargs; ls "$SKEIN_INPUT_DIR"; rm -f "$ALL/big"; echo new > "$ALL/big"; echo more >> "$TOOL"',
     files,
     [
       { variable: 'ALL', single: false, files: [big, small] },
@@ -317,6 +318,8 @@ const wrong: readonly (readonly [what: string, script: string, pattern: string, 
 
 for (const [what, script, pattern, says] of wrong) {
   test(`an output that cannot be kept is the module's failure: ${what}`, async (t) => {
+    if (what.includes('not UTF-8') && !allowsAnyBytesInNames())
+      return t.skip('this file system allows only UTF-8 names');
     const outcome = await lab(t).execute(script, { outputs: [{ name: 'o', pattern }] });
     assert.equal(outcome.error?.code, 'MODULE_OUTPUT');
     assert.match(outcome.error.message, says);
@@ -351,7 +354,7 @@ test('an empty file, one with holes, and names of any signs go out and in as the
   const one = lab(t);
   const names = ['leer', '-rf', 'ünï ☃', 'a\nb', "quo'te", '$HOME', '*'];
   const outcome = await one.execute(
-    `mkdir d; cd d; ${names.map((name) => `: > ${JSON.stringify(name).replaceAll('$', '\\$').replaceAll('\\n', '\n').replace(/^"-/, '"./-')}`).join('; ')}; truncate -s 5M ../sparse; printf end >> ../sparse`,
+    `mkdir d; cd d; ${names.map((name) => `: > ${JSON.stringify(name).replaceAll('$', '\\$').replaceAll('\\n', '\n').replace(/^"-/, '"./-')}`).join('; ')}; dd if=/dev/null of=../sparse bs=1024 seek=5120; printf end >> ../sparse`,
     {
       outputs: [
         { name: 'd', pattern: 'd/*' },

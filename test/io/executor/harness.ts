@@ -1,5 +1,6 @@
 /** Helpers for the executor tests: an executor on real processes, and builders for executions. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -117,6 +118,8 @@ export interface Bench {
 
 /** Creates an executor that is stopped, and whose directory is deleted, after the test. */
 export function bench(t: TestContext, options: Partial<ExecutorInit> = {}): Bench {
+  // Hooks run in order, and the executor must stop writing before its directory is removed.
+  t.after(() => new Promise<void>((resolve) => executor.stop(resolve)));
   const workDir = options.workDir ?? temporaryFolder(t);
   const notes: Note[] = [];
   const executor = createExecutor({
@@ -127,7 +130,6 @@ export function bench(t: TestContext, options: Partial<ExecutorInit> = {}): Benc
     observer: { notify: (note) => notes.push(note) },
     ...options,
   });
-  t.after(() => new Promise<void>((resolve) => executor.stop(resolve)));
   return { executor, workDir, notes, run: (execution) => runOn(executor, execution) };
 }
 
@@ -153,6 +155,10 @@ export function lives(pid: number): boolean {
     process.kill(pid, 0);
   } catch {
     return false;
+  }
+  if (process.platform === 'darwin') {
+    const { stdout } = spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' });
+    return /^\s*[^Z\s]/.test(stdout);
   }
   try {
     return !/^\d+ \(.*\) [ZX] /s.test(readStat(pid));

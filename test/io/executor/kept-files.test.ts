@@ -14,6 +14,7 @@ import { decodeDetailsInSlices } from '../../../src/protocol/details-codec.ts';
 import type { Execution, ExecutionInput } from '../../../src/ports/executor.ts';
 import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
 import { testBlobs } from '../../support/node-blobs.ts';
+import { forEachFile, PRINT_MODE } from '../../support/portable.ts';
 import { bench, command } from './harness.ts';
 
 interface Chain {
@@ -61,6 +62,11 @@ function chain(t: TestContext): Chain {
   };
 }
 
+const setTime = (seconds: string): string => forEachFile(`fs.utimesSync(file, 0, ${seconds})`);
+const PRINT_MICROSECONDS = forEachFile(
+  'console.log(String(fs.statSync(file, { bigint: true }).mtimeNs / 1000n))',
+);
+
 const cases: readonly (readonly [
   what: string,
   leave: string,
@@ -68,12 +74,12 @@ const cases: readonly (readonly [
   use: string,
   says: string,
 ])[] = [
-  ['the mode of a key', 'echo k > id; chmod 600 id', 'id', 'stat -c %a "$IN"', '600'],
+  ['the mode of a key', 'echo k > id; chmod 600 id', 'id', `${PRINT_MODE} "$IN"`, '600'],
   [
     'modes of any size, and of folders',
     'mkdir s; echo > s/a; head -c 300000 /dev/zero > s/b; chmod 640 s/a s/b; chmod 700 s',
     's',
-    'stat -c %a "$IN/s/a" "$IN/s/b" "$IN/s" | xargs',
+    `${PRINT_MODE} "$IN/s/a" "$IN/s/b" "$IN/s" | xargs`,
     '640 640 700',
   ],
   [
@@ -85,17 +91,23 @@ const cases: readonly (readonly [
   ],
   [
     'times to the microsecond',
-    "mkdir s; touch -d '2024-06-01 12:00:00.123456789 UTC' s/a; touch -d @7 s",
+    `mkdir s; touch s/a; ${setTime('1717243200.1234567')} s/a; ${setTime('7')} s`,
     's',
-    'stat -c %.6Y "$IN/s/a" "$IN/s" | xargs',
-    '1717243200.123456 7.000000',
+    `${PRINT_MICROSECONDS} "$IN/s/a" "$IN/s" | xargs`,
+    '1717243200123456 7000000',
   ],
-  ['the time of a single file', 'touch -d @1234567890 a', 'a', 'stat -c %Y "$IN"', '1234567890'],
+  [
+    'the time of a single file',
+    'TZ=UTC touch -t 200902132331.30 a',
+    'a',
+    `${PRINT_MICROSECONDS} "$IN"`,
+    '1234567890000000',
+  ],
   [
     'links, also to links and folders, and absolute ones',
     'mkdir -p s/d; echo x > s/d/a; ln -s d/a s/b; ln -s b s/c; ln -s "$PWD/s/d" s/e',
     's',
-    'cd "$IN/s"; echo $(readlink b c e) $(cat c e/a)',
+    'cd "$IN/s"; echo $(readlink b; readlink c; readlink e) $(cat c e/a)',
     'd/a b d x x',
   ],
   [
@@ -111,14 +123,14 @@ const cases: readonly (readonly [
     'what lies in folders that are read-only',
     'mkdir -p s/d; echo x > s/d/a; chmod 555 s/d s',
     's',
-    'stat -c %a "$IN/s/d" && cat "$IN/s/d/a"',
+    `${PRINT_MODE} "$IN/s/d" && cat "$IN/s/d/a"`,
     '555\nx',
   ],
   [
     'holes',
-    'truncate -s 50M i; printf end >> i',
+    'dd if=/dev/null of=i bs=1024 seek=51200; printf end >> i',
     'i',
-    'du -k "$IN" | cut -f1 | awk \'{ print ($1 < 1000) }\'; tail -c 3 "$IN"; wc -c < "$IN"',
+    'du -k "$IN" | cut -f1 | awk \'{ print ($1 < 1000) }\'; tail -c 3 "$IN"; wc -c < "$IN" | xargs',
     '1\nend52428803',
   ],
   [

@@ -1,14 +1,12 @@
-/**
- * No process outlives its module, however it detaches. These tests need Linux, where marks in the
- * environment can be read.
- */
+/** No process outlives its module, however it detaches. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { SETSID } from '../../support/portable.ts';
 import { bench, command, lives, temporaryFolder, until } from './harness.ts';
 
-const skip = process.platform === 'linux' ? false : 'needs /proc';
+const skip = process.platform === 'win32' && 'needs POSIX signals';
 
 /**
  * Starts processes that detach from their parent in every possible way, and writes their IDs to
@@ -16,11 +14,11 @@ const skip = process.platform === 'linux' ? false : 'needs /proc';
  */
 const escapes = `
   sleep 1000 & echo $! >> $PIDS
-  setsid sleep 1000 & echo $! >> $PIDS
-  setsid sh -c 'echo $$ >> $PIDS; sleep 1000 & echo $! >> $PIDS; wait' &
-  ( ( setsid sh -c 'echo $$ >> $PIDS; exec sleep 1000' > /dev/null 2>&1 & ) & )
+  ${SETSID} sleep 1000 & echo $! >> $PIDS
+  ${SETSID} sh -c 'echo $$ >> $PIDS; sleep 1000 & echo $! >> $PIDS; wait' &
+  ( ( ${SETSID} sh -c 'echo $$ >> $PIDS; exec sleep 1000' > /dev/null 2>&1 & ) & )
   nohup sh -c 'trap "" HUP TERM; echo $$ >> $PIDS; while true; do sleep 0.1; done' > /dev/null 2>&1 &
-  setsid env -i PIDS=$PIDS sh -c 'echo $$ >> $PIDS; exec sleep 1000' &
+  ${SETSID} env -i PIDS=$PIDS sh -c 'echo $$ >> $PIDS; exec sleep 1000' &
   while [ $(wc -l < $PIDS) -lt 7 ]; do sleep 0.02; done
 `;
 
@@ -72,8 +70,7 @@ test(
 test('a fork storm ends', { skip }, async (t) => {
   const { run } = bench(t, { graceMs: 200 });
   // Each child starts its successor in a new session and ends: never more than a few alive, never the same.
-  const storm =
-    'storm() { while true; do setsid sh -c "sleep 0.02; setsid sleep 0.3" & sleep 0.01; done; }; storm & storm & wait';
+  const storm = `storm() { while true; do ${SETSID} sh -c "sleep 0.02; ${SETSID} sleep 0.3" & sleep 0.01; done; }; storm & storm & wait`;
   const outcome = await run(command(storm, { spec: { timeoutMs: 500 } }));
   assert.equal(outcome.error?.code, 'MODULE_TIMEOUT');
 });

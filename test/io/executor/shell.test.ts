@@ -72,15 +72,22 @@ test('a program alone takes the place of the shell: its signal is seen', { skip 
   );
 });
 
-test('the limit of open files is set without another process or line', { skip }, () => {
-  const program = join(folder, 'die');
-  assert.equal(
-    outcome(bash, shellArguments(bash, program, folder, 'ulimit -S -n 99;')).signal,
-    'SIGKILL',
-  );
-  const args = shellArguments(bash, 'ulimit -n; echo $LINENO', folder, 'ulimit -S -n 99;');
-  assert.equal(outcome(bash, args).stdout, '99\n1\n');
-});
+/** Bash 3.2 counts the lines of `-c` from 0. */
+const firstLine = (): number => Number(outcome(bash, ['-c', 'echo $LINENO']).stdout);
+
+test(
+  'the limit of open files is set without another process or line',
+  { skip: skip || (process.platform !== 'linux' && 'the limit is restored only on Linux') },
+  () => {
+    const program = join(folder, 'die');
+    assert.equal(
+      outcome(bash, shellArguments(bash, program, folder, 'ulimit -S -n 99;')).signal,
+      'SIGKILL',
+    );
+    const args = shellArguments(bash, 'ulimit -n; echo $LINENO', folder, 'ulimit -S -n 99;');
+    assert.equal(outcome(bash, args).stdout, '99\n1\n');
+  },
+);
 
 test('what the program would not show itself is in no argument', { skip }, () => {
   for (const command of [
@@ -99,7 +106,10 @@ test('what the program would not show itself is in no argument', { skip }, () =>
 
 test('a command of any length is executed, one with a zero byte is refused', { skip }, () => {
   const long = `${'x=1\n'.repeat(50_000)}echo "$0 $LINENO"`;
-  assert.equal(outcome(bash, shellArguments(bash, long, folder)).stdout, `${bash.path} 50001\n`);
+  assert.equal(
+    outcome(bash, shellArguments(bash, long, folder)).stdout,
+    `${bash.path} ${50_000 + firstLine()}\n`,
+  );
   assert.throws(() => shellArguments(bash, 'a\0b', folder), /NUL byte/);
 });
 

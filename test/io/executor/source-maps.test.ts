@@ -1,6 +1,6 @@
 /** The stack trace of a bundled function refers to lines of its source file, not of the bundle. */
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { bundleModuleFile } from '../../../src/pipeline/files/bundle.ts';
@@ -23,7 +23,7 @@ export function deeper(): void {
 `;
 
 test('a stack names the source file, its line and column', async (t) => {
-  const folder = temporaryFolder(t);
+  const folder = realpathSync(temporaryFolder(t));
   mkdirSync(join(folder, 'lib'));
   writeFileSync(join(folder, 'steps.ts'), STEPS);
   writeFileSync(
@@ -48,7 +48,7 @@ test('a stack names the source file, its line and column', async (t) => {
 });
 
 test('a package that asks for its modules by require does not shift the lines', async (t) => {
-  const folder = temporaryFolder(t);
+  const folder = realpathSync(temporaryFolder(t));
   mkdirSync(join(folder, 'node_modules/old'), { recursive: true });
   writeFileSync(
     join(folder, 'node_modules/old/index.js'),
@@ -67,7 +67,7 @@ test('a package that asks for its modules by require does not shift the lines', 
 });
 
 test('a bundle that is a blob has its map as well', async (t) => {
-  const folder = temporaryFolder(t);
+  const folder = realpathSync(temporaryFolder(t));
   writeFileSync(
     join(folder, 'table.json'),
     JSON.stringify(Array.from({ length: 20_000 }, (_, id) => ({ id, name: `row ${id}` }))),

@@ -10,6 +10,7 @@ import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
 import { load } from '../../pipeline/helpers.ts';
+import { SETSID } from '../../support/portable.ts';
 import {
   bench,
   command,
@@ -62,7 +63,7 @@ test('steps share files, and pass on outputs, variables and PATH, but not shell 
       - env: { C: 'step+\${{ env.C }}' }
         working-directory: sub
         run: |
-          echo "$A $B $C \${{ env.C }} [$LOST] $(tool) $(basename "$PWD") $(wc -c < "$SKEIN_OUTPUT")" >> "$NOTES"
+          echo "$A $B $C \${{ env.C }} [$LOST] $(tool) $(basename "$PWD") $(wc -c < "$SKEIN_OUTPUT" | xargs)" >> "$NOTES"
           echo "\${{ steps.one.outputs.CODE }}" "$M" >> "$NOTES"
           echo last=2 >> "$SKEIN_OUTPUT"
       - run: echo "$C" * >> "$NOTES"`);
@@ -232,7 +233,7 @@ for (const launched of [false, true])
       if (launched) await withLaunchers(executor, 2);
       const done = outcomeOf(`
     steps:
-      - run: sleep 1000 & echo $! >> $NOTES; setsid sleep 1000 & echo $! >> $NOTES
+      - run: sleep 1000 & echo $! >> $NOTES; ${SETSID} sleep 1000 & echo $! >> $NOTES
       - { run: sleep 1000, timeout-minutes: 0.001, continue-on-error: true }
       - run: sleep 1.5; for pid in $(cat $NOTES); do kill -0 $pid; done`);
       await until(() => noted().length === 2);

@@ -5,9 +5,11 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { TestContext } from 'node:test';
+import { findTool } from '../../../src/io/capabilities/tools.ts';
+import { SETSID } from '../../support/portable.ts';
 import { bench, bundled, command, lives, temporaryFolder, until } from './harness.ts';
 
-const skip = process.platform === 'linux' ? false : 'needs /proc';
+const skip = process.platform === 'win32' && 'needs POSIX signals';
 
 function pidsIn(file: string): number[] {
   return readFileSync(file, 'utf8')
@@ -71,7 +73,7 @@ test(
     const { run, executor, notes } = bench(t);
     const pids = pidFile(t);
     const running = run(
-      command(`echo $$ >> ${pids}; setsid sleep 1000 & echo $! >> ${pids}; wait`),
+      command(`echo $$ >> ${pids}; ${SETSID} sleep 1000 & echo $! >> ${pids}; wait`),
     );
     const inPool = run(
       bundled('export const run = () => new Promise((done) => setTimeout(done, 60_000));', 'run'),
@@ -189,7 +191,7 @@ test(
 
 test(
   'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start',
-  { skip },
+  { skip: findTool('prlimit', process.env['PATH'] ?? '') === undefined && 'needs prlimit' },
   async (t) => {
     // Disable launchers, because a ready one needs no new descriptors.
     const { run, executor } = bench(t, { maxLaunchers: 0 });

@@ -1,5 +1,6 @@
 /** Only the user's stack frames are kept, whatever Skein's own files are called. */
 import assert from 'node:assert/strict';
+import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -9,7 +10,7 @@ import { temporaryFolder } from './harness.ts';
 const source = fileURLToPath(new URL('../../../src/io/executor/shared/thrown.ts', import.meta.url));
 
 test('frames of Skein itself are left out, in the repository and in the package, where they are bundled', async (t) => {
-  const bundled = join(temporaryFolder(t), 'chunk-1.js');
+  const bundled = join(realpathSync(temporaryFolder(t)), 'chunk-1.js');
   await build({
     entryPoints: [source],
     outfile: bundled,

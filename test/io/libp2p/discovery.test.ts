@@ -30,7 +30,8 @@ test('a busy default port moves to the next free one, a chosen one is an error t
 });
 
 test('others are told the addresses that are listened on, and no more', async (t) => {
-  const hosts = ['127.0.0.1', '127.0.0.2'];
+  // A Mac has only one IPv4 address on its loopback interface.
+  const hosts = ['127.0.0.1', process.platform === 'darwin' ? '::1' : '127.0.0.2'];
   const node = await makeTransport({ listen: { hosts, port: 0, fixed: true } });
   t.after(() => stopAll([node]));
   assert.deepEqual(

@@ -34,7 +34,9 @@ for (const type of types)
   for (const fixture of fixtures[type] ?? []) {
     const { killable } = actionKinds[type];
     const cases = [...commonCases(killable), ...(killable ? killableCases() : unkillableCases())];
-    const skip = (killable && needsProc) || (fixture.skip ?? false);
+    const skip =
+      (killable && process.platform === 'win32' && 'needs POSIX signals') ||
+      (fixture.skip ?? false);
     const tag = fixture.isSlow === true ? ' [full]' : '';
     for (const [name, body] of cases)
       test(`${fixture.name}: ${name}${tag}`, { skip }, (t) => body(t, fixture));

@@ -8,6 +8,7 @@ import type { Execution } from '../../../../src/ports/executor.ts';
 import type { ModuleFunction } from '../../../../src/ports/module-function.ts';
 import type { NodeAction } from '../../../../src/records/actions.ts';
 import { boxEngine, TEST_IMAGE } from '../../../hosts/support/engine-box.ts';
+import { SETSID } from '../../../support/portable.ts';
 import {
   bundled,
   command,
@@ -56,8 +57,8 @@ const scripts: Readonly<Record<Behaviour, string>> = {
     sh -c 'echo $$ >> $PIDS; exec sleep 1000' & wait`,
   stubborn: `trap "" TERM HUP; echo $$ >> $PIDS
     sleep 1000 & echo $! >> $PIDS
-    setsid sh -c 'echo $$ >> $PIDS; sleep 1000 & echo $! >> $PIDS; wait' &
-    setsid env -i PIDS=$PIDS sh -c 'echo $$ >> $PIDS; exec sleep 1000' &
+    ${SETSID} sh -c 'echo $$ >> $PIDS; sleep 1000 & echo $! >> $PIDS; wait' &
+    ${SETSID} env -i PIDS=$PIDS sh -c 'echo $$ >> $PIDS; exec sleep 1000' &
     wait`,
 };
 

@@ -95,7 +95,7 @@ test(
     assert.equal(await project.run(build, texts(1, 3)), 'built-b 1 3', 'left out of date');
     await project.run('sleep 0.02; echo 9 > a.txt; make -s', texts(1, 3));
     assert.equal(await project.run(build, texts(1, 3)), 'built-a 1 3', 'changed by the module');
-    await project.run('touch -d 2099-01-01 made/a', texts(1, 3));
+    await project.run('touch -t 209901010000 made/a', texts(1, 3));
     assert.equal(await project.run(build, texts(4, 3)), 'built-a 4 3', 'cached in the future');
     await project.run('true', { ...texts(4, 3), extra: '' });
     assert.equal(await project.run(build, texts(4, 3)), 'built-a built-b 4 3', 'a removed file');
