@@ -1,7 +1,7 @@
 /** Every test must belong to a tier. These tests catch the mistakes that would drop one from both. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
@@ -39,7 +39,7 @@ test('the tiers divide the end-to-end files between them', () => {
 });
 
 test('tags select unit tests, and the report names skipped tests and failed files', (t) => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'skein-tiers-'));
+  const directory = mkdtempSync(path.join(realpathSync(tmpdir()), 'skein-tiers-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const file = path.join(directory, 'sample.mjs');
   writeFileSync(

@@ -244,6 +244,12 @@ const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?
   [
     'all',
     'src',
+    /^parameter `all` refers to `\/…x+-end`, which is a broken symlink/,
+    (folder) => symlinkSync('nothing', path.join(folder, `src/${'x'.repeat(80)}-end`)),
+  ],
+  [
+    'all',
+    'src',
     /^parameter `all` refers to `.*a\ufffd`, whose name is not UTF-8; rename it/,
     (folder) =>
       writeFileSync(Buffer.concat([Buffer.from(path.join(folder, 'src/a')), Buffer.of(0xff)]), ''),

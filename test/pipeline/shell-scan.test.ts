@@ -83,19 +83,24 @@ function printed(scripts: readonly string[], value: string): string[] {
     .slice(0, -1);
 }
 
+/** macOS has no `timeout`, and its bash 3.2 ends `$(…)` at the first unmatched parenthesis. */
+function canRun(command: string): boolean {
+  return process.platform !== 'darwin' || !/^timeout |\$\(case a in a\)|\n\) /.test(command);
+}
+
 test('an expression is reported exactly if bash does not expand it', { skip }, () => {
   const scripts = commands.map(([command]) => withExpression(command));
   const outputs = printed(scripts, 'value');
   for (const [at, [command, cause]] of commands.entries()) {
     assert.equal(unexpandedExpressions(scripts[at]!)[0]?.cause ?? '', cause, command);
-    assert.equal(outputs[at]!.includes('value'), cause === '', command);
+    if (canRun(command)) assert.equal(outputs[at]!.includes('value'), cause === '', command);
   }
 });
 
 test('an imported command prints what it would with the value in its text', { skip }, () => {
   const quoted = commands
     .filter(([command, cause]) => /quotes|document/.test(cause) && !command.includes('${x'))
-    .map(([command]) => command);
+    .map(([command]) => command).filter(canRun);
   const scripts = quoted.map((command) => withExpandableExpressions(withExpression(command)));
   assert.deepEqual(scripts.flatMap(unexpandedExpressions), []);
   const value = '$(echo a)  "b"';

@@ -157,10 +157,14 @@ export function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, ' ');
 }
 
-/** Formats text for a message: in backticks, on one line, and truncated if it is long. */
+/**
+ * Formats text for a message: in backticks, on one line, and truncated if it is long. An absolute
+ * path keeps its end, which names the file.
+ */
 export function quote(text: string): string {
   const line = printable(text);
-  return `\`${line.length > SHOWN_VALUE_MAX ? `${line.slice(0, SHOWN_VALUE_MAX - 1)}…` : line}\``;
+  if (line.length <= SHOWN_VALUE_MAX) return `\`${line}\``;
+  return line.startsWith('/') ? `\`/…${line.slice(2 - SHOWN_VALUE_MAX)}\`` : `\`${line.slice(0, SHOWN_VALUE_MAX - 1)}…\``;
 }
 
 export function didYouMean(name: string | undefined): string | undefined {
