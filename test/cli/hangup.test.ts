@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import test from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { lacks } from '../support/portable.ts';
 
 const skip = process.platform === 'linux' ? false : 'needs /proc';
 const hangup = fileURLToPath(new URL('../../src/cli/hangup.ts', import.meta.url));
@@ -12,7 +13,7 @@ const program = `import { ignoresHangup } from ${JSON.stringify(hangup)}; consol
 
 function said(script: string): string {
   const run = `"$NODE" --input-type=module -e "$PROGRAM"`;
-  return execFileSync('bash', ['-c', script.replaceAll('RUN', run)], {
+  return execFileSync(lacks('bash') ? 'sh' : 'bash', ['-c', script.replaceAll('RUN', run)], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
     env: { PATH: process.env['PATH'], NODE: process.execPath, PROGRAM: program },
@@ -24,7 +25,8 @@ test(
   { skip },
   () => {
     assert.equal(said('RUN; true'), 'false');
-    assert.equal(said('nohup RUN 2> /dev/null; true'), 'true');
+    // Without a terminal, nohup shows only in the variable `_`, which bash exports.
+    if (!lacks('bash')) assert.equal(said('nohup RUN 2> /dev/null; true'), 'true');
     assert.equal(said('RUN 0> /dev/null; true'), 'true', 'what nohup gives in place of a terminal');
     assert.equal(said("trap '' HUP; RUN; true"), 'true');
   },

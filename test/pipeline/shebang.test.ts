@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { findTool } from '../../src/io/capabilities/tools.ts';
 import { spillLongValues } from '../../src/io/executor/drivers/command/long-values.ts';
 import { findShell, shellArguments } from '../../src/io/executor/drivers/command/shell.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
@@ -53,7 +54,7 @@ process.exitCode = 3;
   const PATH = `${path.dirname(process.execPath)}:${process.env['PATH']}`;
   assert.throws(
     () =>
-      execFileSync('bash', ['-eo', 'pipefail', '-c', action.command], {
+      execFileSync('sh', ['-ec', action.command], {
         cwd: path.join(folder, 'work'),
         env: { PATH, WHO: 'Ada', SKEIN_OUTPUT: path.join(folder, 'output') },
         encoding: 'utf8',
@@ -64,8 +65,7 @@ process.exitCode = 3;
 });
 
 const PATH = process.env['PATH'] ?? '';
-const pathOf = (program: string): string =>
-  spawnSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).stdout.trim();
+const pathOf = (program: string): string => findTool(program, PATH) ?? '';
 const needs = (program: string) => ({
   skip: pathOf(program) === '' && `${program} is not installed`,
 });

@@ -100,7 +100,8 @@ test('an expression is reported exactly if bash does not expand it', { skip }, (
 test('an imported command prints what it would with the value in its text', { skip }, () => {
   const quoted = commands
     .filter(([command, cause]) => /quotes|document/.test(cause) && !command.includes('${x'))
-    .map(([command]) => command).filter(canRun);
+    .map(([command]) => command)
+    .filter(canRun);
   const scripts = quoted.map((command) => withExpandableExpressions(withExpression(command)));
   assert.deepEqual(scripts.flatMap(unexpandedExpressions), []);
   const value = '$(echo a)  "b"';

@@ -6,10 +6,14 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
+import { findShell } from '../../src/io/executor/drivers/command/shell.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
+import { lacks } from '../support/portable.ts';
 import { failure, folderWith } from './helpers.ts';
+
+const shell = findShell(process.env['PATH'] ?? '')!;
 
 /** Returns the output of each module, by name. */
 async function printed(
@@ -22,7 +26,7 @@ async function printed(
   const said = modules.map(({ name, action, env: own }) => {
     assert.ok(action.type === 'run');
     const variables = evaluateEnv({ ...env, ...own }, { params: {}, needs: {} });
-    const output = execFileSync('bash', ['-eo', 'pipefail', '-c', action.command], {
+    const output = execFileSync(shell.path, [...shell.arguments, '-c', action.command], {
       cwd: path.join(folder, 'work'),
       env: {
         PATH: `${path.dirname(process.execPath)}:${process.env['PATH']}`,
@@ -36,7 +40,7 @@ async function printed(
   return Object.fromEntries(said) as Record<string, string>;
 }
 
-test('what reads the command, and where it starts', async (t) => {
+test('what reads the command, and where it starts', { skip: lacks('bash') }, async (t) => {
   const said = await printed(
     t,
     `

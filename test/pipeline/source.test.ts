@@ -18,6 +18,7 @@ import { loadPipeline } from '../../src/pipeline/load.ts';
 import type { BlobPlace } from '../../src/pipeline/files/param-files.ts';
 import { largestDirectory } from '../../src/pipeline/files/largest-directory.ts';
 import { testBlobs } from '../support/node-blobs.ts';
+import { lacks } from '../support/portable.ts';
 import { failure, folderWith } from './helpers.ts';
 
 interface Bed {
@@ -79,11 +80,13 @@ const project = {
   'sub/.git': 'gitdir: ../.git/modules/sub',
   'sub/.env': '',
   'sub/y': 'y',
-  'Node_Modules/z': 'z',
+  'UPPER.O': 'z',
   '.gitignore': '# made\n*.o\n/node_modules/\n\n',
   'src/deep/.gitignore': '!keep.o\r\n',
 } as const;
-const sourceFiles = ['.gitignore', 'Node_Modules/z', 'build.sh', 'src/a.c', 'src/deep/.gitignore'];
+/** Ignore rules disregard case on macOS, as git does there. */
+const upperCase = process.platform === 'darwin' ? [] : ['UPPER.O'];
+const sourceFiles = ['.gitignore', ...upperCase, 'build.sh', 'src/a.c', 'src/deep/.gitignore'];
 
 test('a folder comes along without what its ignore files leave out, .git and .env', async (t) => {
   const { folder, along } = await bed(t, project);
@@ -97,7 +100,7 @@ test('a folder comes along without what its ignore files leave out, .git and .en
   );
 });
 
-test('ignore files are read as git reads them', async (t) => {
+test('ignore files are read as git reads them', { skip: lacks('git') }, async (t) => {
   const { folder, along } = await bed(t, {
     '.gitignore': 'dist\nlog/*\n!log/keep\n*.[ab]\n/only-here\nspace\\ \n\\#hash\ndeep/**/x\n',
     'web/.gitignore': '/top\nname/\n',

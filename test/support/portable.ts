@@ -3,6 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { shellQuote } from '../../src/core/lib/shell-quote.ts';
+import { findTool } from '../../src/io/capabilities/tools.ts';
+
+/** Returns the reason to skip a test that needs this program, or false if it is installed. */
+export function lacks(program: string): string | false {
+  return findTool(program, process.env['PATH'] ?? '') === undefined && `needs ${program}`;
+}
 
 /** Returns a command that runs JavaScript once for each of its arguments, which is `file`. */
 export function forEachFile(code: string): string {

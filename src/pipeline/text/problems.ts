@@ -164,7 +164,9 @@ export function printable(text: string): string {
 export function quote(text: string): string {
   const line = printable(text);
   if (line.length <= SHOWN_VALUE_MAX) return `\`${line}\``;
-  return line.startsWith('/') ? `\`/…${line.slice(2 - SHOWN_VALUE_MAX)}\`` : `\`${line.slice(0, SHOWN_VALUE_MAX - 1)}…\``;
+  return line.startsWith('/')
+    ? `\`/…${line.slice(2 - SHOWN_VALUE_MAX)}\``
+    : `\`${line.slice(0, SHOWN_VALUE_MAX - 1)}…\``;
 }
 
 export function didYouMean(name: string | undefined): string | undefined {

@@ -43,7 +43,7 @@ function lab(
   known?: {
     readonly folder: string;
     readonly needs: Map<string, Partial<Need>>;
-    readonly oldLists?: Map<string, number>;
+    readonly aged?: Map<string, number>;
   },
 ): Lab {
   const folder = known?.folder ?? mkdtempSync(join(tmpdir(), 'skein-keeper-'));
@@ -61,24 +61,24 @@ function lab(
     });
     setImmediate(() => done(undefined, { cell: 'cell', founded: 1, needs: answer }));
   };
-  const oldLists = known?.oldLists ?? new Map<string, number>();
-  // A sweep reads the lists, and only Linux can promise that this leaves their access times alone.
+  const aged = known?.aged ?? new Map<string, number>();
+  // Sweeps and pins read blobs, and only Linux can promise that this leaves their access times alone.
   if (process.platform !== 'linux')
-    for (const [file, usedAt] of oldLists) if (existsSync(file)) utimesSync(file, usedAt, SEAL);
+    for (const [file, usedAt] of aged) if (existsSync(file)) utimesSync(file, usedAt, SEAL);
   const blobs = testBlobs(folder, { read, retentionMs: RETENTION_MS, ...more });
   const put = async (content: string | Uint8Array, agoMs = 0): Promise<Cid> => {
     const { cid } = await blobs.node.put(Readable.from([Buffer.from(content)]));
     const file = blobs.store.fileOf(wholeFile(cid));
     const usedAt = (Date.now() - agoMs) / 1000;
     if (agoMs > 0) utimesSync(file, usedAt, SEAL);
-    if (agoMs > 0 && typeof content !== 'string') oldLists.set(file, usedAt);
+    if (agoMs > 0) aged.set(file, usedAt);
     return cid;
   };
   return {
     ...blobs,
     needs,
     put,
-    again: () => lab(t, more, { folder, needs, oldLists }),
+    again: () => lab(t, more, { folder, needs, aged }),
     here: () => blobs.node.list().map(({ cid }) => cid),
   };
 }

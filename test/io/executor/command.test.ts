@@ -185,7 +185,7 @@ test(
     const executor = createExecutor({ workDir: process.argv[1], nodeName: 'a', nodeId: 'a', clock: realClock, observer: { notify() {} } });
     executor.start(command('ulimit -Sn; ulimit -Hn'), ({ tail }) => { console.log(tail); executor.stop(() => process.exit()); });`;
     const started = spawnSync(
-      'bash',
+      'sh',
       [
         '-c',
         'ulimit -Sn 333; ulimit -Hn; "$0" --input-type=module -e "$1" "$2"; true',

@@ -5,8 +5,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { TestContext } from 'node:test';
-import { findTool } from '../../../src/io/capabilities/tools.ts';
-import { SETSID } from '../../support/portable.ts';
+import { lacks, SETSID } from '../../support/portable.ts';
 import { bench, bundled, command, lives, temporaryFolder, until } from './harness.ts';
 
 const skip = process.platform === 'win32' && 'needs POSIX signals';
@@ -191,7 +190,7 @@ test(
 
 test(
   'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start',
-  { skip: findTool('prlimit', process.env['PATH'] ?? '') === undefined && 'needs prlimit' },
+  { skip: lacks('prlimit') },
   async (t) => {
     // Disable launchers, because a ready one needs no new descriptors.
     const { run, executor } = bench(t, { maxLaunchers: 0 });

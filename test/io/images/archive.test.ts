@@ -15,6 +15,11 @@ import { openArchive, writeArchive, type SavedImage } from '../../../src/io/imag
 import { readTarIndex, TAR_END, tarHeader } from '../../../src/io/images/tar.ts';
 
 const skip = spawnSync('tar', ['--version']).status !== 0 && 'needs tar';
+/** BusyBox can write only its own format. */
+const pax =
+  spawnSync('tar', ['--format=pax', '-cf', '-', import.meta.filename]).status === 0
+    ? ['--format=pax']
+    : [];
 
 const digestOf = (content: string | Buffer): string => `sha256:${hash('sha256', content)}`;
 const LAYERS = ['base '.repeat(300), 'top', 'top'];
@@ -38,7 +43,7 @@ async function saved(t: TestContext, files: Files): Promise<SavedImage> {
     if (typeof content === 'object' && 'link' in content) symlinkSync(content.link, path);
     else writeFileSync(path, content);
   }
-  execFileSync('tar', ['--format=pax', '-cf', 'all', ...Object.keys(files)], { cwd: directory });
+  execFileSync('tar', [...pax, '-cf', 'all', ...Object.keys(files)], { cwd: directory });
   const file = await open(join(directory, 'all'));
   t.after(() => file.close());
   return openArchive(file);

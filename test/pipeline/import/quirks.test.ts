@@ -5,6 +5,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { isModuleName } from '../../../src/pipeline/fields/module/name.ts';
 import { moduleNames } from '../../../src/pipeline/import/module-names.ts';
+import { lacks } from '../../support/portable.ts';
 import { failure } from '../helpers.ts';
 import { document, imported, needsOf } from './support.ts';
 
@@ -320,6 +321,7 @@ test('--burn: every recorded core is kept busy for the run time, and nothing is 
   assert.equal(idle, 'true');
   for (const shell of ['bash -eo pipefail -c', 'sh -e -c']) {
     const [program = '', ...flags] = shell.split(' ');
+    if (lacks(program)) continue;
     const started = performance.now();
     // `times` counts only children that the shell has waited for, so a non-zero time also proves
     // that the loops ended.
