@@ -484,7 +484,7 @@ export class Client {
     // Listen on the socket, because the request emits only the first timeout.
     request.once('socket', (socket) => {
       const connected = (): void => this.#fallback.connected(endpoint, method, path);
-      if (secure !== undefined) connected();
+      if (opened !== undefined) connected();
       else socket.once('connect', connected);
       if (socket.connecting) socket.setTimeout(endpoint.connectMs ?? 0);
       socket.on('timeout', () => {
