@@ -88,7 +88,9 @@ export async function probeEngine(
   onError?: OnProbeError,
 ): Promise<Engine | undefined> {
   const { ok, stdout, stderr } = await callEngine({ path }, ['info', '--format', '{{json .}}']);
-  const failed = (reason: string): undefined => void onError?.(probeError(path, reason));
+  const failed = (reason: string): undefined => {
+    onError?.(probeError(path, reason));
+  };
   if (!ok) return failed(stderr.trim() || '`info` gave no answer');
   try {
     const {
