@@ -10,8 +10,8 @@ const boxes: readonly (readonly [engine: BoxEngine, file: string, pattern?: stri
   ['docker', CONFORMANCE, 'command in a container'],
   ['podman', CONFORMANCE, 'steps in a container'],
   ['docker', 'containers/executor.ts'],
-  ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine|GPUs'],
-  ['rootless', 'containers/executor.ts', 'owner'],
+  ['podman', 'containers/executor.ts', 'variables|SIGTERM|fixed port|dead engine|GPUs|groups'],
+  ['rootless', 'containers/executor.ts', 'owner|groups'],
   ['docker', 'containers/node.ts'],
 ];
 

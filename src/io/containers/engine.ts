@@ -1,5 +1,7 @@
 /** Finds this node's container engine, Docker or podman, and calls its command-line client. */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { findTool } from '../capabilities/tools.ts';
 import { baseEnvironment } from '../executor/shared/environment.ts';
@@ -12,6 +14,10 @@ export interface Engine {
   readonly path: string;
   /** Whether root inside a container is the node's own user outside. */
   readonly isRootless: boolean;
+  /** Whether the node's groups mean nothing in a container, as in a virtual machine. */
+  readonly hasOwnGroups?: boolean;
+  /** Whether `--gpus` works only together with `--runtime=nvidia`, as on a Jetson. */
+  readonly needsNvidiaRuntime?: boolean;
 }
 
 export interface EngineReply {
@@ -79,7 +85,11 @@ interface EngineInfo {
   readonly OSType?: string;
   readonly ServerErrors?: readonly string[];
   readonly SecurityOptions?: readonly string[] | null;
-  readonly host?: { readonly security?: { readonly rootless?: boolean } };
+  readonly Runtimes?: Readonly<Record<string, unknown>> | null;
+  readonly host?: {
+    readonly serviceIsRemote?: boolean;
+    readonly security?: { readonly rootless?: boolean };
+  };
 }
 
 /** Returns the engine behind a client, or undefined if it cannot run Linux containers now. */
@@ -97,23 +107,38 @@ export async function probeEngine(
       OSType,
       ServerErrors = [stderr],
       SecurityOptions,
+      Runtimes,
       host,
     } = JSON.parse(stdout) as EngineInfo;
-    if (host !== undefined)
-      return { name: 'podman', path, isRootless: host.security?.rootless === true };
+    const isVirtual = process.platform !== 'linux';
+    if (host !== undefined) {
+      const isRootless = host.security?.rootless === true;
+      // podman's remote client refuses `keep-groups`.
+      const hasOwnGroups = isVirtual || (isRootless && host.serviceIsRemote === true);
+      return { name: 'podman', path, isRootless, hasOwnGroups };
+    }
     // Without its daemon, Docker's client still succeeds, but leaves the server's fields empty.
     if (OSType !== 'linux')
       return failed(
         OSType ? `it runs ${OSType} containers, not Linux ones` : ServerErrors.join(' '),
       );
+    const isRootless = SecurityOptions?.includes('name=rootless') === true;
     return {
       name: 'docker',
       path,
-      isRootless: SecurityOptions?.includes('name=rootless') === true,
+      isRootless,
+      hasOwnGroups: isVirtual || isRootless || SecurityOptions?.includes('name=userns') === true,
+      needsNvidiaRuntime: Runtimes?.['nvidia'] !== undefined && (await isJetson()),
     };
   } catch {
     return failed(`\`info\` printed no JSON: ${stderr || stdout}`);
   }
+}
+
+/** NVIDIA's Container Toolkit recognizes a Jetson by the same two files. */
+async function isJetson(): Promise<boolean> {
+  const family = await readFile('/sys/devices/soc0/family', 'utf8').catch(() => '');
+  return /^tegra/i.test(family) || existsSync('/etc/nv_tegra_release');
 }
 
 /**

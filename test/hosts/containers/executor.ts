@@ -302,6 +302,31 @@ test('a dead engine is the fault of the node, unless the module may have had eff
   assert.deepEqual(codes, client === 'docker' ? ['NODE_EXHAUSTED', 'MODULE_SIGNAL'] : []);
 });
 
+test("modules and services have the groups of the node's user", async (t) => {
+  if (boxEngine !== 'rootless') {
+    process.setgroups!([4244]);
+    t.after(() => process.setgroups!([]));
+  }
+  const { run } = lab(t);
+  // Without this capability, even root needs the group.
+  const options = '--cap-drop DAC_OVERRIDE --network none';
+  const container = { image: TEST_IMAGE, options, volumes: ['/run/team:/team:ro'] };
+  const reader = image(
+    'localhost/reader:1',
+    'ENV PATH=/bin',
+    'USER 999',
+    'CMD cat /team/file && touch /tmp/read && sleep 600',
+  );
+  const { error, tail } = await run({
+    container,
+    services: {
+      reader: { container: { ...container, image: reader }, ready: 'test -e /tmp/read' },
+    },
+    run: 'cat /team/file',
+  });
+  assert.deepEqual([error, tail], [null, 'shared\n']);
+});
+
 // This test comes last, because it gives up root.
 const skip = boxEngine === 'podman' && 'needs an engine that an ordinary user can use';
 test(

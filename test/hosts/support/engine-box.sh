@@ -1,17 +1,19 @@
 #!/bin/bash
 # Runs a command beside a real container engine, in its own namespaces. Needs root.
 #
-#   engine-box.sh docker|podman|rootless COMMAND…
+#   engine-box.sh docker|containerd|podman|rootless COMMAND…
 #
 # The box has its own processes, loopback interface and image store, which holds the image
 # localhost/busybox:test. The chosen engine is the only one on the PATH. Everything in the box ends
 # with the command, or when this script is killed. `rootless` runs podman and the command as an
-# ordinary user.
+# ordinary user. `containerd` is Docker with containerd's image store.
 #
-#   BOX_NETNS   an existing network namespace to use instead of a new one
+#   BOX_NETNS         an existing network namespace to use instead of a new one
+#   TEST_DOCKER_BIN   the programs of a newer Docker for `containerd` (see .ci/unpack-docker)
 #
 # In the box, $BOX_DIR is a scratch directory, and `box-engine stop` and `box-engine start` take the
 # engine away and bring it back. Start a Docker daemon from a process that outlives the test.
+# /run/team/file is readable through the group 4244, to which the ordinary user belongs.
 set -eu
 uid=4243
 
@@ -56,11 +58,12 @@ write_image() {
 }
 
 prepare_docker() {
+  local has_containerd_store=$1
   hide podman
   # Debian's link to this program is relative, and dangles where the package was only unpacked.
   ln -s "$(type -p tini-static)" /run/bin/docker-init
   mkdir -p /run/docker-config
-  echo '{}' > /run/docker-config/daemon.json
+  echo "{ \"features\": { \"containerd-snapshotter\": $has_containerd_store } }" > /run/docker-config/daemon.json
   cat > /run/bin/box-engine <<'SCRIPT'
 #!/bin/bash
 if [ "$1" = stop ]; then
@@ -76,6 +79,13 @@ done
 SCRIPT
   chmod +x /run/bin/box-engine
   box-engine start
+}
+
+use_recent_docker() {
+  PATH=$TEST_DOCKER_BIN:$PATH
+  export DOCKER_CONFIG=/run/docker-client
+  mkdir -p $DOCKER_CONFIG/cli-plugins
+  ln -s "$TEST_DOCKER_BIN/docker-buildx" $DOCKER_CONFIG/cli-plugins
 }
 
 # The settings go into /etc/containers, because a node passes few variables on to the programs it starts.
@@ -104,7 +114,7 @@ SCRIPT
 # Adds an ordinary user with subordinate IDs, and sets `as` to the command that switches to it.
 add_user() {
   { cat /etc/passwd; echo "tester:x:$uid:$uid::$BOX_DIR/home:/bin/sh"; } > /run/passwd
-  { cat /etc/group; echo "tester:x:$uid:"; } > /run/group
+  { cat /etc/group; echo "tester:x:$uid:"; echo 'team:x:4244:tester'; } > /run/group
   echo 'tester:300000:65536' | tee /run/subuid > /run/subgid
   for file in passwd group subuid subgid; do mount --bind /run/$file /etc/$file; done
   install -d -o $uid -g $uid -m 700 "$BOX_DIR/home" /run/user/$uid
@@ -124,8 +134,11 @@ inside() {
   export PATH=/run/bin:$PATH:/usr/sbin:/sbin BOX_ENGINE=$engine
   unset DOCKER_HOST DOCKER_CONTEXT CONTAINER_HOST BOX_NETNS
   write_image
+  install -d -o 77 -g 4244 -m 750 /run/team
+  echo shared > /run/team/file
   case $engine in
-    docker) client=docker; prepare_docker ;;
+    docker) client=docker; prepare_docker false ;;
+    containerd) client=docker; use_recent_docker; prepare_docker true ;;
     podman) prepare_podman overlay ;;
     rootless) prepare_podman vfs; add_user ;;
     *) echo "unknown engine: $engine" >&2; exit 2 ;;

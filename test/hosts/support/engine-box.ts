@@ -10,20 +10,23 @@ export const ENGINE_BOX = fileURLToPath(new URL('engine-box.sh', import.meta.url
 /** The image that every box has. */
 export const TEST_IMAGE = 'localhost/busybox:test';
 
-/** `rootless` is podman run by an ordinary user. */
-export type BoxEngine = 'docker' | 'podman' | 'rootless';
+/** `rootless` is podman run by an ordinary user, and `containerd` is Docker with that image store. */
+export type BoxEngine = 'docker' | 'containerd' | 'podman' | 'rootless';
 
 /** The engine of the box that this process runs in, if any. */
 export const boxEngine = process.env['BOX_ENGINE'] as BoxEngine | undefined;
 
 const PROGRAMS: Readonly<Record<BoxEngine, string>> = {
   docker: 'docker dockerd containerd runc iptables',
+  containerd: 'runc iptables docker-registry',
   podman: 'podman crun catatonit iptables',
   rootless: 'podman crun catatonit newuidmap',
 };
 
 /** Returns why a box with this engine cannot run here, or false if it can. */
 export function skipUnlessBox(engine: BoxEngine): string | false {
+  if (engine === 'containerd' && process.env['TEST_DOCKER_BIN'] === undefined)
+    return 'needs Docker 26 or later in TEST_DOCKER_BIN (see .ci/unpack-docker)';
   const programs = `${PROGRAMS[engine]} busybox tini ip`;
   const probe = `PATH=$PATH:/usr/sbin:/sbin; type ${programs} &&
     group=$(findmnt -nfo TARGET -t cgroup2)$(sed -n 's/^0:://p' /proc/self/cgroup)/skein-probe-$$ &&

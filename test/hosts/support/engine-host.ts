@@ -6,12 +6,12 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import type { LanHost } from '../../../sim/hosts/lan.ts';
 import { script } from '../../e2e/support/test-node.ts';
-import { ENGINE_BOX } from './engine-box.ts';
+import { ENGINE_BOX, type BoxEngine } from './engine-box.ts';
 
 const END = 'end of command: ';
 
 export class EngineHost {
-  readonly engine: 'docker' | 'podman';
+  readonly engine: BoxEngine;
   readonly address: string;
   readonly #shell: ChildProcessByStdio<Writable, Readable, null>;
   readonly #lines: AsyncIterator<string, undefined>;
@@ -24,6 +24,7 @@ export class EngineHost {
       env: {
         ...env,
         PATH: process.env['PATH'],
+        TEST_DOCKER_BIN: process.env['TEST_DOCKER_BIN'],
         BOX_NETNS: host.namespace,
         NODE: process.execPath,
         PROGRAM: script,

@@ -56,3 +56,36 @@ test('each engine gets the user, the mounts and the GPUs in its own way', () => 
     '--device=nvidia.com/gpu=2',
   ]);
 });
+
+function optionsOf(engine: Partial<Engine>, options: string[], gpus?: GpuDevice[]): string {
+  const request = { image: 'a', reference: 'a', options, volumes: [] };
+  return runArguments(
+    { name: 'docker', path: 'docker', isRootless: false, ...engine },
+    { request, mark: 's/b-1', sharesFiles: true, network: [], gpus },
+    { path: '/x', work: '/x/work' },
+    '5:6',
+    [6, 44, 2 ** 32 - 2],
+  )
+    .args.filter((argument) => /^--(?:group-add|runtime)/.test(argument))
+    .join(' ');
+}
+
+test("the node's groups are passed only where the engine accepts them", () => {
+  const rootless = { name: 'podman', isRootless: true } as const;
+  assert.equal(optionsOf({}, []), '--group-add=6 --group-add=44');
+  assert.equal(optionsOf(rootless, []), '--group-add=keep-groups');
+  assert.equal(optionsOf(rootless, ['--group-add=7']), '--group-add=7');
+  assert.equal(
+    optionsOf({ name: 'podman' }, ['--group-add=keep-groups']),
+    '--group-add=keep-groups',
+  );
+  assert.equal(optionsOf({ name: 'podman' }, ['--userns=auto']), '');
+  assert.equal(optionsOf({ hasOwnGroups: true }, []), '');
+});
+
+test("a Jetson uses NVIDIA's runtime only for modules with a GPU", () => {
+  const gpus = [{ vendor: 'nvidia', id: '0', path: '' }] as GpuDevice[];
+  assert.match(optionsOf({ needsNvidiaRuntime: true }, [], gpus), /--runtime=nvidia/);
+  assert.doesNotMatch(optionsOf({ needsNvidiaRuntime: true }, [], []), /--runtime/);
+  assert.doesNotMatch(optionsOf({}, [], gpus), /--runtime/);
+});

@@ -10,6 +10,9 @@ import { containerName, EXECUTION_LABEL } from './leftovers.ts';
 import type { ContainerRequest } from './request.ts';
 import { keeperScript } from './scripts.ts';
 
+/** Docker refuses to start a container with a larger group ID. */
+const GROUP_ID_MAX = 2 ** 31 - 1;
+
 export interface ContainerSettings {
   readonly request: Omit<ContainerRequest, 'engine'>;
   /** The SKEIN_EXECUTION value of the shells inside. */
@@ -32,11 +35,13 @@ export function runArguments(
   { request, mark, sharesFiles, network, gpus }: ContainerSettings,
   folder: Pick<ExecutionDirectory, 'path' | 'work'>,
   nodeUser = `${process.getuid?.()}:${process.getgid?.()}`,
+  nodeGroups: readonly number[] = process.getgroups?.() ?? [],
 ): RunArguments {
   const isRoot = isRootUser(optionValue(request.options, '--user') ?? '');
   // Under a rootless engine, root is the node's user, but may create files for other users.
   const restoresOwner = sharesFiles && isRoot && !isRootUser(nodeUser);
   const owner = engine.isRootless ? '0:0' : nodeUser;
+  const usesNode = sharesFiles || mountsFromNode(request) || (gpus?.length ?? 0) > 0;
   const args = [
     ['run', '--interactive', '--rm', '--pull=never'],
     // Without an init process, nothing would reap the orphans inside.
@@ -53,9 +58,13 @@ export function runArguments(
     ['--security-opt=label=disable'],
     sharesFiles ? [mount('bind', folder.path, folder.path, false)] : [],
     sharesFiles && !isRoot ? userOptions(engine, nodeUser) : [],
+    usesNode ? groupOptions(engine, request, nodeGroups) : [],
     request.volumes.map((volume) => volumeMount(volume, folder.work)),
     network,
     gpuOptions(engine.name, gpus),
+    engine.needsNvidiaRuntime === true && gpus?.[0]?.vendor === 'nvidia'
+      ? ['--runtime=nvidia']
+      : [],
     ['--entrypoint=sh'],
     request.options,
     [
@@ -71,6 +80,37 @@ export function runArguments(
 function userOptions({ name, isRootless }: Engine, nodeUser: string): string[] {
   if (!isRootless) return [`--user=${nodeUser}`];
   return name === 'podman' ? ['--userns=keep-id', `--user=${nodeUser}`] : ['--user=0:0'];
+}
+
+/** Whether the container may get files or devices of the node. */
+function mountsFromNode({ volumes, options }: ContainerSettings['request']): boolean {
+  const names = ['--volume', '-v', '--mount', '--device'];
+  return volumes.length > 0 || names.some((name) => optionValue(options, name) !== undefined);
+}
+
+/**
+ * Returns the options that give a container the groups of the node's user.
+ * @param groups All of them, including the primary group.
+ */
+function groupOptions(
+  { name, isRootless, hasOwnGroups }: Engine,
+  { options }: ContainerSettings['request'],
+  groups: readonly number[],
+): string[] {
+  const chosen = optionValue(options, '--group-add');
+  // podman refuses `keep-groups` beside any other group.
+  if (hasOwnGroups === true || chosen === 'keep-groups') return [];
+  // A rootless engine cannot map the groups, but podman can leave them in place.
+  if (isRootless)
+    return name === 'podman' && chosen === undefined && groups.length > 1
+      ? ['--group-add=keep-groups']
+      : [];
+  // A user namespace of the container's own may not have these IDs.
+  const mappings = ['--userns', '--uidmap', '--gidmap'].map((option) =>
+    optionValue(options, option),
+  );
+  if (mappings.some((value) => value !== undefined && value !== 'host')) return [];
+  return groups.filter((id) => id <= GROUP_ID_MAX).map((id) => `--group-add=${id}`);
 }
 
 function volumeMount(text: string, work: string): string {
